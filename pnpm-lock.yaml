@@ -249,6 +249,9 @@ importers:
       dns-packet:
         specifier: 5.6.1
         version: 5.6.1
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
 
   packages/trunk:
     dependencies:

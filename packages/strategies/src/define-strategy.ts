@@ -1,9 +1,16 @@
 import { withEpmdNames } from "./epmd-names.ts";
-import { type OptionSpecs, type OptionsInput, type OptionsOf, optionNames, readOptions } from "./options.ts";
+import type { OptionSpecs } from "./option-kinds.ts";
+import {
+  type OptionSchemas,
+  type OptionsInput,
+  type OptionsOf,
+  optionNames,
+  readOptions,
+} from "./options.ts";
 import type { Strategy } from "./strategy.ts";
 
 /** The parts of a strategy; see {@link defineStrategy}. */
-export interface StrategyDefinition<S extends OptionSpecs> {
+export interface StrategyDefinition<S extends OptionSchemas> {
   /** The name in configuration files: `kubernetes-dns`. */
   readonly name: string;
   /** The options, by their camelCase names. */
@@ -13,10 +20,12 @@ export interface StrategyDefinition<S extends OptionSpecs> {
 }
 
 /** Creates strategies of one kind. */
-export interface StrategyFactory<S extends OptionSpecs = OptionSpecs> {
+export interface StrategyFactory<S extends OptionSchemas = OptionSpecs> {
   /** @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
   (options: OptionsInput<S>): Strategy;
   readonly strategyName: string;
+  /** The options of its definition. */
+  readonly options?: OptionSchemas;
   /** Whether an option has this name, in any spelling. */
   accepts(option: string): boolean;
   /**
@@ -27,13 +36,13 @@ export interface StrategyFactory<S extends OptionSpecs = OptionSpecs> {
 }
 
 /**
- * Defines a strategy with checked options: an unknown name, a missing or a wrong value is an error that names the option.
+ * Defines a strategy whose options are schemas of valibot: an unknown name, a missing or a wrong value is an error that names the option.
  *
  * @example
  * ```ts
  * const inventory = defineStrategy({
  *   name: "inventory",
- *   options: { url: option.text(), pollingInterval: option.milliseconds({ default: 5000 }) },
+ *   options: { url: v.string(), pollingInterval: v.optional(v.number(), 5000) },
  *   create: ({ url, pollingInterval }) => pollingStrategy({
  *     intervalMs: pollingInterval,
  *     discover: async (signal) => ({ nodes: (await (await fetch(url, { signal })).json()) as string[] }),
@@ -42,7 +51,7 @@ export interface StrategyFactory<S extends OptionSpecs = OptionSpecs> {
  * const strategy = inventory({ url: "http://10.0.0.9/nodes" });
  * ```
  */
-export function defineStrategy<const S extends OptionSpecs>(
+export function defineStrategy<const S extends OptionSchemas>(
   definition: StrategyDefinition<S>,
 ): StrategyFactory<S> {
   const { name: strategyName, options: specs, create } = definition;
@@ -50,5 +59,10 @@ export function defineStrategy<const S extends OptionSpecs>(
     withEpmdNames(create(readOptions(strategyName, specs, given)));
   const make = (given: OptionsInput<S>): Strategy => from(given as Readonly<Record<string, unknown>>);
   const names = optionNames(specs);
-  return Object.assign(make, { strategyName, accepts: (option: string) => names.has(option), from });
+  return Object.assign(make, {
+    strategyName,
+    options: specs,
+    accepts: (option: string) => names.has(option),
+    from,
+  });
 }

@@ -1,7 +1,7 @@
 import { nearest } from "@isthmus/wire";
 import type { TopologySpecification } from "./cluster/specification.ts";
 import { strategiesError } from "./errors.ts";
-import { option } from "./options.ts";
+import { accepted, whole } from "./schemas.ts";
 
 /** Environment variables, as `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -45,7 +45,7 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
   if (kind === "gossip") config["multicast_addr"] = OLD_GROUP;
   for (const [name, owner, key, type] of given) {
     if (owner !== kind) continue;
-    const value = type === "integer" ? INTEGER.parse(env[name]) : env[name];
+    const value = type === "integer" ? accepted(INTEGER, env[name]) : env[name];
     if (value === undefined) throw invalid(name, "must be a whole number.");
     config[key] = value;
   }
@@ -63,7 +63,7 @@ function checkNames(env: Environment): void {
   }
 }
 
-const INTEGER = option.integer({ min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER });
+const INTEGER = whole(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER);
 
 function isSet(value: string | undefined): value is string {
   return value !== undefined && value !== "";

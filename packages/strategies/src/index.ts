@@ -34,7 +34,8 @@ export type {
   TopologyListener,
 } from "./events.ts";
 export { nodeName, nodeNames } from "./node-names.ts";
-export { type OptionKind, type OptionSpecs, type OptionsInput, type OptionsOf, option } from "./options.ts";
+export { type OptionKind, type OptionSpecs, option } from "./option-kinds.ts";
+export type { OptionSchemas, OptionsInput, OptionsOf } from "./options.ts";
 export {
   type PollAnswer,
   type Polling,

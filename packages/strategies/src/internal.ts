@@ -2,6 +2,12 @@
  * What only the other Isthmus packages use. It may change in any release.
  * @module @isthmus/strategies/internal
  */
+
+export { GUARD_OPTIONS, REMOVAL_OPTIONS } from "./cluster/removal-options.ts";
 export { STRATEGIES_ERRORS } from "./errors.ts";
 export { STRATEGIES_LOG } from "./log-messages.ts";
+export { schemaOf } from "./option-kinds.ts";
+export { optionNames, snakeCase } from "./options.ts";
 export { type DatabaseOptions, databaseConfig } from "./postgres/database.ts";
+export { STRATEGY_MODULES } from "./registry.ts";
+export type { OptionFacts, Schema } from "./schemas.ts";

@@ -1,7 +1,8 @@
 import { isIPv6, SocketAddress } from "node:net";
 import { isNodeName, type Logger, silentLogger } from "@isthmus/wire";
+import * as v from "valibot";
 import { strategiesError } from "./errors.ts";
-import { option } from "./options.ts";
+import { about, list, parsed, text } from "./schemas.ts";
 
 /**
  * The name of the node `basename` at an address or host name: `app@10.0.0.5`, `app@fd00::1`. IPv6 addresses have no
@@ -43,17 +44,22 @@ export type NamePattern = string | RegExp;
 
 const MAX_PATTERN_LENGTH = 255;
 
-/** An option with a list of patterns, one of which a name must match. */
-export const namePatterns = option.optional(
-  option.list(
-    option.any<NamePattern>("a pattern, in which * matches any characters", (value) =>
-      value instanceof RegExp ||
-      (typeof value === "string" && value !== "" && value.length <= MAX_PATTERN_LENGTH)
-        ? value
-        : undefined,
-    ),
+/** A list of patterns, one of which a name must match. */
+export const namePatterns = list(
+  parsed<NamePattern>("a pattern, in which * matches any characters", (value) =>
+    value instanceof RegExp ||
+    (typeof value === "string" && value !== "" && value.length <= MAX_PATTERN_LENGTH)
+      ? value
+      : undefined,
   ),
 );
+
+/** What the option `node_basename` means. */
+export const BASENAME =
+  "The part of the node names before `@`; `shop-*` and `shop,web` ask the epmd of each host.";
+
+/** The option `node_basename` where it may be missing. */
+export const ownBasename = about(`${BASENAME} Default: that of the own node.`, v.optional(text));
 
 /** Whether one of `patterns` matches. Without patterns every name does. */
 export function matchesAny(name: string, patterns: readonly NamePattern[] | undefined): boolean {

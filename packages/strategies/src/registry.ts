@@ -47,6 +47,11 @@ const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: stri
 /** The names of this package's strategies. */
 export const STRATEGY_NAMES: readonly string[] = Object.keys(STRATEGIES);
 
+/** The names that each strategy has in libcluster and other programs. */
+export const STRATEGY_MODULES: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries(STRATEGIES).map(([name, [, ...modules]]) => [name, modules]),
+);
+
 /**
  * Loads a strategy by its name, or by its module name in libcluster or another program, with or without the prefix
  * `Elixir.`. `_` and `-` are the same.

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { matchesAny, type NamePattern, namePatterns } from "../src/node-names.ts";
+import { accepted } from "../src/schemas.ts";
 
 const matches = (pattern: NamePattern, name: string): boolean => matchesAny(name, [pattern]);
 
@@ -48,11 +49,11 @@ describe("a pattern", () => {
   });
 
   it.each(["", "x".repeat(256), 7, null, {}])("cannot be %j", (value) => {
-    expect(namePatterns.parse([value])).toBeUndefined();
+    expect(accepted(namePatterns, [value])).toBeUndefined();
   });
 
   it("is one of several, and without patterns every name matches", () => {
-    const patterns = namePatterns.parse(["a*", /^b/]);
+    const patterns = accepted(namePatterns, ["a*", /^b/]);
     expect([matchesAny("a1", patterns), matchesAny("b1", patterns), matchesAny("c1", patterns)]).toEqual([
       true,
       true,

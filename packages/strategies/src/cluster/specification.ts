@@ -1,12 +1,14 @@
+import * as v from "valibot";
 import type { StrategyFactory } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
 import { isObject, type JsonObject } from "../json.ts";
-import { option, readOptions } from "../options.ts";
+import { readOptions, snakeCase } from "../options.ts";
 import { loadStrategy } from "../registry.ts";
+import { anyMap, parsed } from "../schemas.ts";
 import type { ClusterHooks, Strategy } from "../strategy.ts";
 import { type RemovalOptions, removalRules } from "../topology.ts";
+import { GUARD_OPTIONS, REMOVAL_OPTIONS } from "./removal-options.ts";
 import type { TopologySettings } from "./running-topology.ts";
-import type { Removal } from "./wanted-nodes.ts";
 
 /**
  * One topology, in the shape of libcluster. In files names may also be written in snake_case, and numbers as text.
@@ -30,26 +32,15 @@ export interface ParsedTopology {
   readonly hooks: ClusterHooks | undefined;
 }
 
-const readMap = (value: unknown): JsonObject | undefined => (isObject(value) ? value : undefined);
-
 const KEYS = {
-  strategy: option.any("the name of a strategy, a strategy, or a function that creates one", readStrategy, {
+  strategy: {
+    ...parsed("the name of a strategy, a strategy, or a function that creates one", readStrategy),
     secret: true,
-  }),
-  config: option.any("a map of options", readMap, { default: {}, secret: true }),
-  removal: option.optional(
-    option.any('"when_lost", "immediately", "never" or a map with grace_ms', readRemoval),
-  ),
-  guard: option.optional(option.any("a map of options", readMap)),
-  compat: option.boolean({ default: false }),
-  hooks: option.optional(option.any("hooks with self, connect, disconnect and listNodes", readHooks)),
-};
-
-const GUARD_KEYS = {
-  minimumNodes: option.optional(option.integer({ min: 0, max: 1_000_000 })),
-  maximumRemovalFraction: option.optional(option.any("a number from 0 to 1", readFraction)),
-  confirmations: option.optional(option.integer({ min: 1, max: 1000 })),
-  confirmMs: option.optional(option.milliseconds({})),
+  },
+  config: { ...v.optional(anyMap, {}), secret: true },
+  ...REMOVAL_OPTIONS,
+  guard: v.optional(anyMap),
+  hooks: v.optional(parsed("hooks with self, connect, disconnect and listNodes", readHooks)),
 };
 
 /**
@@ -66,10 +57,14 @@ export async function readTopology(
   if (!isObject(specification))
     throw invalid(name, `The topology ${name} is no map. Write a map with strategy.`);
   const { compat = compatDefault } = specification;
-  const given = readOptions(what, KEYS, { ...specification, compat });
+  const given = readOptions(what, KEYS, {
+    ...specification,
+    compat,
+    removal: snakeCased(specification.removal),
+  });
   const { strategy, config, removal, hooks } = given;
   const { create, repeatable } = strategySource(name, strategy, config);
-  const guard = given.guard && readOptions(`guard of ${what}`, GUARD_KEYS, given.guard);
+  const guard = given.guard && readOptions(`guard of ${what}`, GUARD_OPTIONS, given.guard);
   const settings = {
     strategy: await create(),
     recreate: repeatable ? create : undefined,
@@ -119,16 +114,10 @@ function hasFunctions(value: unknown, names: readonly string[]): value is JsonOb
   return isObject(value) && names.every((name) => typeof value[name] === "function");
 }
 
-function readRemoval(value: unknown): Removal | undefined {
-  if (value === "when_lost" || value === "immediately" || value === "never") return value;
-  if (!isObject(value) || Object.keys(value).length !== 1) return undefined;
-  const graceMs = option.milliseconds({ min: 0 }).parse(value["graceMs"] ?? value["grace_ms"]);
-  return graceMs === undefined ? undefined : { graceMs };
-}
-
-function readFraction(value: unknown): number | undefined {
-  const n = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
-  return typeof n === "number" && n >= 0 && n <= 1 ? n : undefined;
+/** `{ graceMs }` as files have it. */
+function snakeCased(value: unknown): unknown {
+  if (!isObject(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [snakeCase(key), one]));
 }
 
 function withoutUndefined<T extends object>(value: T): { [K in keyof T]?: Exclude<T[K], undefined> } {

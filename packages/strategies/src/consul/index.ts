@@ -9,11 +9,13 @@
  * @packageDocumentation
  */
 
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { isObject } from "../json.ts";
-import { type OptionsInput, type OptionsOf, option, readOptions } from "../options.ts";
+import { type OptionsInput, type OptionsOf, readOptions } from "../options.ts";
 import type { Polling } from "../polling-strategy.ts";
+import { about, flag, list, milliseconds, parsed, pollingInterval, port, text } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 import { MergedNodes } from "./merged-nodes.ts";
 import { watchMultisite } from "./multisite.ts";
@@ -25,10 +27,10 @@ export { askConsul, type ConsulAccess, type ConsulAnswer, type ConsulRequest } f
 export type { ListUsing, ServiceOption } from "./sources.ts";
 
 const REGISTER_OPTIONS = {
-  address: option.optional(option.text()),
-  port: option.optional(option.integer({ min: 1, max: 65_535 })),
-  tags: option.list(option.text(), { default: [] }),
-  ttl: option.milliseconds({ default: 15_000, min: 1000 }),
+  address: v.optional(text),
+  port: v.optional(port),
+  tags: v.optional(list(text), []),
+  ttl: v.optional(milliseconds(1000), 15_000),
 };
 
 /** Options for registering our own node. */
@@ -36,16 +38,23 @@ export type ConsulRegisterOptions = OptionsInput<typeof REGISTER_OPTIONS>;
 
 const OPTIONS = {
   ...SOURCE_OPTIONS,
-  listUsing: option.list(option.any<ListUsing>("a word or an object with one key", listUsing), {
-    default: ["health"],
-  }),
-  pollingInterval: option.milliseconds({ default: 5000 }),
-  waitTime: option.milliseconds({ default: 60_000, min: 0, max: 600_000 }),
-  emptyIsValid: option.boolean({ default: false }),
-  register: option.any("true, false, or an object", readRegister, { default: false }),
+  listUsing: about(
+    "What is asked: `health`, `catalog`, `agent` or `multisite`, each also with options of its own: `health: { dc: eu }`, `multisite: { datacenters: all, endpoints: [health] }`. `datacenters` can be a list.",
+    v.optional(list(parsed<ListUsing>("a word or an object with one key", listUsing)), ["health"]),
+  ),
+  pollingInterval: pollingInterval(),
+  waitTime: about(
+    "Longest blocking query, in milliseconds; `0`: none.",
+    v.optional(milliseconds(0, 600_000), 60_000),
+  ),
+  emptyIsValid: about("Whether the last instance may disappear.", v.optional(flag, false)),
+  register: about(
+    "`true`, or `{ address, port, tags, ttl }`: registers the own node until discovery stops. Others find it as `BASENAME@ADDRESS`, so that must be its name. Needs `service:write`.",
+    v.optional(parsed("true, false, or an object", readRegister), false),
+  ),
 };
 
-/** Options of {@link consul}; docs/discovery.md of the repository describes them. */
+/** Options of {@link consul}. */
 export type ConsulOptions = OptionsInput<typeof OPTIONS>;
 
 /** The nodes of a service in Consul, as libcluster_consul's `Cluster.Strategy.Consul`, followed with blocking queries. */
@@ -90,8 +99,8 @@ function registrationOptions(options: OptionsOf<typeof OPTIONS>): RegistrationOp
     throw optionInvalid("consul", "register", "register of consul needs the name of a service. Set service.");
   }
   const own = given === true ? {} : given;
-  const { address, port, tags, ttl } = readOptions("consul (register)", REGISTER_OPTIONS, own);
-  return { access: access(options), service: name, address, port, tags, ttlMs: ttl };
+  const { ttl, ...rest } = readOptions("consul (register)", REGISTER_OPTIONS, own);
+  return { access: access(options), service: name, ...rest, ttlMs: ttl };
 }
 
 function readRegister(value: unknown): boolean | ConsulRegisterOptions | undefined {

@@ -1,8 +1,10 @@
 import { readFileSync } from "node:fs";
+import * as v from "valibot";
 import { optionInvalid } from "../errors.ts";
 import { isObject } from "../json.ts";
-import { nodeName } from "../node-names.ts";
-import { type OptionSpecs, type OptionsOf, option, readOptions } from "../options.ts";
+import { nodeName, ownBasename } from "../node-names.ts";
+import { type OptionsOf, readOptions } from "../options.ts";
+import { about, flag, list, oneOf, parsed, text } from "../schemas.ts";
 import type { ConsulAccess } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
 import type { MultisiteLookup } from "./multisite.ts";
@@ -18,23 +20,44 @@ export type ListUsing = string | Readonly<Record<string, Readonly<Record<string,
 
 /** The options that each source can override. */
 export const SOURCE_OPTIONS = {
-  baseUrl: option.optional(option.text()),
-  accessToken: option.optional(option.text({ secret: true })),
-  service: option.optional(option.any<ServiceOption>("a name, or an object with name or id", readService)),
-  dc: option.optional(option.text()),
-  filter: option.optional(option.text()),
-  passing: option.optional(option.boolean()),
-  expected: option.optional(option.oneOf(["ip", "host"])),
-  nodeBasename: option.optional(option.text()),
-  caFile: option.optional(option.text()),
-  disableVerifySsl: option.optional(option.boolean({ aliases: ["disable_verify_ssl?"] })),
-} satisfies OptionSpecs;
+  service: about(
+    "The name of the service; for `agent` also `{ id }`. Required, here or in `list_using`.",
+    v.optional(parsed<ServiceOption>("a name, or an object with name or id", readService)),
+  ),
+  nodeBasename: ownBasename,
+  baseUrl: about(
+    "Consul. `CONSUL_HTTP_SSL=true` makes an address without a scheme `https`. Default: `CONSUL_HTTP_ADDR`, or `http://localhost:8500`.",
+    v.optional(text),
+  ),
+  accessToken: about(
+    "Needs `service:read` and `node:read`. Default: `CONSUL_HTTP_TOKEN`.",
+    v.optional(text),
+    { secret: true },
+  ),
+  dc: about("The datacenter. Default: the agent's.", v.optional(text)),
+  filter: about(
+    'An expression: `"live" in Service.Tags` for `health`, `"live" in Tags` for `agent`.',
+    v.optional(text),
+  ),
+  passing: about(
+    "`true`: only instances without a failing check; for `health` and `agent`.",
+    v.optional(flag),
+  ),
+  expected: about(
+    "`host`: names have the name of the Consul node; for `health` and `catalog`. Default: `ip`.",
+    v.optional(oneOf(["ip", "host"])),
+  ),
+  caFile: about("Certificates to trust, PEM. Default: `CONSUL_CACERT`.", v.optional(text)),
+  disableVerifySsl: about("`true`: accepts any certificate.", v.optional(flag), {
+    aliases: ["disable_verify_ssl?"],
+  }),
+};
 
 const MULTISITE_OPTIONS = {
   ...SOURCE_OPTIONS,
-  datacenters: option.list(option.text(), { default: ["all"] }),
-  endpoints: option.list(option.any<ListUsing>("a word or an object", listUsing)),
-} satisfies OptionSpecs;
+  datacenters: v.optional(list(text), ["all"]),
+  endpoints: list(parsed<ListUsing>("a word or an object", listUsing)),
+};
 
 /** Undefined options have the default of the environment or of Consul. */
 export type SourceOptions = OptionsOf<typeof SOURCE_OPTIONS>;

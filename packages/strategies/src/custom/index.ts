@@ -1,9 +1,23 @@
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { httpText } from "../http/http-client.ts";
-import { isObject, type JsonObject } from "../json.ts";
-import { type OptionsInput, type OptionsOf, option } from "../options.ts";
+import { BASENAME } from "../node-names.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import {
+  about,
+  anyMap,
+  flag,
+  fn,
+  httpUrl,
+  list,
+  milliseconds,
+  pollingInterval,
+  text,
+  textMap,
+  whole,
+} from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 import { runCommand } from "./command.ts";
 import { lazyStrategy, loadModule } from "./module.ts";
@@ -14,49 +28,41 @@ export type { CustomModuleContext } from "./module.ts";
 /** Returns the names of the nodes, or hosts with `nodeBasename`. An error is a failed discovery. */
 export type CustomDiscover = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
-type Headers = Readonly<Record<string, string>>;
-
-const readHeaders = (value: unknown): Headers | undefined =>
-  isObject(value) && Object.values(value).every((one) => typeof one === "string")
-    ? (value as Headers)
-    : undefined;
-
 const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
-  /** A function that returns the names. */
-  discover: option.optional(option.fn<CustomDiscover>()),
-  /** Path or `file:` URL of a module whose default export is a strategy, or a function that returns the names. */
-  module: option.optional(option.text()),
-  /** Options for the module. */
-  options: option.any<JsonObject>("a map of options", (value) => (isObject(value) ? value : undefined), {
-    default: {},
-  }),
-  /** A program and its arguments, which prints the names. With `shell` one text. */
-  command: option.optional({ ...option.list(option.text()), secret: true }),
-  /** Where the names or hosts are in a JSON answer: `devices.*.addresses.0`. @default the whole answer is their list */
-  path: option.optional(option.text()),
-  /** Whether to run `command` with `/bin/sh`. @default false */
-  shell: option.boolean({ default: false }),
-  /** A file with the names. */
-  file: option.optional(option.text()),
-  /** An HTTP service that returns the names. */
-  url: option.optional(option.url({ query: true, secret: true })),
-  /** Header fields of the requests to `url`. */
-  headers: option.any<Headers>("a map of header fields with text", readHeaders, {
-    default: {},
+  url: about(
+    "An HTTP service that returns the names with status 2xx. Redirects are not followed.",
+    v.optional(httpUrl(true)),
+    { secret: true },
+  ),
+  headers: about("Header fields of the requests to `url`.", v.optional(textMap, {}), { secret: true }),
+  caFile: about("Certificates to trust at `url` instead of the system's, PEM.", v.optional(text)),
+  command: about("A program that prints the names, and its arguments, as a list.", v.optional(list(text)), {
     secret: true,
   }),
-  /** File with the certificates to trust at `url` instead of the system's, PEM. */
-  caFile: option.optional(option.text()),
-  /** Prefix of names without `@`, which are hosts then. */
-  nodeBasename: option.optional(option.text()),
-  /** Between two rounds. Milliseconds. @default 5000 */
-  pollingInterval: option.milliseconds({ default: 5000 }),
-  /** Longest round; then a command is killed. Milliseconds. @default 15000 */
-  timeout: option.milliseconds({ default: 15_000 }),
-  /** Longest answer of `command` or `url`. Bytes. @default 1 MiB */
-  maxBytes: option.integer({ min: 1, max: 64 * 1024 * 1024, default: 1024 * 1024 }),
+  shell: about("`true`: `command` is one text for `/bin/sh`.", v.optional(flag, false)),
+  file: about("A file with the names. Replace it instead of writing to it.", v.optional(text)),
+  module: about(
+    "Path or `file:` URL of JavaScript whose default export is a strategy, or a function that returns the names.",
+    v.optional(text),
+  ),
+  options: about("Options for `module`.", v.optional(anyMap, {})),
+  discover: about("In programs: a function that returns the names.", v.optional(fn<CustomDiscover>())),
+  path: about(
+    "Where the names or hosts are in a JSON answer: keys with dots between them, `*` for every item. Default: the answer is their list.",
+    v.optional(text),
+  ),
+  nodeBasename: about(`${BASENAME} With it, names without \`@\` are hosts.`, v.optional(text)),
+  pollingInterval: pollingInterval(),
+  timeout: about(
+    "Longest round, in milliseconds; then a command is killed.",
+    v.optional(milliseconds(), 15_000),
+  ),
+  maxBytes: about(
+    "Longest answer of `command` or `url`.",
+    v.optional(whole(1, 64 * 1024 * 1024), 1024 * 1024),
+  ),
 };
 
 type Options = OptionsOf<typeof OPTIONS>;
@@ -128,9 +134,9 @@ function fromModule(path: string, given: Options): Strategy {
   });
 }
 
-function poller({ pollingInterval, timeout }: Options, readNames: ReadNames): Strategy {
+function poller({ pollingInterval: intervalMs, timeout }: Options, readNames: ReadNames): Strategy {
   return pollingStrategy({
-    intervalMs: pollingInterval,
+    intervalMs,
     timeoutMs: timeout,
     discover: async (signal) => ({ nodes: await readNames(signal) }),
   });

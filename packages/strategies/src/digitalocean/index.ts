@@ -1,32 +1,45 @@
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { isObject } from "../json.ts";
-import { nodeName, nodeNames } from "../node-names.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import {
+  about,
+  accepted,
+  flag,
+  httpUrl,
+  milliseconds,
+  oneOf,
+  parsed,
+  pollingInterval,
+  port,
+  text,
+  whole,
+} from "../schemas.ts";
 import { listDroplets } from "./droplet-api.ts";
 import { type HealthCheck, HealthChecks } from "./health.ts";
 
 const OPTIONS = {
-  /** An access token that may read droplets. */
-  token: option.text({ secret: true }),
-  /** Only droplets with this tag. */
-  tagName: option.optional(option.text()),
-  /** Only droplets with this name. */
-  name: option.optional(option.text()),
-  network: option.oneOf(["private", "public"], { default: "private" }),
-  ipv6: option.boolean({ default: false }),
-  /** The part of the node names before `@`. @default each droplet's name */
-  nodeBasename: option.optional(option.text()),
-  /** `{ port, timeout, failures }`: only droplets that accept connections. */
-  healthCheck: option.optional(
-    option.any<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
+  token: about("Needs `droplet:read`, and `tag:read` for `tag_name`.", text, { secret: true }),
+  tagName: about("Only droplets with this tag.", v.optional(text)),
+  name: about("Only droplets with this name.", v.optional(text)),
+  network: about(
+    "The address in names: `private` or `public`.",
+    v.optional(oneOf(["private", "public"]), "private"),
   ),
-  /** An account has 5,000 requests an hour, and each round needs two: enough for 40 nodes. */
-  pollingInterval: option.milliseconds({ default: 60_000, min: 100 }),
-  baseUrl: option.url({ default: "https://api.digitalocean.com" }),
-  /** For each page. Milliseconds. */
-  timeout: option.milliseconds({ default: 10_000, max: 30_000 }),
+  ipv6: about("`true`: the IPv6 address, which is `public`.", v.optional(flag, false)),
+  nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(text)),
+  healthCheck: about(
+    "`{ port: 4369, timeout: 500, failures: 3 }`: only droplets that accept connections have a node.",
+    v.optional(
+      parsed<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
+    ),
+  ),
+  // an account has 5,000 requests an hour, and each round needs two: enough for 40 nodes
+  pollingInterval: pollingInterval(60_000, 100),
+  baseUrl: about("The API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
+  timeout: about("Milliseconds for each page.", v.optional(milliseconds(1, 30_000), 10_000)),
 };
 
 /** Options of {@link digitalocean}. */
@@ -70,13 +83,10 @@ export const digitalocean = defineStrategy({
 function readHealthCheck(value: unknown): HealthCheck | undefined {
   const isList = Array.isArray(value) && /^:?tcp$/.test(String(value[0]));
   const given: unknown = isList ? Object.assign({}, ...value.slice(1)) : value;
-  if (!isObject(given)) return undefined;
-  const { port, timeout = 500, failures = 3, ...rest } = given;
-  const check = {
-    port: option.integer({ min: 1, max: 65_535 }).parse(port),
-    timeout: option.milliseconds({ max: 30_000 }).parse(timeout),
-    failures: option.integer({ min: 1, max: 100 }).parse(failures),
+  const keys = {
+    port,
+    timeout: v.optional(milliseconds(1, 30_000), 500),
+    failures: v.optional(whole(1, 100), 3),
   };
-  const isValid = Object.keys(rest).length === 0 && !Object.values(check).includes(undefined);
-  return isValid ? (check as HealthCheck) : undefined;
+  return accepted(v.strictObject(keys), given);
 }

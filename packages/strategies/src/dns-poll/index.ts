@@ -1,8 +1,11 @@
 import { isDomainName } from "@isthmus/epmd-client/internal";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, type NodeSource, recordTypes } from "../dns/strategy.ts";
 import { isObject } from "../json.ts";
-import { type OptionsInput, type OptionsOf, option } from "../options.ts";
+import { ownBasename } from "../node-names.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
+import { about, flag, oneOf, parsed } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 
 export type { HostsFunction } from "../dns/hosts.ts";
@@ -12,16 +15,24 @@ export type DnsPollQuery = string | { readonly query: string; readonly basename:
 
 const TYPES = ["a", "aaaa", "srv"] as const;
 
+const search = (byDefault: boolean) =>
+  about(
+    "Whether to use the search list of `resolv.conf`, which short names need.",
+    v.optional(flag, byDefault),
+  );
+
 const OPTIONS = {
-  /** The names to look up. Each can have a basename of its own. */
-  query: option.any("a domain name, or a list of names or of { query, basename }", readQueries),
-  /** The part of the node names before `@`, for queries without a basename. @default that of our own node */
-  nodeBasename: option.optional(option.text({ aliases: ["node_sname"] })),
+  query: about(
+    "A name, several with commas, or a list of names and of `{ query, basename }`.",
+    parsed("a domain name, or a list of names or of { query, basename }", readQueries),
+  ),
+  nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
-  /** What follows the `@` for a SRV record: the addresses of its target, or its name. */
-  srvHost: option.oneOf(["addresses", "name"], { default: "addresses" }),
-  /** Whether to use the search list of `resolv.conf`. */
-  search: option.boolean({ default: false }),
+  srvHost: about(
+    "What follows the `@` for a SRV record: the `addresses` of its target, or its `name`.",
+    v.optional(oneOf(["addresses", "name"]), "addresses"),
+  ),
+  search: search(false),
   ...DNS_OPTIONS,
 };
 
@@ -36,8 +47,8 @@ export const dnsCluster = defineStrategy({
   name: "dns-cluster",
   options: {
     ...OPTIONS,
-    resourceTypes: { ...recordTypes(TYPES, TYPES), aliases: ["dns_rr_types"] },
-    search: option.boolean({ default: true }),
+    resourceTypes: Object.assign(recordTypes(TYPES, TYPES), { aliases: ["dns_rr_types"] }),
+    search: search(true),
   },
   create,
 });

@@ -1,30 +1,51 @@
 import { isDomainName } from "@isthmus/epmd-client/internal";
 import { parseNodeName } from "@isthmus/wire";
+import * as v from "valibot";
 import { nodeName, nodeNames } from "../node-names.ts";
-import { type OptionsOf, option } from "../options.ts";
+import type { OptionsOf } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import {
+  about,
+  accepted,
+  flag,
+  fn,
+  list,
+  milliseconds,
+  oneOf,
+  parsed,
+  pollingInterval,
+  whole,
+} from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 import { HostFinder, type HostSource, type HostsFunction } from "./hosts.ts";
 import { type DnsRecordType, dnsResolver, parseServerAddress } from "./resolver.ts";
 
-const serverAddress = option.any<string>("an IP address such as 10.0.0.10:53 or [fd00::10]:53", (value) =>
+const serverAddress = parsed<string>("an IP address such as 10.0.0.10:53 or [fd00::10]:53", (value) =>
   typeof value === "string" && parseServerAddress(value) !== undefined ? value : undefined,
 );
 
 /** A name that can be looked up. */
-export const domainName = option.any<string>("a domain name", (value) =>
+export const domainName = parsed<string>("a domain name", (value) =>
   typeof value === "string" && isDomainName(value) ? value : undefined,
 );
 
 /** The options that all DNS strategies have. */
 export const DNS_OPTIONS = {
-  pollingInterval: option.milliseconds({ default: 5000, min: 100, aliases: ["poll_interval", "interval"] }),
-  /** Replaces the resolver. */
-  resolver: option.optional(option.fn<HostsFunction>()),
-  servers: option.optional(option.list(serverAddress)),
-  timeout: option.optional(option.milliseconds({ max: 10_000 })),
-  attempts: option.optional(option.integer({ min: 1, max: 5 })),
-  emptyIsValid: option.boolean({ default: false }),
+  pollingInterval: pollingInterval(5000, 100, { aliases: ["poll_interval", "interval"] }),
+  servers: about(
+    "Name servers: `10.0.0.10`, `10.0.0.10:53`, `[fd00::10]:53`. Default: those of `resolv.conf`.",
+    v.optional(list(serverAddress)),
+  ),
+  timeout: about(
+    "Milliseconds for the answer of one server. Default: `2000`.",
+    v.optional(milliseconds(1, 10_000)),
+  ),
+  attempts: about("Rounds of all servers. Default: `3`.", v.optional(whole(1, 5))),
+  emptyIsValid: about("`true`: a name without records is no failure.", v.optional(flag, false)),
+  resolver: about(
+    "In programs: a function `(name, { types, signal }) => hosts` that replaces the resolver.",
+    v.optional(fn<HostsFunction>()),
+  ),
 };
 
 /** The record types to look up, in lower case or as Elixir's atoms. */
@@ -32,12 +53,15 @@ export function recordTypes<const W extends "a" | "aaaa" | "srv">(
   choice: readonly W[],
   fallback: readonly W[],
 ) {
-  const types = option.list(option.oneOf(choice));
+  const types = list(oneOf(choice));
   const parse = (value: unknown): readonly W[] | undefined => {
-    const parsed = types.parse(value);
-    return parsed?.length === 0 ? undefined : parsed;
+    const given = accepted(types, value);
+    return given?.length === 0 ? undefined : given;
   };
-  return option.any(`a list with one or more of ${choice.join(", ")}`, parse, { default: fallback });
+  return about(
+    `The records to ask for, of ${choice.join(", ")}. A host with both families appears twice: choose that of the node names.`,
+    v.optional(parsed(`a list with one or more of ${choice.join(", ")}`, parse), fallback),
+  );
 }
 
 /** A name whose hosts have nodes with one basename. */
@@ -62,13 +86,20 @@ export function dnsStrategy(
     ...source,
     types: [...new Set(source.types)].map((type) => type.toUpperCase() as DnsRecordType),
   }));
-  const { resolver, emptyIsValid, pollingInterval, servers, timeout: timeoutMs, attempts } = options;
+  const {
+    resolver,
+    emptyIsValid,
+    pollingInterval: intervalMs,
+    servers,
+    timeout: timeoutMs,
+    attempts,
+  } = options;
   const lookup = resolver ?? dnsResolver({ servers, timeoutMs, attempts });
   return pollingStrategy(({ self, logger, clock, compat }) => {
     const own = parseNodeName(self).name;
     const finder = new HostFinder({ lookup, emptyIsValid, compat, logger, clock });
     return {
-      intervalMs: pollingInterval,
+      intervalMs,
       async discover(signal) {
         const hosts = await finder.find(sources, signal);
         const nodes = sources.flatMap(({ basename = own }, i) => nodeNames(basename, hosts[i]!, logger));

@@ -9,11 +9,13 @@
  * @packageDocumentation
  */
 import { isNodeName, type Logger } from "@isthmus/wire";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { isObject } from "../json.ts";
-import { nodeName, nodeNames } from "../node-names.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import { about, fn, httpUrl, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 import { ec2Api } from "./ec2-api.ts";
 import { Ec2Discovery, type Ec2Filters, type TagValue } from "./ec2-discovery.ts";
@@ -25,21 +27,38 @@ export type { Ec2Filters, TagValue } from "./ec2-discovery.ts";
 export type IpToNodename = (addresses: readonly string[], nodeBasename: string) => readonly string[];
 
 const OPTIONS = {
-  tagName: option.text({ aliases: ["ec2_tagname"] }),
-  tagValue: option.optional(
-    option.any<TagValue>("text, a list of texts, or a function", readTagValue, { aliases: ["ec2_tagvalue"] }),
+  tagName: about("The tag of the instances.", text, { aliases: ["ec2_tagname"] }),
+  tagValue: about(
+    "Its value, or a list of values; `*` and `?` are wildcards. In programs also a function. Default: that of the own instance.",
+    v.optional(parsed<TagValue>("text, a list of texts, or a function", readTagValue)),
+    { aliases: ["ec2_tagvalue"] },
   ),
-  nodeBasename: option.text({ default: "app", aliases: ["app_prefix"] }),
-  ipType: option.oneOf(["private", "public", "ipv6"], { default: "private" }),
-  ipToNodename: option.optional(option.fn<IpToNodename>()),
-  filters: option.any("filter names, each with text or a list of texts", readFilters, { default: {} }),
-  region: option.optional(option.text()),
-  endpoint: option.optional(option.url()),
-  metadataEndpoint: option.optional(option.url()),
-  pollingInterval: option.milliseconds({ default: 5000 }),
+  nodeBasename: about(BASENAME, v.optional(text, "app"), { aliases: ["app_prefix"] }),
+  ipType: about(
+    "The address in names: `private`, `public` or `ipv6`.",
+    v.optional(oneOf(["private", "public", "ipv6"]), "private"),
+  ),
+  ipToNodename: about(
+    "In programs: a function that makes names of addresses and basename.",
+    v.optional(fn<IpToNodename>()),
+  ),
+  filters: about(
+    'More filters: `{ vpc-id: vpc-1, "tag:stage": [live, canary] }`.',
+    v.optional(parsed("filter names, each with text or a list of texts", readFilters), {}),
+  ),
+  region: about(
+    "Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or that of the own instance.",
+    v.optional(text),
+  ),
+  endpoint: about("Another URL of the API, such as a VPC endpoint.", v.optional(httpUrl())),
+  metadataEndpoint: about(
+    "For region and tag value; for credentials the SDK reads only the variable. From a container it needs a hop limit of 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
+    v.optional(httpUrl()),
+  ),
+  pollingInterval: pollingInterval(),
 };
 
-/** Options of {@link ec2}; docs/discovery.md of the repository describes them. */
+/** Options of {@link ec2}. */
 export type Ec2Options = OptionsInput<typeof OPTIONS>;
 
 /** Running EC2 instances with a tag, as libcluster_ec2's `ClusterEC2.Strategy.Tags`. */

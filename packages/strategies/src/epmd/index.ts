@@ -1,20 +1,16 @@
 import { isNodeName } from "@isthmus/wire";
 import { plainNodeName } from "@isthmus/wire/internal";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { type OptionsInput, option } from "../options.ts";
+import type { OptionsInput } from "../options.ts";
+import { about, list, orInfinity, text, whole } from "../schemas.ts";
 
 const OPTIONS = {
-  /** Full node names, `name@host`. */
-  hosts: option.list(option.text()),
-  /** Milliseconds, or `infinity`. Without effect: libcluster has it, but missing nodes are always dialed again here. */
-  timeout: option.any<number>(
-    "milliseconds, or infinity",
-    (value) =>
-      value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"
-        ? Number.POSITIVE_INFINITY
-        : option.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }).parse(value),
-    { default: Number.POSITIVE_INFINITY },
+  hosts: about("Full node names, `name@host`.", list(text)),
+  timeout: about(
+    "Without effect: libcluster has it, but missing nodes are always dialed again.",
+    v.optional(orInfinity(whole(0, Number.MAX_SAFE_INTEGER), Number.POSITIVE_INFINITY)),
   ),
 };
 

@@ -1,31 +1,26 @@
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { registeredNodes } from "../local-epmd/registered-nodes.ts";
-import { namePatterns } from "../node-names.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { REGISTERED_OPTIONS, registeredNodes } from "../local-epmd/registered-nodes.ts";
+import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import { about, milliseconds, orInfinity, text } from "../schemas.ts";
 import { hostsFilePaths, MAX_HOSTS, parseHostsFile, readFirst } from "./hosts-file.ts";
 import { HostsRound, PARALLEL_HOSTS } from "./hosts-round.ts";
 
 const DEFAULT_INTERVAL_MS = 5000;
 
 const OPTIONS = {
-  /** The file. @default the first `.hosts.erlang` in the working directory, the home, and the root of Erlang */
-  file: option.optional(option.text()),
-  /** Patterns such as `shop*`, one of which the part before `@` must match. @default all names */
-  names: namePatterns,
-  /** Between two rounds. Milliseconds; libcluster's default `infinity` means 5000. @default 5000 */
-  pollingInterval: option.any<number>(
-    "milliseconds, or infinity",
-    (value) =>
-      value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"
-        ? DEFAULT_INTERVAL_MS
-        : option.milliseconds({}).parse(value),
-    { default: DEFAULT_INTERVAL_MS, aliases: ["timeout"] },
+  file: about(
+    "Default: the first `.hosts.erlang` in the working directory, the home folder, or the root of Erlang.",
+    v.optional(text),
   ),
-  /** For the answer of a host's epmd. Milliseconds. @default 5000 */
-  hostTimeout: option.milliseconds({ default: 5000 }),
-  /** Port of every epmd. @default `ERL_EPMD_PORT` of the environment, or 4369 */
-  epmdPort: option.optional(option.integer({ min: 1, max: 65_535 })),
+  ...REGISTERED_OPTIONS,
+  pollingInterval: about(
+    "Milliseconds between two rounds; libcluster's `infinity` means the default.",
+    v.optional(orInfinity(milliseconds(), DEFAULT_INTERVAL_MS), DEFAULT_INTERVAL_MS),
+    { aliases: ["timeout"] },
+  ),
+  hostTimeout: about("Milliseconds for the answer of one epmd.", v.optional(milliseconds(), 5000)),
 };
 
 /** Options of {@link erlangHosts}. */

@@ -1,8 +1,10 @@
 import { isIP, isIPv6 } from "node:net";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { namePatterns } from "../node-names.ts";
-import { type OptionsInput, type OptionsOf, option } from "../options.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
+import { about, accepted, flag, milliseconds, parsed, port, text, whole } from "../schemas.ts";
 import { GossipRun } from "./gossip-run.ts";
 import type { GossipSocketOptions } from "./socket.ts";
 
@@ -12,46 +14,54 @@ const BROADCAST = "255.255.255.255";
 const DEFAULT_EXPIRY_MS = 60_000;
 
 /** Also the four numbers of an Erlang tuple. */
-const ipAddress = option.any<string>("an IP address", (value) => {
+const ipAddress = parsed<string>("an IP address", (value) => {
   const text = Array.isArray(value) ? value.join(".") : value;
   return typeof text === "string" && isIP(text) !== 0 ? text : undefined;
 });
 
 const OPTIONS = {
-  /** UDP port to send to and to receive on. @default 45892 */
-  port: option.integer({ min: 1, max: 65_535, default: 45_892 }),
-  /** Address to bind to. On Linux only the default receives multicast. @default all */
-  ifAddr: option.optional(ipAddress),
-  /** The multicast group, or the broadcast address with `broadcastOnly`. @default 233.252.1.32, or 255.255.255.255 */
-  multicastAddr: option.optional(ipAddress),
-  /** Our address on the interface to use; for IPv6 its name, as in `::%eth0`. @default chosen by the system */
-  multicastIf: option.optional(ipAddress),
-  /** Routers that heartbeats may pass, plus one. @default 1 */
-  multicastTtl: option.integer({ min: 0, max: 255, default: 1 }),
-  /** Whether programs on our own host receive our heartbeats. @default true */
-  multicastLoopback: option.boolean({ default: true }),
-  /** Broadcasts heartbeats, and joins no group. @default false */
-  broadcastOnly: option.boolean({ default: false }),
-  /** Encrypts heartbeats, and ignores those with another secret or none. */
-  secret: option.optional(option.text({ secret: true })),
-  /** `false` only listens: we dial others, and they do not dial us. @default true */
-  announce: option.boolean({ default: true }),
-  /** Longest time between two of our heartbeats; each is random. Milliseconds. @default 5000 */
-  heartbeatInterval: option.milliseconds({ default: 5000, min: 10 }),
-  /** Silence after which a node is removed, or `never`. Milliseconds. @default 60000; never with `compat` */
-  expiry: option.optional(
-    option.any<number | "never">("milliseconds, or never", (value) =>
-      value === "never" || value === "infinity" ? "never" : option.milliseconds({}).parse(value),
+  secret: about("Encrypts heartbeats (AES-256-CBC), and ignores all others.", v.optional(text), {
+    secret: true,
+  }),
+  allowedNodes: about(
+    "Patterns such as `app*@10.0.0.*`, one of which a node's name must match. Default: all names.",
+    v.optional(namePatterns),
+  ),
+  port: about("UDP port to send to and to receive on.", v.optional(port, 45_892)),
+  multicastAddr: about(
+    `The group; \`230.1.1.251\` for skycluster, and libcluster before 3.3. Default: \`${GROUP}\`; \`${BROADCAST}\` with \`broadcast_only\`.`,
+    v.optional(ipAddress),
+  ),
+  broadcastOnly: about("`true`: broadcasts heartbeats, and joins no group.", v.optional(flag, false)),
+  ifAddr: about(
+    "Address to bind to. On Linux only the default receives multicast. Default: all.",
+    v.optional(ipAddress),
+  ),
+  multicastIf: about(
+    "The own address on the interface to use; for IPv6 `::%eth0`. Default: the system's choice.",
+    v.optional(ipAddress),
+  ),
+  multicastTtl: about("Routers that heartbeats may pass, plus one.", v.optional(whole(0, 255), 1)),
+  multicastLoopback: about("Whether this host receives the heartbeats.", v.optional(flag, true)),
+  announce: about("`false`: only listens.", v.optional(flag, true)),
+  heartbeatInterval: about(
+    "Longest pause between heartbeats, in milliseconds.",
+    v.optional(milliseconds(10), 5000),
+  ),
+  expiry: about(
+    "Milliseconds of silence after which a node is no longer named, or `never`. Default: `60000`; `never` with `compat`.",
+    v.optional(
+      parsed<number | "never">("milliseconds, or never", (value) =>
+        value === "never" || value === "infinity" ? "never" : accepted(milliseconds(), value),
+      ),
     ),
   ),
-  /** Patterns such as `app*@10.0.0.*`, one of which a node's name must match. @default all names */
-  allowedNodes: namePatterns,
-  /** Most nodes. @default 1000 */
-  maxNodes: option.integer({ min: 1, max: 100_000, default: 1000 }),
-  /** Packets a second from all senders together; more are dropped. @default 2000 */
-  maxPackets: option.integer({ min: 1, max: 1_000_000, default: 2000 }),
-  /** The same from one address. @default 200 */
-  maxPacketsPerSender: option.integer({ min: 1, max: 1_000_000, default: 200 }),
+  maxNodes: about("Most nodes.", v.optional(whole(1, 100_000), 1000)),
+  maxPackets: about(
+    "Packets a second from all senders together; more are dropped.",
+    v.optional(whole(1, 1_000_000), 2000),
+  ),
+  maxPacketsPerSender: about("Packets a second from one address.", v.optional(whole(1, 1_000_000), 200)),
 };
 
 /** Options of {@link gossip}. */

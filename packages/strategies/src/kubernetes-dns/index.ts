@@ -1,14 +1,17 @@
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, domainName, recordTypes } from "../dns/strategy.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { BASENAME } from "../node-names.ts";
+import type { OptionsInput } from "../options.ts";
+import { about, text } from "../schemas.ts";
 
 export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
-  /** The short or full name of a headless service. The search list of `resolv.conf` is used. */
-  service: domainName,
-  /** The part of the node names before `@`. */
-  applicationName: option.text(),
+  service: about(
+    "A headless service: `shop-nodes`, `shop-nodes.orders` for another namespace, or the full name; a final dot saves requests.",
+    domainName,
+  ),
+  applicationName: about(BASENAME, text),
   resourceTypes: recordTypes(["a", "aaaa"], ["a"]),
   ...DNS_OPTIONS,
 };

@@ -1,21 +1,20 @@
 import { isDomainName } from "@isthmus/epmd-client/internal";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, domainName } from "../dns/strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { BASENAME } from "../node-names.ts";
+import type { OptionsInput } from "../options.ts";
+import { about, text } from "../schemas.ts";
 
 export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
-  /** The short name of a headless service. */
-  service: domainName,
-  namespace: domainName,
-  /** The name of a port of the service. */
-  portName: option.text({ default: "epmd" }),
-  /** The part of the node names before `@`. */
-  applicationName: option.text(),
-  /** @default `CLUSTER_DOMAIN` of the environment, else `cluster.local` */
-  clusterDomain: option.optional(domainName),
+  service: about("The short name of a headless service.", domainName),
+  namespace: about("Its namespace.", domainName),
+  portName: about("The name of a TCP port of the service.", v.optional(text, "epmd")),
+  applicationName: about(BASENAME, text),
+  clusterDomain: about("Default: `CLUSTER_DOMAIN`, or `cluster.local`.", v.optional(domainName)),
   ...DNS_OPTIONS,
 };
 

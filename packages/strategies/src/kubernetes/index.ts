@@ -1,9 +1,11 @@
 import type { Logger } from "@isthmus/wire";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { asObject, type JsonObject } from "../json.ts";
-import { nodeName, nodeNames } from "../node-names.ts";
-import { type OptionsInput, type OptionsOf, option } from "../options.ts";
+import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
+import { about, flag, milliseconds, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
 import type { Strategy, StrategyContext } from "../strategy.ts";
 import { ApiAccess, apiUrl, SERVICE_ACCOUNT_PATH } from "./access.ts";
 import { Follower } from "./follow.ts";
@@ -28,54 +30,72 @@ export {
   type Writing,
 } from "./access.ts";
 
-const label = (expected: string) => option.any<string>(`${expected}: a DNS label`, asLabel);
+const label = (expected: string) => parsed<string>(`${expected}: a DNS label`, asLabel);
 
 const OPTIONS = {
-  /** The part of the node names before `@`. */
-  nodeBasename: option.text({ aliases: ["kubernetes_node_basename"] }),
-  /** Label selector of the services or pods: `app=shop`. */
-  selector: option.text({ aliases: ["kubernetes_selector"] }),
-  /** Their namespace. @default our own, from the folder of the service account */
-  namespace: option.optional({ ...label("a namespace"), aliases: ["kubernetes_namespace"] }),
-  /** The objects with the addresses. @default "endpoint_slices", or "endpoints" if the API does not give those, and with `compat` */
-  ipLookupMode: option.optional(option.oneOf(LOOKUPS, { aliases: ["kubernetes_ip_lookup_mode"] })),
-  /** The host in the node names. @default "ip" */
-  mode: option.oneOf(MODES, { default: "ip" }),
-  /** The service in host names. @default that of the object */
-  serviceName: option.optional({ ...label("a service"), aliases: ["kubernetes_service_name"] }),
-  /** First part of the cluster's domain, `<name>.local`. @default "cluster" */
-  clusterName: option.text({ default: "cluster", aliases: ["kubernetes_cluster_name"] }),
-  /** The whole domain of the cluster. @default `CLUSTER_DOMAIN` of the environment, or `<clusterName>.local` */
-  clusterDomain: option.optional(option.text()),
-  /** The API: host, `host:port` or URL. @default that of our own cluster */
-  master: option.optional(option.text({ aliases: ["kubernetes_master"] })),
-  /** @default "/var/run/secrets/kubernetes.io/serviceaccount" */
-  serviceAccountPath: option.text({
-    default: SERVICE_ACCOUNT_PATH,
-    aliases: ["kubernetes_service_account_path"],
+  selector: about(
+    "Labels of the service, such as `app in (shop,till),tier!=test`; of the pods for `ip_lookup_mode: pods`.",
+    text,
+    { aliases: ["kubernetes_selector"] },
+  ),
+  nodeBasename: about(BASENAME, text, { aliases: ["kubernetes_node_basename"] }),
+  namespace: about("Default: the own one.", v.optional(label("a namespace")), {
+    aliases: ["kubernetes_namespace"],
   }),
-  /** Whether lists may come from the cache of the API server. @default false */
-  useCachedResources: option.boolean({ default: false, aliases: ["kubernetes_use_cached_resources"] }),
-  /** Between two lists without a watch, and first delay after a failure. @default 5000 */
-  pollingInterval: option.milliseconds({ default: 5000 }),
-  /** Whether to watch for changes. @default true; false with `compat` */
-  watch: option.optional(option.boolean()),
-  /** Between two lists with a watch. @default 600000 */
-  resyncInterval: option.milliseconds({ default: 600_000 }),
-  /** Which pods have a node. @default "ready"; for pods "running", with `compat` "any" */
-  condition: option.optional(option.oneOf(CONDITIONS)),
-  /** Which address of a pod with both is used. @default pods: the pod's first; else "ipv4" */
-  ipFamily: option.optional(option.oneOf(["ipv4", "ipv6"])),
-  /** For an answer. @default 15000 */
-  requestTimeout: option.milliseconds({ default: 15_000 }),
-  /** Replace the files of the service account. */
-  tokenFile: option.optional(option.text()),
-  caFile: option.optional(option.text()),
-  /** Client certificate and its key, PEM. */
-  certFile: option.optional(option.text()),
-  keyFile: option.optional(option.text()),
-  /** Accepts any certificate: every server on the way can get the token. @default false */
-  insecureSkipTlsVerify: option.boolean({ default: false }),
+  ipLookupMode: about(
+    "`endpoint_slices`, `endpoints` or `pods`. Default: EndpointSlices, or Endpoints where the API does not give those.",
+    v.optional(oneOf(LOOKUPS)),
+    { aliases: ["kubernetes_ip_lookup_mode"] },
+  ),
+  mode: about("The host in names: `ip`, `dns` or `hostname`.", v.optional(oneOf(MODES), "ip")),
+  serviceName: about(
+    "The service in names with `hostname`. Default: the object's.",
+    v.optional(label("a service")),
+    { aliases: ["kubernetes_service_name"] },
+  ),
+  clusterName: about("The first part of the domain in names.", v.optional(text, "cluster"), {
+    aliases: ["kubernetes_cluster_name"],
+  }),
+  clusterDomain: about(
+    "The whole domain. Default: `CLUSTER_DOMAIN`, or `cluster_name` and `.local`.",
+    v.optional(text),
+  ),
+  condition: about(
+    "Which pods have a node: `ready`, `serving` (also when leaving), `running` (also not ready), `any`. Default: `ready`; `running` for `pods`.",
+    v.optional(oneOf(CONDITIONS)),
+  ),
+  ipFamily: about(
+    "`ipv4` or `ipv6`, for pods with both. Default: `ipv4`; for `pods` their first.",
+    v.optional(oneOf(["ipv4", "ipv6"])),
+  ),
+  watch: about(
+    "`false`: a list each `polling_interval`. Default: `true`; `false` with `compat`.",
+    v.optional(flag),
+  ),
+  pollingInterval: pollingInterval(),
+  resyncInterval: about("Milliseconds between two lists with a watch.", v.optional(milliseconds(), 600_000)),
+  requestTimeout: about("Milliseconds for an answer.", v.optional(milliseconds(), 15_000)),
+  useCachedResources: about("`true`: cheaper lists, possibly a little old.", v.optional(flag, false), {
+    aliases: ["kubernetes_use_cached_resources"],
+  }),
+  master: about(
+    "The API: a URL, or a host, which without a final dot gets the cluster's domain. Default: that of the own cluster.",
+    v.optional(text),
+    { aliases: ["kubernetes_master"] },
+  ),
+  serviceAccountPath: about(
+    "Folder with `token`, `ca.crt` and `namespace`. Files are read for each request.",
+    v.optional(text, SERVICE_ACCOUNT_PATH),
+    { aliases: ["kubernetes_service_account_path"] },
+  ),
+  tokenFile: about("Replaces `token` of that folder.", v.optional(text)),
+  caFile: about("Replaces `ca.crt` of that folder.", v.optional(text)),
+  certFile: about("A client certificate, PEM.", v.optional(text)),
+  keyFile: about("Its key, PEM.", v.optional(text)),
+  insecureSkipTlsVerify: about(
+    "`true`: accepts any certificate. Every server on the way can get the token.",
+    v.optional(flag, false),
+  ),
 };
 
 type Options = OptionsOf<typeof OPTIONS>;

@@ -1,23 +1,17 @@
 import { parseNodeName } from "@isthmus/wire";
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { namePatterns } from "../node-names.ts";
-import { type OptionsInput, option } from "../options.ts";
+import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
-import { registeredNodes } from "./registered-nodes.ts";
+import { about, milliseconds, pollingInterval, text } from "../schemas.ts";
+import { REGISTERED_OPTIONS, registeredNodes } from "./registered-nodes.ts";
 
 const OPTIONS = {
-  /** Patterns such as `shop*`, one of which the part before `@` must match. @default all names */
-  names: namePatterns,
-  /** The part of the node names after `@`. @default that of our own name */
-  host: option.optional(option.text()),
-  /** Address of epmd. @default "127.0.0.1" */
-  epmdHost: option.text({ default: "127.0.0.1" }),
-  /** @default `ERL_EPMD_PORT` of the environment, or 4369 */
-  epmdPort: option.optional(option.integer({ min: 1, max: 65_535 })),
-  /** Between two rounds. Milliseconds. @default 5000 */
-  pollingInterval: option.milliseconds({ default: 5000 }),
-  /** For the answer of epmd. Milliseconds. @default 5000 */
-  timeout: option.milliseconds({ default: 5000 }),
+  ...REGISTERED_OPTIONS,
+  host: about("The part of the node names after `@`. Default: that of the own name.", v.optional(text)),
+  epmdHost: about("Address of epmd.", v.optional(text, "127.0.0.1")),
+  pollingInterval: pollingInterval(),
+  timeout: about("Milliseconds for the answer of epmd.", v.optional(milliseconds(), 5000)),
 };
 
 /** Options of {@link localEpmd}. */

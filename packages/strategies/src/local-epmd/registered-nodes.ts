@@ -1,6 +1,8 @@
 import { type EpmdRequestOptions, listNames } from "@isthmus/epmd-client";
 import { isNodeName } from "@isthmus/wire";
-import { matchesAny, type NamePattern } from "../node-names.ts";
+import * as v from "valibot";
+import { matchesAny, type NamePattern, namePatterns } from "../node-names.ts";
+import { about, port } from "../schemas.ts";
 
 /**
  * The full names of the nodes that an epmd lists, with `host` after the `@`. Names that match none of `patterns`, or are
@@ -16,3 +18,12 @@ export async function registeredNodes(
   const names = nodes.map(({ name }) => name).filter((name) => matchesAny(name, patterns));
   return names.map((name) => `${name}@${host}`).filter(isNodeName);
 }
+
+/** The options of strategies that ask epmd. */
+export const REGISTERED_OPTIONS = {
+  names: about(
+    "Patterns such as `shop*`, one of which the part before `@` must match. Default: all names.",
+    v.optional(namePatterns),
+  ),
+  epmdPort: about("Port of epmd. Default: `ERL_EPMD_PORT`, or `4369`.", v.optional(port)),
+};

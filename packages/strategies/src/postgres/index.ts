@@ -8,9 +8,12 @@
  * ```
  * @packageDocumentation
  */
+
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { type OptionsInput, type OptionsOf, option } from "../options.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
+import { about, flag, milliseconds, oneOf, parsed, port, text, whole } from "../schemas.ts";
 import { connectPostgres } from "./connection.ts";
 import { databaseConfig } from "./database.ts";
 import { PAYLOAD_FORMATS, PostgresStrategy } from "./postgres-strategy.ts";
@@ -24,21 +27,39 @@ export {
 } from "./connection.ts";
 
 const OPTIONS = {
-  url: option.optional(option.text({ secret: true })),
-  hostname: option.optional(option.text({ aliases: ["host", "socket_dir"] })),
-  port: option.optional(option.integer({ min: 1, max: 65_535 })),
-  username: option.optional(option.text({ aliases: ["user"] })),
-  password: option.optional(option.text({ secret: true })),
-  database: option.optional(option.text()),
-  ssl: option.optional(option.any<boolean | object>("true, false, or TLS options", readSsl)),
-  channelName: option.any("a name of 1 to 63 bytes", readChannel, { default: "cluster" }),
-  heartbeatInterval: option.milliseconds({ default: 5000, min: 100 }),
-  missedHeartbeats: option.optional(option.integer({ min: 0, max: 1000 })),
-  announce: option.boolean({ default: true }),
-  payload: option.oneOf(PAYLOAD_FORMATS, { default: "name" }),
+  url: about(
+    "`postgres://`, `postgresql://` or `ecto://`, instead of `hostname`, `port`, `username` and `database`.",
+    v.optional(text),
+    { secret: true },
+  ),
+  hostname: about("The server, or a folder with its socket. Default: `PGHOST`.", v.optional(text), {
+    aliases: ["host", "socket_dir"],
+  }),
+  port: about("Default: `PGPORT`, or `5432`.", v.optional(port)),
+  username: about("Default: `PGUSER`.", v.optional(text), { aliases: ["user"] }),
+  password: about("Default: that of `url`, or `PGPASSWORD`.", v.optional(text), { secret: true }),
+  database: about("Default: `PGDATABASE`.", v.optional(text)),
+  ssl: about(
+    "`true`, or TLS options of Node.js. Default: as `url` or `PGSSLMODE` says.",
+    v.optional(parsed<boolean | object>("true, false, or TLS options", readSsl)),
+  ),
+  channelName: about(
+    "The same for all nodes.",
+    v.optional(parsed("a name of 1 to 63 bytes", readChannel), "cluster"),
+  ),
+  heartbeatInterval: about("Milliseconds between heartbeats.", v.optional(milliseconds(100), 5000)),
+  missedHeartbeats: about(
+    "A node is no longer named after so many intervals of silence; `0`: never. Default: `3`.",
+    v.optional(whole(0, 1000)),
+  ),
+  announce: about("`false`: only listens.", v.optional(flag, true)),
+  payload: about(
+    "What the own node sends: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, `heartbeat` for firezone's strategy. Only the last says goodbye. All are understood.",
+    v.optional(oneOf(PAYLOAD_FORMATS), "name"),
+  ),
 };
 
-/** Options of {@link postgres}; docs/discovery.md of the repository describes them. */
+/** Options of {@link postgres}. */
 export type PostgresOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes that announce themselves on a channel of PostgreSQL, as libcluster_postgres. */

@@ -1,21 +1,25 @@
+import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
 import { httpJson } from "../http/http-client.ts";
 import { asObject, asText } from "../json.ts";
-import { canonicalAddress, nodeName, nodeNames } from "../node-names.ts";
-import { type OptionsInput, option } from "../options.ts";
+import { BASENAME, canonicalAddress, nodeName, nodeNames } from "../node-names.ts";
+import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
+import { about, httpUrl, milliseconds, pollingInterval, text } from "../schemas.ts";
 
 const OPTIONS = {
-  /** The part of the node names before `@`. */
-  nodeBasename: option.text(),
-  pollingInterval: option.milliseconds({ default: 5000, min: 100 }),
-  /** The metadata service, with the version of its API. */
-  baseUrl: option.url({ default: "http://rancher-metadata/latest" }),
-  /** The service with the nodes. Another one than our own is `stacks/STACK/services/NAME`. */
-  service: option.text({ default: "self/service" }),
-  /** For an answer. Milliseconds. */
-  timeout: option.milliseconds({ default: 10_000, max: 14_000 }),
+  nodeBasename: about(BASENAME, text),
+  service: about(
+    "The service with the nodes: the own one, or `stacks/STACK/services/NAME`.",
+    v.optional(text, "self/service"),
+  ),
+  baseUrl: about(
+    "The metadata service, with the version of its API.",
+    v.optional(httpUrl(), "http://rancher-metadata/latest"),
+  ),
+  pollingInterval: pollingInterval(5000, 100),
+  timeout: about("Milliseconds for an answer.", v.optional(milliseconds(1, 14_000), 10_000)),
 };
 
 /** Options of {@link rancher}. */

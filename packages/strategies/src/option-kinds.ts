@@ -1,0 +1,98 @@
+// `option` describes options without importing valibot. It is a front for the schemas.
+import * as v from "valibot";
+import * as schemas from "./schemas.ts";
+
+/** One kind of option: which values it accepts, and how they are read. Created by the functions of {@link option}. */
+export interface OptionKind<T> {
+  /** Completes the sentence "NAME must be ...". */
+  readonly expected: string;
+  /** @returns the value, or undefined when `value` is invalid */
+  readonly parse: (value: unknown) => T | undefined;
+  /** Names of this option in other programs. */
+  readonly aliases: readonly string[];
+  /** The default; undefined for an {@link option.optional} one. */
+  readonly fallback?: T;
+  readonly required: boolean;
+  /** Never shown in an error. */
+  readonly secret: boolean;
+}
+
+/** The options of a strategy, by their camelCase names. */
+// biome-ignore lint/suspicious/noExplicitAny: each option has a type of its own
+export type OptionSpecs = Readonly<Record<string, OptionKind<any>>>;
+
+type RequiredOption<T> = OptionKind<T> & { readonly required: true };
+type DefaultedOption<T> = OptionKind<T> & { readonly required: false };
+type Made<T, C> = C extends { readonly default: T } ? DefaultedOption<T> : RequiredOption<T>;
+
+/** Settings of every kind. */
+interface Common<T> {
+  /** Names in other programs. snake_case forms need not be listed. */
+  readonly aliases?: readonly string[];
+  /** With a default the option is not required. */
+  readonly default?: T;
+  readonly secret?: boolean;
+}
+
+function kind<T>(
+  expected: string,
+  parse: (value: unknown) => T | undefined,
+  common: Common<T> & { readonly default: T },
+): DefaultedOption<T>;
+function kind<T>(
+  expected: string,
+  parse: (value: unknown) => T | undefined,
+  common?: Omit<Common<T>, "default">,
+): RequiredOption<T>;
+function kind<T>(expected: string, parse: OptionKind<T>["parse"], common: Common<T> = {}): OptionKind<T> {
+  const { aliases = [], secret = false, default: fallback } = common;
+  const base = { expected, parse, aliases, secret };
+  return fallback === undefined ? { ...base, required: true } : { ...base, required: false, fallback };
+}
+
+function of<T, C extends Common<T>>(schema: schemas.Schema<T>, common: C | undefined): Made<T, C> {
+  return kind(schemas.expectedBy(schema), (value) => schemas.accepted(schema, value), common) as Made<T, C>;
+}
+
+/** The schema of an option. */
+export function schemaOf(spec: OptionKind<unknown> | v.GenericSchema): v.GenericSchema & schemas.OptionFacts {
+  if (!("parse" in spec)) return spec;
+  const { expected, parse, required, fallback, aliases, secret } = spec;
+  // a default is a result already
+  const schema = schemas.parsed(expected, (value) => (value === fallback ? value : parse(value)));
+  return { ...(required ? schema : v.optional(schema, () => fallback)), aliases, secret };
+}
+
+/** Kinds of options. Numbers and booleans are also accepted as text, as they come from the environment. */
+export const option = {
+  /** Text that is not empty. */
+  text: <const C extends Common<string>>(common?: C) => of(schemas.text, common),
+  /** A whole number. */
+  integer: <const C extends Common<number> & { readonly min: number; readonly max: number }>(common: C) =>
+    of(schemas.whole(common.min, common.max), common),
+  /** A time in milliseconds, by default from 1 to a day. */
+  milliseconds: <const C extends Common<number> & { readonly min?: number; readonly max?: number }>(
+    common: C,
+  ) => of(schemas.milliseconds(common.min, common.max), common),
+  /** True or false, also as the words true, false, yes, no, 1, 0. */
+  boolean: <const C extends Common<boolean>>(common?: C) => of(schemas.flag, common),
+  /** One of some words, also as an Elixir atom such as `:ip`. */
+  oneOf: <const W extends string, const C extends Common<W>>(words: readonly W[], common?: C) =>
+    of(schemas.oneOf(words), common),
+  /** An HTTP URL without user and password; with `query` it may have a query string. */
+  url: <const C extends Common<string> & { readonly query?: boolean }>(common?: C) =>
+    of(schemas.httpUrl(common?.query), common),
+  /** A list. A single value is a list of one. */
+  list: <T, const C extends Common<readonly T[]>>(item: OptionKind<T>, common?: C) =>
+    of(schemas.list(schemas.parsed(item.expected, item.parse)), common),
+  /** A function. Its arguments and result are not checked. */
+  // biome-ignore lint/suspicious/noExplicitAny: any function's type
+  fn: <F extends (...args: any[]) => unknown>() => of(schemas.fn<F>(), {}) as RequiredOption<F>,
+  /** Any value that `parse` accepts by returning something other than undefined. */
+  any: kind,
+  /** Makes a kind optional, without a default. */
+  optional<T>(given: OptionKind<T>): DefaultedOption<T | undefined> {
+    const { expected, parse, aliases, secret } = given;
+    return { expected, parse, aliases, secret, required: false };
+  },
+};

@@ -1,0 +1,138 @@
+import * as v from "valibot";
+import { isObject, type JsonObject } from "./json.ts";
+
+// Schemas of valibot for the values of options. Each message is the rest of a sentence that starts with the option's name.
+
+/** A schema that reads any input as a `T`. */
+export type Schema<T> = v.GenericSchema<unknown, T>;
+
+/** What an option has beside its schema. */
+export interface OptionFacts {
+  /** For `isthmus explain`, editors and the reference. With the default, if the schema has none. */
+  readonly description?: string;
+  /** Its names in other programs. snake_case forms need not be listed. */
+  readonly aliases?: readonly string[];
+  /** Never shown in an error. */
+  readonly secret?: boolean;
+}
+
+/** Says what an option means. */
+export function about<T extends v.GenericSchema>(description: string, schema: T, more?: OptionFacts): T {
+  return { ...schema, description, ...more };
+}
+
+/** The value, or the reason why it is none. */
+export function check<T>(schema: Schema<T>, value: unknown): v.SafeParseResult<Schema<T>> {
+  // valibot's own messages show the value, which may be a secret
+  const message = ({ expected, type }: v.BaseIssue<unknown>) => `must be ${expected ?? `a valid ${type}`}.`;
+  return v.safeParse(schema, value, { message });
+}
+
+/** The value; undefined when it is invalid. */
+export function accepted<T>(schema: Schema<T>, value: unknown): T | undefined {
+  const { success, output } = check(schema, value);
+  return success ? output : undefined;
+}
+
+/** What a schema accepts: the words after "must be" when it refuses. */
+export function expectedBy(schema: v.GenericSchema): string {
+  return check(schema, Symbol()).issues?.[0].message.replace(/^must be |\.$/g, "") ?? "a value";
+}
+
+/** Any value that `parse` accepts by returning something other than undefined. */
+export function parsed<T>(expected: string, parse: (value: unknown) => T | undefined): Schema<T> {
+  return v.pipe(
+    v.unknown(),
+    v.rawTransform(({ dataset, addIssue }) => {
+      const value = parse(dataset.value);
+      if (value === undefined) addIssue({ message: `must be ${expected}.` });
+      return value as T;
+    }),
+  );
+}
+
+const TEXT = "must be text that is not empty.";
+export const text: Schema<string> = v.pipe(v.string(TEXT), v.nonEmpty(TEXT));
+
+/** A whole number, also as text, which environment variables are. */
+export function whole(min: number, max: number, what = "a whole number"): Schema<number> {
+  const message = `must be ${what} from ${min} to ${max}.`;
+  const digits = v.pipe(v.string(), v.regex(/^\s*-?\d+\s*$/, message), v.transform(Number));
+  const number = v.union([v.number(), digits], message);
+  return v.pipe(number, v.integer(message), v.minValue(min, message), v.maxValue(max, message));
+}
+
+export const port = whole(1, 65_535);
+
+export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
+  return whole(min, max, "milliseconds, a whole number");
+}
+
+/** Milliseconds; libcluster's `infinity` is read as `endless`. */
+export function orInfinity<T>(schema: Schema<number>, endless: T): Schema<number | T> {
+  return parsed("milliseconds, or infinity", (value) =>
+    value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"
+      ? endless
+      : accepted(schema, value),
+  );
+}
+
+const FLAG = "must be true or false.";
+/** True or false, also as the words true, false, yes, no, 1, 0. */
+export const flag: Schema<boolean> = v.pipe(
+  v.union([v.boolean(), v.pipe(v.string(), v.regex(/^(true|false|yes|no|1|0)$/i, FLAG))], FLAG),
+  v.transform((value) => /^(true|yes|1)$/i.test(String(value))),
+);
+
+/** One of some words, also as an Elixir atom such as `:ip`. */
+export function oneOf<const W extends string>(words: readonly W[]): Schema<W> {
+  return v.pipe(
+    v.unknown(),
+    v.transform((value) => (typeof value === "string" ? value.replace(/^:/, "") : value)),
+    v.picklist(words, `must be one of ${words.join(", ")}.`),
+  );
+}
+
+/** An HTTP URL without user and password. */
+export function httpUrl(mayHaveQuery = false): Schema<string> {
+  const message = "must be an http or https URL without user and password.";
+  const fits = (value: string): boolean => {
+    if (!URL.canParse(value)) return false;
+    const { protocol, username, password, search, hash } = new URL(value);
+    return /^https?:$/.test(protocol) && username + password + hash + (mayHaveQuery ? "" : search) === "";
+  };
+  return v.pipe(v.string(message), v.check(fits, message));
+}
+
+/** A list. A single value is a list of one. */
+export function list<T>(item: Schema<T>): Schema<readonly T[]> {
+  const many = v.array(item);
+  const read = parsed(`a list, each item ${expectedBy(item)}`, (value) =>
+    accepted(many, Array.isArray(value) ? value : [value]),
+  );
+  // the alternatives are for the JSON schema
+  return Object.assign(
+    v.lazy(() => read),
+    { options: [many, item] },
+  );
+}
+
+/** A map with any keys. */
+export const anyMap = v.custom<JsonObject>(isObject, "must be a map of options.") as Schema<JsonObject>;
+
+/** A map of names to texts. Numbers and booleans, which YAML makes of values without quotes, are texts. */
+export const textMap = parsed<Readonly<Record<string, string>>>("a map of names to texts", (value) => {
+  const entries = isObject(value) ? Object.entries(value) : undefined;
+  if (!entries?.every(([, one]) => ["string", "number", "boolean"].includes(typeof one))) return undefined;
+  return Object.fromEntries(entries.map(([name, one]) => [name, String(one)]));
+});
+
+/** A function. Its arguments and result are not checked. */
+export function fn<F>(): Schema<F> {
+  return v.custom<F>((value) => typeof value === "function", "must be a function.");
+}
+
+/** The option `polling_interval`. */
+export function pollingInterval(byDefault = 5000, min = 1, more?: OptionFacts) {
+  return about("Milliseconds between two rounds.", v.optional(milliseconds(min), byDefault), more);
+}
