@@ -1,5 +1,6 @@
 import { tracingChannel } from "node:diagnostics_channel";
 import type { CallOptions } from "@isthmus/core";
+import { withActiveSpan } from "@isthmus/core/internal";
 import { type Atom, inspectTerm, Pid, type Term } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import type { Connections } from "./connections.ts";
@@ -100,10 +101,11 @@ export class Requests {
     try {
       const { to } = request;
       this.connections.checkOpen();
+      const traced: typeof send = (node, limits) => withActiveSpan(() => send(node, limits));
       // a pid says its node; a name is looked for on a connected one
       const result = await (to instanceof Pid
-        ? send(to.node, options)
-        : this.connections.request(options, send));
+        ? traced(to.node, options)
+        : this.connections.request(options, traced));
       this.#succeeded++;
       return result;
     } catch (error) {

@@ -1,3 +1,4 @@
+import { env } from "node:process";
 import { fileURLToPath } from "node:url";
 import { epmdResolver } from "@isthmus/epmd-client";
 import { type Epmd, startEpmd } from "../../../test/support/epmd.ts";
@@ -35,6 +36,7 @@ export class ElixirNodes {
     const process = await OwnedProcess.start(name, "elixir", args, {
       HOME: fileURLToPath(new URL("../../../.test-cache/home", import.meta.url)),
       LC_ALL: "C.UTF-8",
+      ERL_LIBS: env.ERL_LIBS ?? "",
       ERL_EPMD_PORT: String(this.epmd.port),
     });
     this.#processes.push(process);

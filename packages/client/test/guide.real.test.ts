@@ -75,7 +75,8 @@ it("the program of the guide runs, and its spans have what was called", async ()
   writeFileSync(file, `${guide}\nexport { node };\n`);
   try {
     const { node } = await import(/* @vite-ignore */ file.href);
-    for (const block of blocks("../docs/guide.md", "elixir")) {
+    // spans.real.test.ts runs the module
+    for (const block of blocks("../docs/guide.md", "elixir").filter((one) => !one.startsWith("defmodule"))) {
       const [, source, answer] = /^(.*) # (.*)/.exec(block) as RegExpExecArray;
       expect(await shop.call("Judge", "eval", [`${source} == ${answer}`])).toBe(true);
     }

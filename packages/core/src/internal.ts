@@ -5,3 +5,4 @@
 export { logRemoteEvent } from "./calls/remote-log.ts";
 export { CORE_ERRORS } from "./errors.ts";
 export { CORE_LOG } from "./log-messages.ts";
+export { withActiveSpan } from "./process/spans.ts";

@@ -65,6 +65,11 @@ export function serve(
     if (from.pid.node === node.self) encode(value as Term);
     reply(server, outbound, from, value as Term);
   };
+  /** The caller gets back its own token, not that of a message that came meanwhile. */
+  const answerLater = (from: CallFrom, value: unknown, token: Tuple | undefined): void => {
+    server.traceToken = token;
+    answer(from, value);
+  };
   /** Ends the call as a crash of the server would. */
   const failed = (from: CallFrom | undefined, error: unknown): void => {
     if (!server.alive) return;
@@ -75,6 +80,7 @@ export function serve(
   };
   const handle = (message: Term): void => {
     const from = callerOf(message);
+    const token = server.traceToken;
     try {
       const result =
         from !== undefined
@@ -84,14 +90,16 @@ export function serve(
             : handlers.info?.(message, context);
       const later = promiseOf(result);
       if (later !== undefined)
-        later.then((value) => from && answer(from, value)).catch((error: unknown) => failed(from, error));
+        later
+          .then((value) => from && answerLater(from, value, token))
+          .catch((error: unknown) => failed(from, error));
       else if (from !== undefined) answer(from, result);
     } catch (error) {
       failed(from, error);
     }
   };
   /** Messages that arrived since `sys:suspend`; undefined while the server is not suspended. */
-  let held: Term[] | undefined;
+  let held: (readonly [message: Term, token: Tuple | undefined])[] | undefined;
   const supervised = {
     get pid() {
       return server.pid;
@@ -107,7 +115,8 @@ export function serve(
       const messages = held ?? [];
       held = undefined;
       // through the loop, because a message may stop or suspend the server before the next one
-      for (const message of messages) runtime.loop.push(() => server.alive && server.deliver(message));
+      for (const [message, token] of messages)
+        runtime.loop.push(() => server.alive && server.deliver(message, token));
     },
   };
   const server = runtime.spawn({
@@ -124,7 +133,7 @@ export function serve(
           failed(system.from, error);
         }
       } else if (held === undefined) handle(message);
-      else if (held.length < MAX_SUSPENDED) held.push(message);
+      else if (held.length < MAX_SUSPENDED) held.push([message, server.traceToken]);
       else node.logger.warn({ name: String(name), limit: MAX_SUSPENDED }, "suspended server dropped message");
     },
     onExit: (reason) => handlers.terminate?.(reason, context),

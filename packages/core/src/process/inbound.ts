@@ -4,6 +4,7 @@ import { NOPROC } from "./atoms.ts";
 import { ExitReason } from "./exit-reason.ts";
 import type { LocalSignals, Outbound, SpawnRequest } from "./outbound.ts";
 import type { Registry } from "./registry.ts";
+import { withSpanOf } from "./spans.ts";
 
 const NO_PROCESS = new ExitReason(NOPROC);
 
@@ -95,8 +96,8 @@ export class Inbound implements LocalSignals {
     this.#registry.find(to)?.downArrived(ref, reason, from);
   }
 
-  spawnRequest(request: SpawnRequest): void {
-    this.#spawn(request);
+  spawnRequest(request: SpawnRequest, token: Term | undefined): void {
+    withSpanOf(token, () => this.#spawn(request));
   }
 
   spawnReply(_to: Pid, ref: Reference, flags: number, result: Pid | Atom, from: Atom): void {

@@ -35,6 +35,7 @@ import type { AliasOptions, Down, MonitorOptions, Process, SpawnOptions } from "
 import type { Alias } from "./registry.ts";
 import { Link, Monitor, NodeMonitor, type Relation, Watcher } from "./relations.ts";
 import { type PendingReply, Replies } from "./replies.ts";
+import { hasSpans, spanToken, withSpanOf } from "./spans.ts";
 import { TraceToken } from "./trace-token.ts";
 
 /** A local process, with the methods that deliver signals to it. Programs use it as {@link Process}. */
@@ -134,7 +135,7 @@ export class LocalProcess implements Process {
   send(to: Address, message: Term): void {
     this.#checkAlive();
     const outbound = this.#host.outbound;
-    const token = this.#trace?.next(this.pid);
+    const token = spanToken(this.pid) ?? this.#trace?.next(this.pid);
     if (to instanceof Pid) {
       outbound.send(this.pid, to, message, token);
       return;
@@ -270,7 +271,8 @@ export class LocalProcess implements Process {
       return;
     }
     this.#received(token);
-    this.#call(handler, message, connection);
+    if (hasSpans()) withSpanOf(token, () => this.#call(handler, message, connection));
+    else this.#call(handler, message, connection);
   }
 
   /** A message has arrived on `connection`. */

@@ -1,13 +1,15 @@
 import { FLAG } from "@isthmus/dist-handshake";
-import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, type Tuple } from "@isthmus/etf";
+import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, Tuple } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
 import { TermBody } from "../channel/body.ts";
 import type { BodySource } from "../channel/frame-writer.ts";
+import { OP } from "../channel/opcodes.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
 import type { ProcessContext } from "./context.ts";
 import type { ExitReason } from "./exit-reason.ts";
 import type { LocalLoop } from "./local-loop.ts";
+import { spanToken } from "./spans.ts";
 import { hasSmallLabel } from "./trace-token.ts";
 
 /** A request to spawn `module:function(args)`. */
@@ -35,7 +37,7 @@ export interface LocalSignals {
   monitor(from: Pid, to: Pid | Atom, ref: Reference): void;
   demonitor(from: Pid, to: Pid | Atom, ref: Reference): void;
   down(to: Pid, ref: Reference, reason: Term, from: Atom): void;
-  spawnRequest(request: SpawnRequest): void;
+  spawnRequest(request: SpawnRequest, token: Term | undefined): void;
   spawnReply(to: Pid, ref: Reference, flags: number, result: Pid | Atom, from: Atom): void;
 }
 
@@ -279,15 +281,18 @@ export class Outbound {
    * @throws IsthmusError a code of `@isthmus/etf` when the arguments cannot be encoded
    */
   spawnRequest(node: Atom, request: SpawnRequest, unsupported: () => void): void {
+    const token = spanToken(request.from);
     if (node === this.#self) {
-      this.#loop.push(() => this.#local().spawnRequest(request));
+      this.#loop.push(() => this.#local().spawnRequest(request, token));
       return;
     }
     const { ref, from, groupLeader, module, function: name, args, options } = request;
     const body = new EncodedBody(args);
     const mfa = { module, function: name, arity: args.length };
     this.#whenConnected(node, (connection) => {
+      const traced = this.#tokenFor(connection, token);
       if (!supportsSpawn(connection)) unsupported();
+      else if (traced !== undefined) tracedSpawnRequest(connection, request, body, traced);
       else connection.signals.spawnRequest(ref, from, groupLeader, mfa, new TermBody().of(options), body);
     });
   }
@@ -386,6 +391,23 @@ export class Outbound {
 function queueFull(node: Atom, limit: number): IsthmusError {
   const text = `More than ${limit} messages waited for ${node.text} to be connected. Await \`writable\` when you send much, or raise maxQueuedPerNode.`;
   return coreError("BACKLOG_EXCEEDED", text, { context: { node: node.text, limit } });
+}
+
+/** A spawn request with a token, which the new process starts with. */
+function tracedSpawnRequest(
+  { signals }: Connection,
+  request: SpawnRequest,
+  args: BodySource,
+  token: BodySource,
+): void {
+  const { frames } = signals;
+  const { ref, from, groupLeader, module, function: name, options } = request;
+  frames.begin(OP.SPAWN_REQUEST_TT, 7, from, args);
+  for (const term of [ref, from, groupLeader, new Tuple([module, name, request.args.length]), options])
+    frames.out.term(term);
+  token.writeTo(frames.out);
+  frames.body(args);
+  frames.end();
 }
 
 function supportsSpawn(connection: Connection): boolean {

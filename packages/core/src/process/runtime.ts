@@ -277,7 +277,7 @@ export class Runtime implements ProcessHost {
       return undefined;
     }
     const message = process.encoded ? this.#encoded(signal) : this.#body(signal, process.copyBinaries);
-    const token = signal.tokenEnd === 0 ? undefined : this.#part(signal, signal.tokenStart, signal.tokenEnd);
+    const token = this.#token(signal);
     if (alias !== undefined) process.aliasMessageArrived(alias, message, token);
     else process.deliver(message, token, connection);
     return process;
@@ -306,7 +306,7 @@ export class Runtime implements ProcessHost {
     if (!Array.isArray(args) || args.length !== signal.arity) {
       throw malformed(signal, "the arguments of a spawn request are not a list of the announced length");
     }
-    this.#inbound.spawnRequest({
+    const request = {
       ref: signal.ref as Reference,
       from: signal.from as Pid,
       groupLeader: signal.groupLeader as Pid,
@@ -314,7 +314,12 @@ export class Runtime implements ProcessHost {
       function: signal.function as Atom,
       args,
       options: this.#part(signal, signal.optionsStart, signal.optionsEnd),
-    });
+    };
+    this.#inbound.spawnRequest(request, this.#token(signal));
+  }
+
+  #token(signal: Signal): Term | undefined {
+    return signal.tokenEnd === 0 ? undefined : this.#part(signal, signal.tokenStart, signal.tokenEnd);
   }
 
   /** See {@link SpawnOptions.encoded}. */
