@@ -108,11 +108,11 @@ export function cluster(id, name, hosts = [`${id}1@${HOST}`]) {
 }
 
 /** `isthmus run` of a checkout, by default this one. */
-export async function bridge(name, configuration, checkout = ROOT) {
+export async function bridge(name, configuration, checkout = ROOT, core = 1) {
   const file = join(folder, `${name}.yaml`);
   writeFileSync(file, JSON.stringify(configuration), { mode: 0o600 });
   const command = resolve(checkout, "packages/isthmus/bin/isthmus.js");
-  return start(1, "isthmus started", process.execPath, [command, "run", "--log-format", "json", file]);
+  return start(core, "isthmus started", process.execPath, [command, "run", "--log-format", "json", file]);
 }
 
 /** CPU time of programs so far, in microseconds. */

@@ -1,36 +1,62 @@
 // What a trunk costs: the same messages from one BEAM to another through one bridge, and through two with a trunk between them.
+// With two checkouts it compares their trunks instead, over TLS with --tls.
 //
-//   node bench/trunk.mjs [--only messages,call] [--rounds 3] [--ms 1000]
-import { beam, bridge, cluster, compare, HOST, print, ROWS } from "./measure.mjs";
+//   node bench/trunk.mjs [--only messages,call] [--rounds 3] [--ms 1000] [--checkout ../before --checkout . [--tls]]
+import { execFileSync } from "node:child_process";
+import { availableParallelism } from "node:os";
+import { join } from "node:path";
+import { beam, bridge, cluster, compare, folder, HOST, options, print, ROWS } from "./measure.mjs";
 import { freePort } from "./soak-node.mjs";
 
 const { messages, call, callers } = ROWS;
 const binaries = { ...messages, id: "binaries", title: "one-way, 1 MiB", command: "messages 1048576" };
+/** Each bridge has a core of its own where there are enough. */
+const SECOND_CORE = availableParallelism() > 2 ? 2 : 1;
 
 await beam("sink", "b1", "cookie_b");
 const source = await beam("source", "a1", "cookie_a");
 const route = { from: "a", to: "b", name: "bench" };
 const routes = [{ ...route, node: `b1@${HOST}` }];
-const port = await freePort();
-const trunk = (site, other, connect) => ({
-  site,
-  sites: { [other]: { secret: "only for this measurement", ...connect } },
-});
+const [certificate, key] = [join(folder, "trunk.pem"), join(folder, "trunk.key")];
+const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=south -addext subjectAltName=IP:${HOST}`;
+execFileSync("openssl", [...request.split(" "), "-keyout", key, "-out", certificate], { stdio: "pipe" });
 
-const direct = bridge("direct", {
-  clusters: { a: cluster("a", "direct"), b: cluster("b", "direct") },
-  routes,
-});
-const south = bridge("south", {
-  clusters: { a: { site: "north" }, b: cluster("b", "south") },
-  ...{ routes, trunk: { ...trunk("south", "north"), listen: { host: HOST, port } } },
-});
-const north = bridge("north", {
-  clusters: { a: cluster("a", "north"), b: { site: "south" } },
-  ...{ routes: [route], trunk: trunk("north", "south", { connect: `ws://${HOST}:${port}/trunk` }) },
-});
-const subjects = [
-  { title: "one bridge", way: `direct_a@${HOST}`, pids: [(await direct).pid] },
-  { title: "two and a trunk", way: `north_a@${HOST}`, pids: [(await south).pid, (await north).pid] },
-];
+async function oneBridge() {
+  const clusters = { a: cluster("a", "direct"), b: cluster("b", "direct") };
+  const { pid } = await bridge("direct", { clusters, routes });
+  return { title: "one bridge", way: `direct_a@${HOST}`, pids: [pid] };
+}
+
+async function twoBridges(title, id, secure, checkout) {
+  const port = await freePort();
+  const secret = "only for this measurement";
+  const listen = { host: HOST, port, ...(secure && { tls: { certificate, key } }) };
+  const connect = `${secure ? "wss" : "ws"}://${HOST}:${port}/trunk`;
+  const south = {
+    clusters: { a: { site: `north${id}` }, b: cluster("b", `south${id}`) },
+    routes,
+    trunk: { site: "south", listen, sites: { [`north${id}`]: { secret } } },
+  };
+  const north = {
+    clusters: { a: cluster("a", `north${id}`), b: { site: "south" } },
+    routes: [route],
+    trunk: {
+      site: `north${id}`,
+      sites: { south: { secret, connect, ...(secure && { tls: { ca: certificate } }) } },
+    },
+  };
+  const pids = [
+    (await bridge(`south${id}`, south, checkout, SECOND_CORE)).pid,
+    (await bridge(`north${id}`, north, checkout)).pid,
+  ];
+  return { title, way: `north${id}_a@${HOST}`, pids };
+}
+
+const subjects = await Promise.all(
+  options.checkout?.map((checkout, i) => twoBridges(checkout, i, options.tls === true, checkout)) ?? [
+    oneBridge(),
+    twoBridges("two and a trunk", 0, false),
+    twoBridges("the same over TLS", 1, true),
+  ],
+);
 print(await compare(source, subjects, [messages, call, callers, binaries]));
