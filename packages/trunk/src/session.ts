@@ -4,7 +4,15 @@ import { decodeGoodbye, decodeMessage, malformed } from "./codec.ts";
 import { trunkError } from "./errors.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import type { TrunkLimits } from "./limits.ts";
-import { CHUNK_BYTES, FIRST_ARRAY, FRAME, HEADER_BYTES, KIND, type SessionTerms } from "./protocol.ts";
+import {
+  CHUNK_BYTES,
+  FIRST_ARRAY,
+  FRAME,
+  HEADER_BYTES,
+  KIND,
+  MAX_MESSAGE_BYTES,
+  type SessionTerms,
+} from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 
 /** A quarter of the window is acknowledged at once, less after this time, or along with data. */
@@ -62,6 +70,8 @@ export class Session extends Duplex {
   readonly counters: SessionCounters = {
     ...{ bytesSent: 0, bytesReceived: 0, resent: 0, repeated: 0 },
   };
+  /** As with a socket, the writer may use a buffer again once it is written. */
+  readonly copiesWrites = true;
   readonly #owner: SessionOwner;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
@@ -69,6 +79,8 @@ export class Session extends Duplex {
 
   // sending: `#frames` reach from `#acknowledged` to `#sent`
   readonly #frames: Frame[] = [];
+  /** Memory of full frames that were acknowledged. With new memory for each, long messages spend most of their time in garbage collection. */
+  #spare: Buffer[] = [];
   #acknowledged = 0;
   #sent = 0;
   /** Position at the last loss of a connection. */
@@ -100,7 +112,10 @@ export class Session extends Duplex {
     this.#keepAlive = new KeepAlive(
       clock,
       limits,
-      () => this.#control(FRAME.PING),
+      () => {
+        this.#spare = [];
+        this.#control(FRAME.PING);
+      },
       (reason) => owner.broken(reason),
     );
     this.once("finish", () => this.destroy());
@@ -241,7 +256,11 @@ export class Session extends Duplex {
     this.#acknowledged = position;
     let done = 0;
     while (done < this.#frames.length && this.#frames[done]!.end <= position) done++;
-    this.#frames.splice(0, done);
+    for (const frame of this.#frames.splice(0, done)) {
+      // one that was sent again may still wait in the wire
+      const isFree = this.#wire?.copies === true && frame.position >= this.#sentBefore;
+      if (isFree && frame.message.length === MAX_MESSAGE_BYTES) this.#spare.push(frame.message);
+    }
     this.#fill();
     if (!this.idle) return;
     this.#owner.idle();
@@ -254,7 +273,8 @@ export class Session extends Duplex {
   #fill(): void {
     while (this.#unsentBytes > 0 && this.#sent - this.#acknowledged < this.terms.windowBytes) {
       const length = Math.min(this.#unsentBytes, CHUNK_BYTES);
-      const message = Buffer.allocUnsafe(HEADER_BYTES + length);
+      const spare = length === CHUNK_BYTES ? this.#spare.pop() : undefined;
+      const message = spare ?? Buffer.allocUnsafe(HEADER_BYTES + length);
       for (let end = HEADER_BYTES; end < message.length; ) {
         const { chunk } = this.#chunks[this.#index]!;
         const copied = chunk.copy(message, end, this.#offset);

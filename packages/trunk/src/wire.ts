@@ -9,6 +9,8 @@ export interface Wire {
   readonly description: string;
   /** Names in the peer's certificate, which the carrier has verified; undefined without one. */
   readonly certificateNames: readonly string[] | undefined;
+  /** Whether the peer gets a copy of each message: its memory can then be used again once it has arrived. @default false */
+  readonly copies?: boolean;
   /** Must be set in the turn in which the wire is made. */
   events: WireEvents | undefined;
   /** Sends a message, whose data must not change afterwards. Does nothing once the wire is closed. */

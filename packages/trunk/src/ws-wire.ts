@@ -17,6 +17,7 @@ export const WEB_SOCKET_OPTIONS = {
 export class WebSocketWire implements Wire {
   readonly description: string;
   readonly certificateNames: readonly string[] | undefined;
+  readonly copies = true;
   events: WireEvents | undefined;
   readonly #webSocket: WebSocket;
 

@@ -1,7 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { encodeMessage } from "../src/codec.ts";
+import { DEFAULT_TRUNK_LIMITS } from "../src/limits.ts";
 import { CHUNK_BYTES, FRAME, HEADER_BYTES, KIND } from "../src/protocol.ts";
+import { Session } from "../src/session.ts";
 import { TwoSites } from "./two-sites.ts";
 
 /** A message of a session. */
@@ -269,4 +272,35 @@ describe("whatever happens to the connections", () => {
       { numRuns: 150 },
     );
   });
+});
+
+it.each([
+  { title: "is used again once the peer has it", copies: true, resent: false, reused: true },
+  { title: "stays while a wire may still send it a second time", copies: true, resent: true, reused: false },
+  { title: "stays if the wire gives the peer no copy", copies: false, resent: false, reused: false },
+])("the memory of a full frame $title", ({ copies, resent, reused }) => {
+  const nothing = () => undefined;
+  const session = new Session({
+    id: Buffer.alloc(16),
+    terms: { version: [2, 0], ...DEFAULT_TRUNK_LIMITS, metadata: Buffer.alloc(0) },
+    limits: DEFAULT_TRUNK_LIMITS,
+    clock: new FakeClock(),
+    owner: { broken: nothing, failed: nothing, closed: nothing, idle: nothing },
+  });
+  const sent: Buffer[] = [];
+  const wire = { copies, send: (message: Buffer) => message[0] === FRAME.DATA && sent.push(message) };
+  session.attach(wire, 0);
+  // the writer may use its own memory again in any case
+  const chunk = Buffer.alloc(CHUNK_BYTES, 1);
+  session.write(chunk);
+  chunk.fill(2);
+  if (resent) {
+    session.detach();
+    session.attach(wire, 0);
+  }
+  expect(sent[0].at(-1)).toBe(1);
+  session.receive(frame(FRAME.ACK, 0, undefined, HEADER_BYTES + CHUNK_BYTES));
+  session.write(chunk);
+  expect(sent.at(-1).subarray(HEADER_BYTES).equals(chunk)).toBe(true);
+  expect(sent[0].at(-1)).toBe(reused ? 2 : 1);
 });

@@ -28,8 +28,8 @@ export class Outgoing {
   readonly #parts: ConnectionParts;
   readonly #out: TermWriter;
   readonly #watch: StallWatch | undefined;
-  /** Whether sent bytes may be overwritten: other streams may share them. */
-  readonly #isSocket: boolean;
+  /** Whether sent bytes may be overwritten. A socket has copied them, and so has the session of a trunk; other streams may share them. */
+  readonly #isCopied: boolean;
   #flushing = false;
   /** Parts that wait for the stream: `#queue` from index `#next` on. */
   readonly #queue: Buffer[] = [];
@@ -51,7 +51,7 @@ export class Outgoing {
     this.#parts = parts;
     const { connection, stream, limits, clock } = parts;
     const { stallMs } = limits;
-    this.#isSocket = stream instanceof Socket;
+    this.#isCopied = stream instanceof Socket || "copiesWrites" in stream;
     if (stallMs !== undefined) {
       const give = (): void => parts.giveUp(stalled(connection.peer.text, this.backlog, stallMs));
       this.#watch = new StallWatch(this, stallMs, clock, give);
@@ -103,7 +103,7 @@ export class Outgoing {
 
   /** See {@link Connection.freeWhenSent}. */
   freeWhenSent(bytes: Buffer): void {
-    if (!this.#isSocket || this.#spentBytes + bytes.length > MAX_SPENT_BYTES) return;
+    if (!this.#isCopied || this.#spentBytes + bytes.length > MAX_SPENT_BYTES) return;
     this.#spent.push(bytes);
     this.#spentBytes += bytes.length;
   }
@@ -163,7 +163,7 @@ export class Outgoing {
     if (this.#queuedBytes === 0 && frames.isPlain && this.#out.length <= room) {
       const bytes = this.#out.take();
       if (bytes.length > 0) this.#write(bytes);
-      if (this.#isSocket && stream.writableLength === 0) this.#out.reuse();
+      if (this.#isCopied && stream.writableLength === 0) this.#out.reuse();
     } else {
       this.#queuedBytes += frames.take(this.#queue);
       this.#step(room);
