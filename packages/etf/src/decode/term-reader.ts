@@ -12,7 +12,6 @@ import { hasDuplicateAtoms, hasDuplicateKeys } from "../terms/map-keys.ts";
 import { BitString, Float } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
 import { BufferView } from "../view.ts";
-import { atomFromBytes } from "./atom-cache.ts";
 import { checkOldWord, readI32, readMagnitude, readOldCreation, readU16, readU32 } from "./fields.ts";
 import { inflateTerm } from "./inflate.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "./number-text.ts";
@@ -27,6 +26,7 @@ import {
   unknownAtomRef,
   unknownTag,
 } from "./problems.ts";
+import { atomFromBytes } from "./recent-atoms.ts";
 
 /** Options of {@link TermReader}. */
 export interface TermReaderOptions extends Partial<TermLimits> {

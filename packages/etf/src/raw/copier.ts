@@ -1,7 +1,6 @@
 // This file is long, because it is one loop over the tags: a function call for each term would cost as much as copying
 // a small term.
 import { isUtf8 } from "node:buffer";
-import { atomFromBytes } from "../decode/atom-cache.ts";
 import { checkOldWord, readOldCreation, readU16, readU32 } from "../decode/fields.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "../decode/number-text.ts";
 import {
@@ -13,6 +12,7 @@ import {
   unknownAtomRef,
   unknownTag,
 } from "../decode/problems.ts";
+import { atomFromBytes } from "../decode/recent-atoms.ts";
 import { AtomReferences } from "../encode/atom-references.ts";
 import { TermWriter } from "../encode/term-writer.ts";
 import { errorAt, etfError, truncatedAt } from "../errors.ts";

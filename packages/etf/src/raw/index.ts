@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-export { atomFromBytes } from "../decode/atom-cache.ts";
+export { atomFromBytes } from "../decode/recent-atoms.ts";
 export { AtomReferences } from "../encode/atom-references.ts";
 export { atomFromUtf8, atomWire, internWeakly } from "../terms/atom.ts";
 export { FOUND, TermCopier } from "./copier.ts";

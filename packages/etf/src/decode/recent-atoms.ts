@@ -7,7 +7,7 @@ const WIDTH = 64;
 
 /**
  * Recently read atoms, found by the bytes of their text, so that a hit does not create a string. Each text has two
- * slots, and a new atom takes the first one. A peer that floods the cache only makes it slower.
+ * slots, and a new atom takes the first one. A peer that floods the table only makes it slower.
  */
 const texts = Buffer.alloc(SLOTS * WIDTH);
 const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
