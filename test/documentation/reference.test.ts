@@ -1,89 +1,164 @@
 // The reference is made from the source: `npm run docs` writes its pages.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { Metrics } from "../../packages/isthmus/src/admin/metrics.ts";
+import { explainTopic } from "../../packages/isthmus/src/cli/commands/explain.ts";
 import { wholeSchema } from "../../packages/isthmus/src/config/schema.ts";
 import { wholeSchema as formSchema } from "../../packages/isthmus/src/form/config.ts";
 import { errorFacts } from "../../packages/isthmus/src/reference/errors.ts";
-import { keyFacts } from "../../packages/isthmus/src/reference/keys.ts";
+import { type KeyFact, keyFacts } from "../../packages/isthmus/src/reference/keys.ts";
 import { LOG_MESSAGES } from "../../packages/isthmus/src/reference/log-messages.ts";
 import { RUNNING } from "../../packages/isthmus/test/admin/sample.ts";
 import { loggedBy } from "./log-messages.ts";
 
-const table = (heads: readonly string[], rows: readonly (readonly string[])[]): string =>
-  [heads, heads.map(() => "---"), ...rows]
-    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`)
-    .join("");
+const list = (entries: readonly string[]): string => entries.map((entry) => `- ${entry}\n`).join("");
+const named = (names: Iterable<string>): string => Array.from(names, (name) => `\`${name}\``).join(", ");
+const alphabetical = (a: string, b: string): number => (a.toLowerCase() < b.toLowerCase() ? -1 : 1);
+
+/** Codes that the page only names, with what they have in common. All others stand there with meaning and cure. */
+const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
+  [
+    "A mistake that the message names",
+    /^(\w*OPTIONS?_\w+|\w*ENVIRONMENT_INVALID|\w*NAME_INVALID|CONFIG_\w+|COOKIE_\w+|TLS_OPTFILE_INVALID|TAP_INVALID|TOPOLOGY_\w+|STRATEGY_UNKNOWN|PEER_DEPENDENCY_MISSING)$/,
+  ],
+  [
+    "A command that asks or converts cannot finish, and prints why",
+    /^(ELIXIR_\w+|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|STATUS_UNREACHABLE)$/,
+  ],
+  ["A term is invalid, or beyond a limit of the codec", /^ETF_/],
+  ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
+  [
+    "A program has called a library at the wrong time",
+    /^(CLUSTER_STOPPED|HANDSHAKE_OUT_OF_ORDER|NODE_CLOSED|NODE_IS_SELF|PROCESS_DEAD|RAISED)$/,
+  ],
+];
 
 function errors(): string {
-  const chapters = Array.from(errorFacts(), ([code, facts]) =>
-    [`## ${code}\n`, ...Array.from(facts, ({ meaning, cure }) => `${meaning}\n\nWhat to do: ${cure}\n`)].join(
-      "\n",
-    ),
-  );
-  return ["# Errors\n", "`isthmus explain CODE` prints an entry.\n", ...chapters].join("\n");
+  const groups = new Map(ONLY_NAMED.map(([title]): [string, string[]] => [title, []]));
+  const [entries, harmless]: [string[], string[]] = [[], []];
+  for (const [code, set] of errorFacts()) {
+    const facts = [...set];
+    const [title] = ONLY_NAMED.find(([, codes]) => codes.test(code)) ?? [];
+    if (title !== undefined) groups.get(title)!.push(code);
+    else if (facts.every(({ cure }) => /^Nothing[^,]*$/.test(cure))) harmless.push(code);
+    else entries.push(`\`${code}\`: ${facts.map(({ meaning, cure }) => `${meaning} ${cure}`).join(" Or: ")}`);
+  }
+  groups.set("You need not do anything", harmless);
+  return `# Errors
+
+\`isthmus explain CODE\` prints what each code means and what to do, also for the [further codes](#further-codes).
+
+${list(entries)}
+## Further codes
+
+${list(Array.from(groups, ([title, codes]) => `${title}: ${named(codes)}.`))}`;
 }
 
 function log(): string {
-  const rows = Object.entries(LOG_MESSAGES).flatMap(([name, facts]) =>
-    Object.entries(facts).map(
-      ([message, { meaning, cure = "" }]: [string, { meaning: string; cure?: string }]) => {
-        const levels = [...(loggedBy(name).get(message) ?? [])].sort().join(", ");
-        return [`\`${message}\``, levels, meaning, cure, name];
-      },
-    ),
-  );
-  rows.sort(([a], [b]) => (a!.toLowerCase() < b!.toLowerCase() ? -1 : 1));
+  const messages = new Map<string, { levels: Set<string>; advice: string }>();
+  for (const [name, facts] of Object.entries(LOG_MESSAGES)) {
+    const logged = loggedBy(name);
+    for (const [message, { meaning, cure = meaning }] of Object.entries(facts)) {
+      const { levels = [], advice = "" } = messages.get(message) ?? {};
+      // several packages can log one message: the most detailed advice stands here
+      messages.set(message, {
+        levels: new Set([...levels, ...(logged.get(message) ?? [])]),
+        advice: cure.length > advice.length ? cure : advice,
+      });
+    }
+  }
+  const left = new Set([...messages.keys()].sort(alphabetical));
+  /** Takes the messages that are left and have one of these levels. */
+  const take = (...levels: string[]): string[] =>
+    [...left].filter(
+      (one) => levels.some((level) => messages.get(one)!.levels.has(level)) && left.delete(one),
+    );
+  const withCures = (taken: readonly string[]): string =>
+    list(taken.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
   return `# Log messages
 
-Each line has a fixed message, and fields for the details. Most lines about a problem have \`code\` and \`reason\`, which says what to do.
-\`isthmus explain MESSAGE\` prints an entry. A level that \`varies\` is \`warn\` the first time, and lower when the line is repeated.
+A line has a fixed message, and fields for the details: most problems have \`code\` and \`reason\`. This page says what to do about errors and
+warnings. \`isthmus explain MESSAGE\` also says what a message means, at every level.
 
-${table(["message", "level", "meaning", "what to do", "package"], rows)}`;
+## Errors
+
+${withCures(take("error"))}
+## Warnings
+
+Some have a lower level when they are repeated.
+
+${withCures(take("warn", "varies"))}
+## Info
+
+${named(take("info"))}.
+
+## Debug
+
+${named(left)}.
+`;
 }
 
 async function metrics(): Promise<string> {
   const sample = new Metrics();
   const text = await sample.collect(RUNNING, { ready: true } as never);
   sample.close();
-  const rows = Array.from(text.matchAll(/^# HELP (isthmus_\w+) (.*)\n# TYPE \w+ (\w+)$/gm), (found) => {
+  const entries = Array.from(text.matchAll(/^# HELP (isthmus_\w+) (.*)\n# TYPE \w+ (\w+)$/gm), (found) => {
     const [, name, help, type] = found as unknown as [string, string, string, string];
-    const lines = text.matchAll(new RegExp(`^${name}(?:_bucket)?\\{(.*)\\} `, "gm"));
-    const labels = Array.from(lines, ([, one]) => one!.matchAll(/(\w+)="/g)).flatMap((all) =>
-      Array.from(all, ([, label]) => `\`${label}\``),
+    // the page has no types, because the names tell them
+    expect(type === "counter", name).toBe(name.endsWith("_total"));
+    const lines = text.matchAll(new RegExp(`^${name}(?:_count)?\\{(.*)\\} `, "gm"));
+    const labels = new Set(
+      Array.from(lines, ([, one]) => Array.from(one!.matchAll(/(\w+)="/g), ([, label]) => label)).flat(),
     );
-    return [`\`${name}\``, type, [...new Set(labels)].join(", "), help];
+    const series = labels.size === 0 ? name : `${name}{${[...labels].join()}}`;
+    return `\`${series}\`: ${help}${type === "histogram" ? " A histogram." : ""}`;
   });
   return `# Metrics
 
-\`/metrics\` of the [administration](configuration.md#admin) has them in the text format of Prometheus, besides those of Node.js.
+[\`/metrics\`](../operations.md#health) has them for Prometheus, besides those of Node.js. Names with \`_total\` are counters, the others gauges.
 
-${table(
-  ["metric", "type", "labels", "meaning"],
-  rows.sort(([a], [b]) => (a! < b! ? -1 : 1)),
-)}`;
+${list(entries.sort(alphabetical))}`;
 }
 
 function configuration(): string {
+  const isWithin = (inner: string, outer: string): boolean =>
+    inner.startsWith(outer) && /^(\[\])?\./.test(inner.slice(outer.length));
+  /** Keys that are on the page, by their name within their chapter and their description. */
+  const described = new Set<string>();
+  const chapter = (facts: readonly KeyFact[], top: KeyFact, mark: string): string => {
+    const keys = facts
+      .filter(({ path }) => isWithin(path, top.path))
+      .map(({ path, description }) => ({
+        path: path.slice(top.path.length).replace(/^(\[\])?\.(NAME\.)?/, ""),
+        description,
+      }));
+    const [entries, above]: [string[], string[]] = [[], []];
+    for (const { path, description } of keys) {
+      const name = path.split(".").at(-1);
+      const outer = keys.findLast((one) => isWithin(path, one.path));
+      // `cookie` shows `{ home: true }`
+      if (outer?.description.includes(`{ ${name}: `)) continue;
+      const text = `${name} ${description}`;
+      if (mark === "##" || !described.has(text)) entries.push(`\`${path}\`: ${description}`);
+      else if (!above.some((one) => isWithin(path, one))) above.push(path);
+      described.add(text);
+    }
+    const parts = [`${mark} ${top.path}\n`, `${top.description}\n`];
+    if (entries.length > 0) parts.push(list(entries));
+    if (above.length > 0) parts.push(`As for the bridge: ${named(above)}.\n`);
+    return parts.join("\n");
+  };
   const chapters = (schema: Parameters<typeof keyFacts>[0], mark: string): string => {
     const facts = keyFacts(schema);
     const tops = facts.filter(({ path }) => /^\w+$/.test(path));
-    const chapter = ({ path: top, description }: (typeof facts)[number]): string => {
-      const rows = facts
-        .filter(({ path }) => path.startsWith(top) && /^(\[\])?\./.test(path.slice(top.length)))
-        .map((one) => [
-          `\`${one.path.slice(top.length).replace(/^(\[\])?\.(NAME\.)?/, "")}\``,
-          one.description,
-        ]);
-      const head = `${mark} ${top}\n\n${description}\n`;
-      return rows.length === 0 ? head : `${head}\n${table(["key", "meaning"], rows)}`;
-    };
-    return tops.map(chapter).join("\n");
+    return tops.map((top) => chapter(facts, top, mark)).join("\n");
   };
   return `# Keys of the configuration
 
-\`isthmus explain KEY\` prints an entry. \`NAME\` stands for a name of your choice, and \`[]\` for each entry of a list. Where a list is expected,
-one value can stand without it. A secret is a text, \`\${VARIABLE}\`, or \`{ file: PATH }\`: a file with one line, which only its owner can
-access, unless you add \`check_permissions: false\`.
+\`isthmus explain KEY\` prints an entry. \`NAME\` stands for a name of your choice. Where a list is expected, one value can stand without it. A
+secret has [several forms](../tls.md#where-secrets-go). Unknown keys are errors.
+
+The file is UTF-8, and relative paths start from its folder. Any value can contain a variable of the environment: \`\${NAME}\`, or
+\`\${NAME:-default}\` for one that may be missing or empty; inside \`{ }\` and \`[ ]\` YAML needs quotes around it. \`$\${\` stands for \`\${\`.
 
 ${chapters(wholeSchema, "##")}
 ## isthmus form
@@ -104,4 +179,22 @@ describe("the reference is current; npm run docs writes", () => {
 
 it.each(Object.entries(LOG_MESSAGES))("%s explains what it logs, in log-messages.ts", (name, facts) => {
   expect(Object.keys(facts).sort()).toEqual([...loggedBy(name).keys()].sort());
+});
+
+it("isthmus explain has the meaning and the cure of each code and message, which the pages may only name", () => {
+  const topics = [
+    ...Array.from(errorFacts(), ([code, facts]) => Array.from(facts, (fact) => [code, fact] as const)).flat(),
+    ...Object.values(LOG_MESSAGES).flatMap((facts) => Object.entries(facts)),
+  ];
+  const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
+  try {
+    for (const [topic, { meaning, cure = "" }] of topics) {
+      explainTopic([topic]);
+      const text = String(printed.mock.lastCall).replaceAll(/\s+/g, " ");
+      expect(text).toContain(meaning);
+      expect(text).toContain(cure);
+    }
+  } finally {
+    printed.mockRestore();
+  }
 });
