@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { pagesIn, root } from "./pages.ts";
@@ -39,4 +39,26 @@ it("every relative link of the documentation leads to a file, and to a heading i
       .map((link) => `${page}: ${link}`);
   });
   expect(dead).toEqual([]);
+});
+
+it("the pages that the source names exist, with the headings that it quotes", () => {
+  const pages = pagesIn("");
+  const sources = readdirSync(join(root, "packages"), { encoding: "utf8" })
+    .flatMap((name) => [join(root, "packages", name, "src"), join(root, "packages", name, "console")])
+    .filter((folder) => existsSync(folder))
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: "utf8" }).map((file) => join(folder, file)),
+    )
+    .filter((file) => /\.[jt]s$/.test(file));
+  const named = sources.flatMap((file) => [
+    ...readFileSync(file, "utf8").matchAll(/(?:see “?([A-Z][\w ]+)”? in )?\b([\w/-]+\.md)\b/g),
+  ]);
+  expect(named.filter(([, heading]) => heading !== undefined)).not.toEqual([]);
+  const isThere = ([, heading, name]: RegExpMatchArray): boolean =>
+    pages.some(
+      (page) =>
+        `/${page}`.endsWith(`/${name}`) &&
+        (heading === undefined || prose(join(root, page)).includes(`# ${heading}\n`)),
+    );
+  expect(named.filter((found) => !isThere(found)).map(([text]) => text)).toEqual([]);
 });

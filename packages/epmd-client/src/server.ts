@@ -262,6 +262,13 @@ const ENSURE_ATTEMPTS = 3;
 
 /**
  * Starts an epmd in this process. BEAM nodes register with it and find each other through it.
+ *
+ * It answers byte for byte like the epmd of OTP 25 to 29, with these differences:
+ * - It listens on loopback only by default.
+ * - With too many connections it closes the oldest without a registration, not the newest.
+ * - It keeps the creation of 1000 unused names; epmd keeps as many more as were in use at once.
+ * - The time limit of a request starts when it is accepted, as in OTP 29, not at its last byte.
+ * - `epmd -kill` ends the server, not the process. There is no socket activation (`-systemd`).
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
  */
 export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer> {

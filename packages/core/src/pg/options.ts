@@ -8,7 +8,11 @@ import { keyOf, plainKeyOf } from "./group-key.ts";
 export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
-  /** Memberships that another node may announce; further ones are ignored and logged. @default 100000 */
+  /**
+   * Memberships that another node may announce; further ones are ignored and logged. When all nodes together have
+   * announced ten times as much, each may announce a hundredth. The same holds for `maxNameBytesPerNode`.
+   * @default 100000
+   */
   readonly maxMembersPerNode?: number;
   /**
    * Memory for the group names that another node may announce, in bytes; further ones are ignored and logged. @default

@@ -39,7 +39,7 @@ export function startPg(node: PgNode, options: PgOptions = {}): PgScope {
  * lost.
  *
  * A group name is any term; the group exists while it has members. JavaScript strings are binaries in Erlang:
- * `"workers"` is `<<"workers">>`. For `workers` use `atom("workers")`.
+ * `"workers"` is `<<"workers">>`. For `workers` use `atom("workers")`. A name can be nested 500 deep.
  */
 export class PgScope implements Disposable {
   /** The scope process of this node, registered under the name of the scope. */
