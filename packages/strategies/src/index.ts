@@ -44,7 +44,7 @@ export {
   startPolling,
 } from "./polling-strategy.ts";
 export { loadStrategy, STRATEGY_NAMES } from "./registry.ts";
-export type { ClusterHooks, Discovery, Strategy, StrategyContext } from "./strategy.ts";
+export type { ClusterHooks, Discovery, Endpoint, Endpoints, Strategy, StrategyContext } from "./strategy.ts";
 export {
   TELEMETRY_CHANNELS,
   type TelemetryDiscovered,

@@ -28,7 +28,7 @@ export const STRATEGIES_LOG = {
     meaning: "A discovered node is lost. It is dialled again.",
   },
   "deregistration failed": {
-    meaning: "The entry of this node is still in Consul, which removes it after its time to live.",
+    meaning: "The entry of this node is still in Consul or etcd, which removes it after its time to live.",
   },
   "disconnect failed": {
     meaning: "A node that should be disconnected still is connected. The attempt is repeated.",
@@ -111,6 +111,11 @@ export const STRATEGIES_LOG = {
   },
   "missing nodes kept": {
     meaning: "Nodes are missing in an answer. They are removed when the next answers confirm it.",
+  },
+  "no instance has an address": {
+    meaning:
+      "A platform lists nothing for `wanted`, or only `instances` without an address of the wanted kind.",
+    cure: "Check the names in the options. Tasks of ECS need the network mode `awsvpc`.",
   },
   "no node has a matching name": {
     meaning: "The hosts answer, and epmd there lists only the nodes in `nodes`. None matches the basename.",

@@ -1,13 +1,14 @@
 import { type BackoffOptions, backoffDelay, type Timer } from "@isthmus/wire";
 import { strategiesError, toIsthmusError } from "./errors.ts";
 import { retryAfterMs } from "./http/http-client.ts";
-import type { Strategy, StrategyContext } from "./strategy.ts";
+import type { Endpoints, Strategy, StrategyContext } from "./strategy.ts";
 
 /** The result of one round. */
 export interface PollAnswer {
   readonly nodes: readonly string[];
   /** Whether there may be others. @default false */
   readonly partial?: boolean;
+  readonly endpoints?: Endpoints;
   /** Milliseconds until the next round instead of the interval. */
   readonly nextMs?: number;
 }
@@ -26,7 +27,7 @@ export interface PollOptions {
 
 /** A running loop of rounds. */
 export interface Polling {
-  /** Starts a round now, or as soon as the current one is over. */
+  /** Starts a round now, or as soon as the current one and a service's `Retry-After` are over. */
   refresh(): void;
   /** Aborts the current round; resolves when it is over. */
   stop(): Promise<void>;
@@ -68,6 +69,8 @@ class PollLoop implements Polling {
   #round: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   /** Whether `refresh` was called during the current round. */
   #again = false;
+  /** Until when the service wants no request. */
+  #quietUntil = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
   constructor(context: StrategyContext, options: PollOptions) {
@@ -100,6 +103,12 @@ class PollLoop implements Polling {
   #startRound(): void {
     this.#timer?.cancel();
     this.#again = false;
+    const { clock } = this.#context;
+    const quietMs = this.#quietUntil - clock.now();
+    if (quietMs > 0) {
+      this.#timer = clock.after(quietMs, () => this.#startRound());
+      return;
+    }
     const abort = new AbortController();
     this.#round = { abort, done: this.#run(abort) };
   }
@@ -119,7 +128,8 @@ class PollLoop implements Polling {
       delay = nextMs ?? intervalMs * (0.9 + 0.2 * this.#random());
       if (!this.#stopped) this.#context.report({ ok: true, ...found });
     } catch (cause) {
-      delay = Math.max(backoffDelay(this.#failures++, this.#backoff, this.#random()), retryAfterMs(cause));
+      delay = backoffDelay(this.#failures++, this.#backoff, this.#random());
+      this.#quietUntil = this.#context.clock.now() + retryAfterMs(cause);
       const message = "The source of the nodes failed. Check the cause.";
       const error = toIsthmusError(cause, "DISCOVERY_FAILED", message);
       if (!this.#stopped) this.#context.report({ ok: false, error });

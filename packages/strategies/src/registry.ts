@@ -41,6 +41,11 @@ const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: stri
     "LibclusterPostgres.Strategy",
     "Cluster.Strategy.Postgres",
   ],
+  ecs: [async () => (await import("./ecs/index.ts")).ecs, "Cluster.EcsStrategy"],
+  "cloud-map": [async () => (await import("./cloud-map/index.ts")).cloudMap],
+  gce: [async () => (await import("./gce/index.ts")).gce, "ClusterGCE.Strategy.Labels"],
+  nomad: [async () => (await import("./nomad/index.ts")).nomad, "Cluster.Strategy.Nomad"],
+  etcd: [async () => (await import("./etcd/index.ts")).etcd],
   custom: [async () => (await import("./custom/index.ts")).custom],
 };
 

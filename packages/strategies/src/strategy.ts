@@ -1,11 +1,27 @@
 import type { Clock, IsthmusError, Logger } from "@isthmus/wire";
 
+/** Where a node listens. */
+export interface Endpoint {
+  /** @default the host in its name */
+  readonly host?: string | undefined;
+  /** @default the answer of epmd at that host */
+  readonly port?: number | undefined;
+}
+
+/** Endpoints by node name, for the nodes of which a source knows more than the name. */
+export type Endpoints = Readonly<Record<string, Endpoint>>;
+
 /**
  * A report of a strategy: the nodes, or the reason why they are unknown. The nodes are all that there are, unless the answer is
  * `partial`: then others may exist, too.
  */
 export type Discovery =
-  | { readonly ok: true; readonly nodes: readonly string[]; readonly partial?: boolean }
+  | {
+      readonly ok: true;
+      readonly nodes: readonly string[];
+      readonly partial?: boolean;
+      readonly endpoints?: Endpoints;
+    }
   | { readonly ok: false; readonly error: IsthmusError };
 
 /** What a running strategy may use. */
@@ -50,9 +66,9 @@ export interface ClusterHooks {
   readonly epmdPort?: number | undefined;
   /**
    * Rejects when there is no connection. Resolves at once for a connected node. `signal` is aborted when the connection
-   * is not needed any more.
+   * is not needed any more. `endpoint` is given if discovery knows it.
    */
-  connect(node: string, signal: AbortSignal): Promise<void>;
+  connect(node: string, signal: AbortSignal, endpoint?: Endpoint): Promise<void>;
   /** Rejects when the node stays connected; the next round retries. */
   disconnect(node: string): Promise<void>;
   /** All connected nodes, including hidden ones. Called in each round; must not throw. */

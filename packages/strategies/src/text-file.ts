@@ -34,3 +34,11 @@ export async function readTextFile(path: string): Promise<string | undefined> {
     );
   }
 }
+
+/** Reads a file. @throws IsthmusError `DISCOVERY_FAILED`, also when it does not exist */
+export async function requiredFile(path: string): Promise<string> {
+  const text = await readTextFile(path);
+  if (text !== undefined) return text;
+  const message = `The file ${path} does not exist. Create it, or correct the path.`;
+  throw strategiesError("DISCOVERY_FAILED", message, { context: { path } });
+}

@@ -1,6 +1,6 @@
 import type { Duplex } from "node:stream";
 import { connectTls, type HandshakeOutcome, type LocalSide, runInitiator } from "@isthmus/dist-handshake";
-import type { NodeResolver } from "@isthmus/epmd-client";
+import { type NodeResolver, staticResolver } from "@isthmus/epmd-client";
 import { type Clock, parseNodeName } from "@isthmus/wire";
 import { openSocket } from "../net/socket.ts";
 import type { NodeTls } from "./options.ts";
@@ -14,6 +14,28 @@ export interface DialOptions {
   readonly replaces?: ((peer: string) => boolean) | undefined;
   readonly random: () => number;
   readonly clock: Clock;
+}
+
+/** Where a node listens, if its name and epmd do not say so. */
+export interface DialEndpoint {
+  /** @default the host in its name */
+  readonly host?: string | undefined;
+  /** @default the resolver's answer for that host */
+  readonly port?: number | undefined;
+}
+
+/** A resolver that looks into `endpoints` first. */
+export function withEndpoints(
+  resolver: NodeResolver,
+  endpoints: ReadonlyMap<string, DialEndpoint>,
+): NodeResolver {
+  return (node, within) => {
+    const { host = node.host, port } = endpoints.get(node.full) ?? {};
+    return (port === undefined ? resolver : staticResolver({ [node.full]: { port } }))(
+      { ...node, host },
+      within,
+    );
+  };
 }
 
 /** A stream after its handshake. */

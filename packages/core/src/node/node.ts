@@ -145,6 +145,8 @@ export class HiddenNode implements AsyncDisposable {
   readonly #options: NodeOptions;
   /** Callbacks of senders that wait until a connection is writable. */
   readonly #senders = new Map<Connection, (() => void)[]>();
+  /** Of the nodes that `connect` is dialing. */
+  readonly #endpoints = new Map<string, DialEndpoint>();
   #self: Atom;
   #creation: number;
   #listener: Listener | undefined;
@@ -162,7 +164,7 @@ export class HiddenNode implements AsyncDisposable {
     this.#events.setMaxListeners(0);
     const router = options.router;
     this.#peers = new Peers({
-      ...connectionOptions(options),
+      ...connectionOptions(options, this.#endpoints),
       name,
       creation: () => this.#creation,
       flags: options.flags ?? HIDDEN_FULL,
@@ -227,7 +229,7 @@ export class HiddenNode implements AsyncDisposable {
 
   /** Replaces the cookie, certificates, resolver and limits. New connections use them, and existing ones stay. */
   configure(options: Pick<NodeOptions, "cookie" | "tls" | "resolver" | "limits">): void {
-    this.#peers.configure(connectionOptions({ ...this.#options, ...options }));
+    this.#peers.configure(connectionOptions({ ...this.#options, ...options }, this.#endpoints));
   }
 
   /** Our node name. With {@link DynamicName}, it changes when the node that has assigned it is connected again. */
@@ -251,12 +253,21 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Connects to `node`; returns at once when it is connected.
+   * Connects to `node`; returns at once when it is connected. With an `endpoint` it is dialed at this host or port.
    * @throws IsthmusError `NODE_NAME_INVALID`, `NODE_IS_SELF`, `NODE_CLOSED`, `NO_CONNECTION`, and the codes of epmd and
    * handshake; the signal's reason when it is aborted first
    */
-  async connect(node: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    await this.#peers.connect(node, options.signal);
+  async connect(
+    node: string,
+    options: { readonly signal?: AbortSignal; readonly endpoint?: DialEndpoint } = {},
+  ): Promise<void> {
+    const { signal, endpoint } = options;
+    if (endpoint !== undefined) this.#endpoints.set(node, endpoint);
+    try {
+      await this.#peers.connect(node, signal);
+    } finally {
+      if (this.#endpoints.get(node) === endpoint) this.#endpoints.delete(node);
+    }
   }
 
   /** Closes the connection to `node`. @returns whether there was one */
@@ -494,9 +505,11 @@ async function* eachEvent(
   }
 }
 
-function connectionOptions(options: NodeOptions) {
+function connectionOptions(options: NodeOptions, endpoints: ReadonlyMap<string, DialEndpoint>) {
+  const dial = dialOptions(options);
   return {
-    ...dialOptions(options),
+    ...dial,
+    resolver: withEndpoints(dial.resolver, endpoints),
     cookies: cookieSource(options.cookie),
     limits: { ...DEFAULT_CONNECTION_LIMITS, ...options.limits },
   };

@@ -1,7 +1,7 @@
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import { toIsthmusError } from "../errors.ts";
 import type { NodeEvent } from "../events.ts";
-import type { ClusterHooks } from "../strategy.ts";
+import type { ClusterHooks, Endpoint } from "../strategy.ts";
 import { connectReason, publish } from "../telemetry.ts";
 import type { TopologyNode } from "../topology.ts";
 import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt, type RetryDelays } from "./dialer.ts";
@@ -10,6 +10,8 @@ import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt, type Ret
 export interface ConnectionOwner {
   /** For logs. */
   readonly name: string;
+  /** Where a node listens, if its discovery has said so. */
+  endpointOf(node: string): Endpoint | undefined;
   connected(node: string): void;
   failed(failure: FailedAttempt): void;
   disconnected(node: string, reason: IsthmusError | undefined): void;
@@ -231,7 +233,8 @@ export class Connections {
     const { hooks, delays, limit, clock, connectTimeoutMs: timeoutMs } = this.#options;
     const connect = async (name: string, signal: AbortSignal): Promise<void> => {
       const own = this.#entries.get(name);
-      await hooks.connect(name, signal);
+      const endpoint = Array.from(own?.wanting ?? [], (owner) => owner.endpointOf(name)).find(Boolean);
+      await hooks.connect(name, signal, endpoint);
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);

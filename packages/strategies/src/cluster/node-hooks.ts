@@ -1,11 +1,14 @@
 import type { IsthmusError } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
-import type { ClusterHooks } from "../strategy.ts";
+import type { ClusterHooks, Endpoint } from "../strategy.ts";
 
 /** The part of a node that topologies use. A node of `@isthmus/core` has it. */
 export interface ClusterNode {
   readonly name: string;
-  connect(node: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  connect(
+    node: string,
+    options: { readonly signal: AbortSignal; readonly endpoint?: Endpoint },
+  ): Promise<void>;
   disconnect(node: string): boolean;
   nodes(): readonly { readonly node: string }[];
   /** @returns a function that removes the listener */
@@ -37,7 +40,7 @@ export function hooksOf({ node, hooks }: Connector): ClusterHooks {
 export function nodeHooks(node: ClusterNode): ClusterHooks {
   return {
     self: node.name,
-    connect: (name, signal) => node.connect(name, { signal }),
+    connect: (name, signal, endpoint) => node.connect(name, { signal, ...(endpoint && { endpoint }) }),
     disconnect: async (name) => {
       node.disconnect(name);
     },

@@ -1,6 +1,6 @@
 import type { Clock, IsthmusError, Logger } from "@isthmus/wire";
 import type { TopologyEvent } from "../events.ts";
-import type { Discovery, Strategy } from "../strategy.ts";
+import type { Discovery, Endpoint, Strategy } from "../strategy.ts";
 import { publish } from "../telemetry.ts";
 import type { TopologyNode, TopologyStatus } from "../topology.ts";
 import type { ConnectionOwner, Connections } from "./connections.ts";
@@ -32,6 +32,7 @@ export class RunningTopology implements ConnectionOwner {
   readonly name: string;
   readonly #options: RunningTopologyOptions;
   readonly #wanted: WantedNodes;
+  readonly #endpoints = new Map<string, Endpoint | undefined>();
   #discovery: DiscoveryRun;
   #discoveryError: IsthmusError | undefined;
   #answeredAt: number | undefined;
@@ -102,6 +103,10 @@ export class RunningTopology implements ConnectionOwner {
     return stopped;
   }
 
+  endpointOf(node: string): Endpoint | undefined {
+    return this.#endpoints.get(node);
+  }
+
   connected(node: string): void {
     this.#options.emit({ type: "connected", topology: this.name, node });
   }
@@ -133,7 +138,10 @@ export class RunningTopology implements ConnectionOwner {
       this.#answeredAt = clock.now();
       if (previous !== undefined) logger.info({ topology }, "discovery works again");
       publish("discoveryOk", () => ({ topology, nodes: discovery.nodes.length }));
+      for (const node of discovery.nodes) this.#endpoints.set(node, discovery.endpoints?.[node]);
       this.#wanted.answered(discovery.nodes, discovery.partial);
+      for (const node of this.#endpoints.keys())
+        if (!this.#wanted.wanted.has(node)) this.#endpoints.delete(node);
       return;
     }
     const { error } = discovery;

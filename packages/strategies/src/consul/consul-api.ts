@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { strategiesError } from "../errors.ts";
-import { httpRequest } from "../http/http-client.ts";
+import { httpRequest, urlAt } from "../http/http-client.ts";
 import { asObject, asText, type JsonObject } from "../json.ts";
 
 /** A Consul agent or server, and the credentials for it. */
@@ -39,11 +39,7 @@ export interface ConsulAnswer {
 export async function askConsul(access: ConsulAccess, request: ConsulRequest): Promise<ConsulAnswer> {
   const { baseUrl, token, ca, rejectUnauthorized = true } = access;
   const { path, method = "GET", query = {}, body, accept = [], timeoutMs = 10_000, signal } = request;
-  const url = new URL(baseUrl);
-  url.pathname = `${url.pathname.replace(/\/$/, "")}/v1${path}`;
-  for (const [name, value] of Object.entries(query)) {
-    if (value !== undefined) url.searchParams.set(name, value);
-  }
+  const url = urlAt(baseUrl, `/v1${path}`, query);
   const answer = await httpRequest({
     ...{ url, method, timeoutMs, rejectUnauthorized, ca, signal },
     headers: { accept: "application/json", ...(token === undefined ? {} : { "x-consul-token": token }) },
@@ -86,6 +82,7 @@ function refused(answered: number, path: string, text: string, retryAfter?: stri
 export interface ConsulInstance {
   /** Address of the service; undefined when it is that of its Consul node. */
   readonly address: string | undefined;
+  readonly port?: unknown;
   /** Address of the Consul node, if the answer has it. */
   readonly nodeAddress?: string | undefined;
   /** Name of the Consul node, if the answer has it. */
@@ -96,8 +93,13 @@ export interface ConsulInstance {
 export function healthInstances(answer: unknown): ConsulInstance[] {
   return list(answer, "/v1/health/service").map((entry) => {
     const node = asObject(entry["Node"]);
-    const address = asText(asObject(entry["Service"])["Address"]);
-    return { address, nodeAddress: asText(node["Address"]), nodeName: asText(node["Node"]) };
+    const { Address, Port: port } = asObject(entry["Service"]);
+    return {
+      address: asText(Address),
+      port,
+      nodeAddress: asText(node["Address"]),
+      nodeName: asText(node["Node"]),
+    };
   });
 }
 
@@ -105,6 +107,7 @@ export function healthInstances(answer: unknown): ConsulInstance[] {
 export function catalogInstances(answer: unknown): ConsulInstance[] {
   return list(answer, "/v1/catalog/service").map((entry) => ({
     address: asText(entry["ServiceAddress"]),
+    port: entry["ServicePort"],
     nodeAddress: asText(entry["Address"]),
     nodeName: asText(entry["Node"]),
   }));
@@ -122,7 +125,8 @@ export function agentInstances(answer: unknown, passing: boolean, matching?: unk
     .filter(
       (entry) => matching === undefined || String(asObject(entry["Service"])["ID"]) in asObject(matching),
     )
-    .map((entry) => ({ address: asText(asObject(entry["Service"])["Address"]) }));
+    .map((entry) => asObject(entry["Service"]))
+    .map(({ Address, Port }) => ({ address: asText(Address), port: Port }));
 }
 
 /** Reads the agent's own address from `GET /v1/agent/self`. */

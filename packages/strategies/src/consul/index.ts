@@ -12,12 +12,13 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
+import { usePort } from "../instances.ts";
 import { isObject } from "../json.ts";
+import { MergedNodes } from "../merged-nodes.ts";
 import { type OptionsInput, type OptionsOf, readOptions } from "../options.ts";
 import type { Polling } from "../polling-strategy.ts";
 import { about, flag, list, milliseconds, parsed, pollingInterval, port, text } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
-import { MergedNodes } from "./merged-nodes.ts";
 import { watchMultisite } from "./multisite.ts";
 import { type Registration, type RegistrationOptions, register } from "./registration.ts";
 import { access, type ListUsing, listUsing, readSources, SOURCE_OPTIONS } from "./sources.ts";
@@ -48,6 +49,7 @@ const OPTIONS = {
     v.optional(milliseconds(0, 600_000), 60_000),
   ),
   emptyIsValid: about("Whether the last instance may disappear.", v.optional(flag, false)),
+  usePort,
   register: about(
     "`true`, or `{ address, port, tags, ttl }`: registers the own node until discovery stops. Others find it as `BASENAME@ADDRESS`, so that must be its name. Needs `service:write`.",
     v.optional(parsed("true, false, or an object", readRegister), false),
@@ -65,14 +67,14 @@ export const consul = defineStrategy({
     const { listUsing: entries, pollingInterval: intervalMs, waitTime: waitMs, emptyIsValid } = options;
     const { lookups, multisites } = readSources(entries, options);
     const registration = registrationOptions(options);
-    const watch = { intervalMs, waitMs, emptyIsValid };
+    const watch = { intervalMs, waitMs, emptyIsValid, usePort: options.usePort };
     let running: Polling[] = [];
     let registered: Registration | undefined;
     return {
       start(context) {
         const merged = new MergedNodes(context);
         if (registration !== undefined && context.passive !== true) {
-          registered = register(merged.add().context, registration);
+          registered = register(merged.add([]).context, registration);
         }
         running = [
           ...lookups.map((lookup) => watchLookup(merged.add().context, lookup, watch)),

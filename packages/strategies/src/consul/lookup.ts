@@ -1,5 +1,5 @@
-import type { Logger } from "@isthmus/wire";
-import { nodeNames } from "../node-names.ts";
+import { nodesOf } from "../instances.ts";
+import type { Endpoints } from "../strategy.ts";
 import {
   agentAddress,
   agentInstances,
@@ -41,12 +41,13 @@ export interface LookupRound {
   /** As the original: with `catalog` always the address of the Consul node. */
   readonly compat: boolean;
   readonly signal: AbortSignal;
-  readonly logger: Logger;
+  readonly usePort: boolean;
 }
 
 /** The result of one round. */
 export interface LookupAnswer {
   readonly nodes: readonly string[];
+  readonly endpoints?: Endpoints;
   /** `X-Consul-Index`; undefined when the next round cannot wait for a change. */
   readonly index: string | undefined;
 }
@@ -60,8 +61,8 @@ export function longestQueryMs(waitMs: number): number {
 export async function lookUp(lookup: ConsulLookup, round: LookupRound): Promise<LookupAnswer> {
   const { instances, index } =
     lookup.using === "agent" ? await askAgent(lookup, round) : await askServers(lookup, round);
-  const hosts = instances.flatMap((instance) => hostOf(lookup, instance, round.compat) ?? []);
-  return { nodes: nodeNames(lookup.nodeBasename ?? round.basename, hosts, round.logger), index };
+  const hosts = instances.map((one) => ({ host: hostOf(lookup, one, round.compat), port: one.port }));
+  return { ...nodesOf(hosts, lookup.nodeBasename ?? round.basename, round.usePort), index };
 }
 
 function hostOf(lookup: ConsulLookup, instance: ConsulInstance, compat: boolean): string | undefined {

@@ -1,8 +1,8 @@
 import { strategiesError } from "../errors.ts";
+import type { MergedNodes, NodesPart } from "../merged-nodes.ts";
 import { type Polling, startPolling } from "../polling-strategy.ts";
 import { askConsul, type ConsulAccess, datacenterNames } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
-import type { MergedNodes, NodesPart } from "./merged-nodes.ts";
 import { type WatchOptions, watchLookup } from "./watch.ts";
 
 /** Lookups in every datacenter of Consul. */

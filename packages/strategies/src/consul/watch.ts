@@ -11,6 +11,7 @@ export interface WatchOptions {
   readonly waitMs: number;
   /** Whether the last instance may disappear. */
   readonly emptyIsValid: boolean;
+  readonly usePort: boolean;
 }
 
 /** Shortest time between two queries, however often the answer changes. */
@@ -18,7 +19,7 @@ const REST_MS = 200;
 
 /** Repeats one lookup, with blocking queries if possible, and reports its nodes to `context`. */
 export function watchLookup(context: StrategyContext, lookup: ConsulLookup, options: WatchOptions): Polling {
-  const { intervalMs, waitMs, emptyIsValid } = options;
+  const { intervalMs, waitMs, emptyIsValid, usePort } = options;
   const { logger, clock, compat } = context;
   const basename = context.self.slice(0, context.self.indexOf("@"));
   let index: string | undefined;
@@ -27,7 +28,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   let hurry = new AbortController();
 
   const ask = (from: string | undefined, signal: AbortSignal): Promise<LookupAnswer> =>
-    lookUp(lookup, { index: from, waitMs, basename, compat, signal, logger });
+    lookUp(lookup, { index: from, waitMs, basename, compat, signal, usePort });
 
   const wait = async (from: string, signal: AbortSignal): Promise<LookupAnswer> => {
     const { signal: hurried } = hurry;
@@ -45,14 +46,15 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
     // after a failure the next query does not wait, because an agent that lost its state may never reach the index
     index = undefined;
     hurry = new AbortController();
-    const { nodes, index: next } = await (from === undefined ? ask(from, signal) : wait(from, signal));
+    const { index: next, ...found } = await (from === undefined ? ask(from, signal) : wait(from, signal));
+    const { nodes } = found;
     const wentBack = from !== undefined && next !== undefined && BigInt(next) < BigInt(from);
     if (waitMs > 0 && !wentBack) index = next;
     if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup);
     if (nodes.length === 0 && known === 0) logger.debug({ using: lookup.using }, "service has no instances");
     known = nodes.length;
     const waits = next !== undefined && (from !== next || clock.now() - startedAt >= waitMs / 2);
-    return waitMs > 0 && waits ? { nodes, nextMs: REST_MS } : { nodes };
+    return waitMs > 0 && waits ? { ...found, nextMs: REST_MS } : found;
   };
 
   const timeoutMs = longestQueryMs(waitMs) + 15_000;

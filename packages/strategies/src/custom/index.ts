@@ -19,9 +19,10 @@ import {
   whole,
 } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
+import { requiredFile } from "../text-file.ts";
 import { runCommand } from "./command.ts";
 import { lazyStrategy, loadModule } from "./module.ts";
-import { checkNames, parseNames, requiredFile, textsAt } from "./names.ts";
+import { checkNames, parseNames, textsAt } from "./names.ts";
 
 export type { CustomModuleContext } from "./module.ts";
 

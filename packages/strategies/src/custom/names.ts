@@ -1,7 +1,6 @@
 import { isNodeName } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
 import type { JsonObject } from "../json.ts";
-import { readTextFile } from "../text-file.ts";
 
 /** Most names of one source. */
 export const MAX_NAMES = 10_000;
@@ -77,12 +76,4 @@ export function checkNames(value: unknown, source: string, basename?: string): s
 
 function invalid(source: string, problem: string, cause?: unknown): Error {
   return strategiesError("DISCOVERY_FAILED", `${source} ${problem}.`, { cause, context: { source } });
-}
-
-/** Reads a file. @throws IsthmusError `DISCOVERY_FAILED`, also when it does not exist */
-export async function requiredFile(path: string): Promise<string> {
-  const text = await readTextFile(path);
-  if (text !== undefined) return text;
-  const message = `The file ${path} does not exist. Create it, or correct the path.`;
-  throw strategiesError("DISCOVERY_FAILED", message, { context: { path } });
 }

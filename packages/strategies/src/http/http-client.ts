@@ -4,6 +4,7 @@ import { StringDecoder } from "node:string_decoder";
 import { lookupHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
+import { asObject, asText } from "../json.ts";
 
 /** A request to a discovery service. Redirects are not followed: a token must not travel to another host. */
 export interface HttpRequest {
@@ -27,6 +28,10 @@ export interface HttpRequest {
   readonly rejectUnauthorized?: boolean;
   /** The name that the certificate must have, if not the URL's host. */
   readonly servername?: string | undefined;
+  /** A Unix socket to use instead of the URL's host. */
+  readonly socketPath?: string | undefined;
+  /** Whether the error for a refusal has the service's reason. Only for services whose reasons are known to be no secrets. */
+  readonly explains?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -137,11 +142,11 @@ async function exchange<T>(
 
 function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessage> {
   const url = new URL(request.url);
-  const { method = "GET", body, ca, cert, key, rejectUnauthorized = true, servername } = request;
+  const { method = "GET", body, ca, cert, key, rejectUnauthorized = true, servername, socketPath } = request;
   const headers = { ...request.headers, connection: "close" };
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername === undefined ? {} : { servername }) };
   // no agent: requests are rare, and a kept connection would outlive the strategy
-  const options = { method, headers, agent: false, signal, lookup: lookupHost, ...tls } as const;
+  const options = { method, headers, agent: false, signal, socketPath, lookup: lookupHost, ...tls } as const;
   return new Promise((resolve, reject) => {
     const sent = (url.protocol === "https:" ? tlsRequest : plainRequest)(url, options);
     sent.on("response", resolve).on("error", reject).end(body);
@@ -161,17 +166,50 @@ async function readAll(answer: IncomingMessage, request: HttpRequest): Promise<H
   return { status, headers, body: Buffer.concat(chunks, length).toString("utf8") };
 }
 
-function requireSuccess(request: HttpRequest, { status, headers, body }: HttpAnswer): void {
+/** @throws IsthmusError `HTTP_STATUS` for a status other than 2xx */
+export function requireSuccess(request: HttpRequest, { status, headers, body }: HttpAnswer): void {
   if (status >= 200 && status <= 299) return;
   const retryAfter = headers["retry-after"];
   // some services repeat the credentials
-  const token = request.headers?.["authorization"]?.split(" ").at(-1);
-  const shown = (token ? body.replaceAll(token, "***") : body).slice(0, 500);
+  const masked = Object.entries(request.headers ?? {})
+    .filter(([name, value]) => /authorization|token|key/i.test(name) && value.trim() !== "")
+    .reduce((text, [, value]) => text.replaceAll(value.trim().split(" ").at(-1) as string, "***"), body);
+  const shown = masked.slice(0, 500);
+  const reason = request.explains === true ? reasonIn(masked) : "";
   const todo =
     status === 401 || status === 403 ? "Check the token and its rights." : "Check the URL and the service.";
-  throw strategiesError("HTTP_STATUS", `${where(request)} answered with status ${status}. ${todo}`, {
-    context: { url: where(request), status, body: shown, ...(retryAfter && { retryAfter }) },
-  });
+  throw strategiesError(
+    "HTTP_STATUS",
+    `${where(request)} answered with status ${status}${reason && `: ${reason}`}. ${todo}`,
+    {
+      context: { url: where(request), status, body: shown, ...(retryAfter && { retryAfter }) },
+    },
+  );
+}
+
+/** The first line of the reason in a refusal: in the JSON of AWS, Google or etcd, or as plain text. */
+function reasonIn(body: string): string {
+  let text = body.startsWith("<") ? "" : body;
+  try {
+    const { __type: type, message, Message, error } = asObject(JSON.parse(body));
+    text = [type, message ?? Message ?? asObject(error)["message"]].filter(asText).join(" ");
+  } catch {
+    // plain text
+  }
+  return (text.trim().split("\n")[0] as string).slice(0, 300).replace(/\.$/, "");
+}
+
+/** The URL of a path below `base`, with the parameters that are defined. */
+export function urlAt(
+  base: string,
+  path: string,
+  query: Readonly<Record<string, string | undefined>> = {},
+): URL {
+  const url = new URL(base);
+  url.pathname = `${url.pathname.replace(/\/+$/, "")}${path}`;
+  for (const [name, value] of Object.entries(query))
+    if (value !== undefined) url.searchParams.set(name, value);
+  return url;
 }
 
 const LONGEST_RETRY_AFTER_MS = 3_600_000;

@@ -1,9 +1,10 @@
 import type { IsthmusError } from "@isthmus/wire";
-import type { Discovery, StrategyContext } from "../strategy.ts";
+import type { Discovery, Endpoints, StrategyContext } from "./strategy.ts";
 
 interface Part {
   /** Undefined until the first answer. */
   nodes: readonly string[] | undefined;
+  endpoints?: Endpoints | undefined;
   error: IsthmusError | undefined;
 }
 
@@ -25,8 +26,9 @@ export class MergedNodes {
     this.#context = context;
   }
 
-  add(): NodesPart {
-    const part: Part = { nodes: undefined, error: undefined };
+  /** @param nodes `[]` for a part that only reports failures, so that no one waits for its answer */
+  add(nodes?: readonly string[]): NodesPart {
+    const part: Part = { nodes, error: undefined };
     this.#parts.add(part);
     return {
       context: { ...this.#context, report: (discovery) => this.#update(part, discovery) },
@@ -39,7 +41,7 @@ export class MergedNodes {
   #update(part: Part, discovery: Discovery): void {
     if (!this.#parts.has(part) || this.#context.signal.aborted) return;
     part.error = discovery.ok ? undefined : discovery.error;
-    if (discovery.ok) part.nodes = discovery.nodes;
+    if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
     this.#report(part.error);
   }
@@ -49,14 +51,16 @@ export class MergedNodes {
     const parts = [...this.#parts];
     const error = parts.find((part) => part.error !== undefined)?.error;
     const nodes = [...new Set(parts.flatMap((part) => part.nodes ?? []))].sort();
-    const text = nodes.join(" ");
+    const ports = parts.flatMap((part) => Object.entries(part.endpoints ?? {}));
+    const text = [...nodes, ...ports.map(([, { port }]) => port)].join(" ");
     // at the start an empty list would speak for parts without an answer
     const waiting = parts.some((part) => part.nodes === undefined);
     const nothing = waiting && text === "" && this.#reported === undefined;
     const changed = !nothing && (error === undefined || text !== this.#reported);
     if (changed) {
       this.#reported = text;
-      this.#context.report({ ok: true, nodes });
+      const endpoints = ports.length > 0 && { endpoints: Object.fromEntries(ports) };
+      this.#context.report({ ok: true, nodes, ...endpoints, ...(waiting && { partial: true }) });
     }
     // reported last, because the status shows the last report
     const current = failure ?? (changed ? error : undefined);

@@ -1,0 +1,120 @@
+import * as v from "valibot";
+import { defineStrategy } from "../define-strategy.ts";
+import { optionInvalid } from "../errors.ts";
+import { httpJson, httpText, urlAt } from "../http/http-client.ts";
+import { eachPage, notFrom } from "../http/pages.ts";
+import { type Instance, instancesStrategy } from "../instances.ts";
+import { asObject, asObjects, asText, type JsonObject } from "../json.ts";
+import { ownBasename } from "../node-names.ts";
+import type { OptionsInput, OptionsOf } from "../options.ts";
+import { about, httpUrl, oneOf, pollingInterval, text, textMap } from "../schemas.ts";
+import { requiredFile } from "../text-file.ts";
+
+const OPTIONS = {
+  labels: about(
+    "Only instances with all these labels: `{ app: shop }`. Required without `filter`.",
+    v.optional(textMap, {}),
+  ),
+  filter: about(
+    'An expression of the API with `=`, `!=` or `:`, such as `name = "shop-*"`.',
+    v.optional(text),
+  ),
+  project: about("Default: that of the own instance.", v.optional(text), { aliases: ["project_id"] }),
+  zone: about("Only instances of this zone. Default: all zones.", v.optional(text)),
+  nodeBasename: ownBasename,
+  host: about(
+    "The host in names: the internal address `ipv4` or `ipv6`, the instance's `name`, or its `hostname`, `NAME.ZONE.c.PROJECT.internal` unless it has a custom one.",
+    v.optional(oneOf(["ipv4", "ipv6", "name", "hostname"]), "ipv4"),
+  ),
+  tokenFile: about(
+    "A file with an access token, which is read in each round. Default: the token of the own instance.",
+    v.optional(text),
+  ),
+  endpoint: about("The API.", v.optional(httpUrl(), "https://compute.googleapis.com")),
+  metadataEndpoint: about(
+    "For project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
+    v.optional(httpUrl()),
+  ),
+  // all nodes of a project share its requests
+  pollingInterval: pollingInterval(10_000),
+};
+
+/** Options of {@link gce}. */
+export type GceOptions = OptionsInput<typeof OPTIONS>;
+
+/** Nodes on the running instances of Google Compute Engine that have some labels, as libcluster_gce. */
+export const gce = defineStrategy({
+  name: "gce",
+  options: OPTIONS,
+  create(options) {
+    const terms = Object.entries(options.labels).map(
+      ([key, value]) => `labels.${key} = ${JSON.stringify(value)}`,
+    );
+    if (options.filter !== undefined) terms.push(options.filter);
+    if (terms.length === 0)
+      throw optionInvalid(
+        "gce",
+        "labels",
+        "gce would find every instance of the project. Set labels or filter.",
+      );
+    const filter = terms.map((term) => `(${term})`).join(" ");
+    let { project } = options;
+    return instancesStrategy(options, filter, async (signal) => {
+      project ??= (await httpText(metadata(options, "project/project-id", signal))).trim();
+      const headers = { authorization: `Bearer ${await accessToken(options, signal)}` };
+      const { zone, endpoint } = options;
+      const scope = zone === undefined ? "aggregated" : `zones/${encodeURIComponent(zone)}`;
+      const path = `/compute/v1/projects/${encodeURIComponent(project)}/${scope}/instances`;
+      const instances: Instance[] = [];
+      let partial = false;
+      await eachPage("Compute Engine", async (pageToken) => {
+        // without returnPartialSuccess one zone that is down fails the whole list
+        const url = urlAt(endpoint, path, { filter, returnPartialSuccess: "true", pageToken });
+        const page = asObject(await httpJson({ url, headers, signal, explains: true }));
+        if (!String(page["kind"]).startsWith("compute#instance")) throw notFrom("Compute Engine", "endpoint");
+        const zones = zone === undefined ? asObjects(Object.values(asObject(page["items"]))) : [];
+        const listed =
+          zone === undefined ? zones.flatMap((one) => asObjects(one["instances"])) : asObjects(page["items"]);
+        for (const one of listed)
+          if (one["status"] === "RUNNING")
+            instances.push({ host: hostsOf(one, project as string)[options.host] });
+        partial ||= asObjects(page["unreachables"]).length > 0 || [page, ...zones].some(lacksSome);
+        return asText(page["nextPageToken"]);
+      });
+      return { instances, partial };
+    });
+  },
+});
+
+function lacksSome({ warning }: JsonObject): boolean {
+  return ["UNREACHABLE", "PARTIAL_SUCCESS"].includes(String(asObject(warning)["code"]));
+}
+
+function hostsOf({ name, zone, hostname, networkInterfaces }: JsonObject, project: string) {
+  const [first = {}] = asObjects(networkInterfaces);
+  // the project example.com:shop is shop.example.com there
+  const domain = `${String(zone).split("/").at(-1)}.c.${project.split(":").reverse().join(".")}.internal`;
+  return {
+    ipv4: asText(first["networkIP"]),
+    ipv6: asText(first["ipv6Address"]),
+    name: asText(name),
+    hostname: asText(hostname) ?? `${name}.${domain}`,
+  };
+}
+
+type Options = OptionsOf<typeof OPTIONS>;
+
+function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSignal) {
+  const base = metadataEndpoint ?? `http://${process.env["GCE_METADATA_HOST"] || "metadata.google.internal"}`;
+  const headers = { "metadata-flavor": "Google" };
+  return { url: urlAt(base, `/computeMetadata/v1/${path}`), headers, timeoutMs: 5000, signal };
+}
+
+/** The metadata server keeps the token, and renews it in time. */
+async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
+  if (options.tokenFile !== undefined) return (await requiredFile(options.tokenFile)).trim();
+  const answer = await httpJson(metadata(options, "instance/service-accounts/default/token", signal));
+  const token = asText(asObject(answer)["access_token"]);
+  if (token === undefined) throw notFrom("the metadata server", "metadata_endpoint");
+  return token;
+}

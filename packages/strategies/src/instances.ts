@@ -1,0 +1,85 @@
+import { isNodeName, parseNodeName } from "@isthmus/wire";
+import * as v from "valibot";
+import { canonicalAddress, nodeName } from "./node-names.ts";
+import { pollingStrategy } from "./polling-strategy.ts";
+import { about, accepted, flag, port } from "./schemas.ts";
+import type { Endpoint, Strategy } from "./strategy.ts";
+
+/** A machine, task or container that a platform lists. */
+export interface Instance {
+  /** Undefined while it has no address. */
+  readonly host: string | undefined;
+  /** The name of its node, if the platform knows it. */
+  readonly node?: string | undefined;
+  /** The port in its registration. */
+  readonly port?: unknown;
+}
+
+/** What a platform has answered. */
+export interface Instances {
+  readonly instances: readonly Instance[];
+  /** Whether there may be others. */
+  readonly partial?: boolean;
+}
+
+/** The option `use_port`. */
+export const usePort = about(
+  "`true`: the registered port is that of distribution, and epmd is not asked.",
+  v.optional(flag, false),
+);
+
+/** The options of every platform. */
+export interface InstancesOptions {
+  /** @default that of our own node */
+  readonly nodeBasename: string | undefined;
+  readonly pollingInterval: number;
+  readonly usePort?: boolean;
+}
+
+/** A round can have several pages. */
+const ROUND_TIMEOUT_MS = 60_000;
+
+/**
+ * A strategy that asks a platform in rounds, and names a node for each instance.
+ * @param wanted what is asked for, for the warning when there is nothing
+ * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when the basename is not valid in a node name
+ */
+export function instancesStrategy(
+  options: InstancesOptions,
+  wanted: string,
+  find: (signal: AbortSignal) => Promise<Instances>,
+): Strategy {
+  if (options.nodeBasename !== undefined) nodeName(options.nodeBasename, "host");
+  return pollingStrategy(({ self, logger }) => {
+    const basename = options.nodeBasename ?? parseNodeName(self).name;
+    let wasEmpty = false;
+    return {
+      intervalMs: options.pollingInterval,
+      timeoutMs: ROUND_TIMEOUT_MS,
+      async discover(signal) {
+        const { instances, partial } = await find(signal);
+        const found = nodesOf(instances, basename, options.usePort === true);
+        if (found.nodes.length === 0 && !wasEmpty)
+          logger.warn({ wanted, instances: instances.length }, "no instance has an address");
+        wasEmpty = found.nodes.length === 0;
+        return { ...found, ...(partial && { partial }) };
+      },
+    };
+  });
+}
+
+/** The nodes of instances; with `hasPorts` also where they listen. */
+export function nodesOf(
+  instances: readonly Instance[],
+  basename: string,
+  hasPorts: boolean,
+): { nodes: string[]; endpoints?: Record<string, Endpoint> } {
+  const found = new Map<string, Endpoint>();
+  for (const instance of instances) {
+    if (instance.host === undefined) continue;
+    const host = canonicalAddress(instance.host);
+    const { node = `${basename}@${host}` } = instance;
+    if (isNodeName(node)) found.set(node, { host, port: accepted(port, instance.port) });
+  }
+  return { nodes: [...found.keys()], ...(hasPorts && { endpoints: Object.fromEntries(found) }) };
+}
