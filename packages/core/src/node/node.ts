@@ -27,7 +27,7 @@ import type { ProcessContext } from "../process/context.ts";
 import type { Process, SpawnOptions } from "../process/process.ts";
 import { randomCreation } from "./assigned-names.ts";
 import { loopLate, nodeDown, nodeUp } from "./diagnostics.ts";
-import type { Dialled, DialOptions } from "./dial.ts";
+import { type DialEndpoint, type Dialled, type DialOptions, withEndpoints } from "./dial.ts";
 import type { DynamicName, NodeOptions } from "./options.ts";
 import { DEFAULT_SETUP_TIMEOUT_MS, Peers } from "./peers.ts";
 import { hasTwin } from "./twin.ts";
