@@ -26,7 +26,7 @@ export const CORE_ERRORS = {
   },
   BACKLOG_EXCEEDED: {
     meaning:
-      "More than `maxBacklogBytes` (a bridge: 64 MiB, and 256 MiB for all nodes of a cluster) wait for a peer; its connection is closed.",
+      "More than `maxBacklogBytes` (in a bridge: the limit `backlog`) wait for a peer; its connection is closed.",
     cure: "Await `writable`, or send less; check the load and the network of that node.",
   },
   PEER_STALLED: {

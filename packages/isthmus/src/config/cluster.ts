@@ -170,13 +170,16 @@ const ownSchema = map({
 
 /** A cluster of another site. */
 const remoteSchema = map({
-  site: about("The site, one of `trunk.sites`.", text("the name of a site")),
+  site: about(
+    "Only for a cluster of another site, in place of `node` and `cookie`: one of `trunk.sites`.",
+    text("the name of a site"),
+  ),
   joins: about(
-    "The cluster of this site that it is joined with. Default: the only one.",
+    "With `site`: the cluster of this site that it is joined with. Default: the only one.",
     v.optional(text("the name of a cluster")),
   ),
   as: about(
-    "What the bridge of that site calls the cluster. Default: the same.",
+    "With `site`: what the bridge there calls the cluster. Default: the same.",
     v.optional(text("the name of a cluster")),
   ),
 });
