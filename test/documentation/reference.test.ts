@@ -157,7 +157,7 @@ function configuration(): string {
 \`isthmus explain KEY\` prints an entry. \`NAME\` stands for a name of your choice. Where a list is expected, one value can stand without it. A
 secret has [several forms](../tls.md#where-secrets-go). Unknown keys are errors.
 
-The file is UTF-8, and relative paths start from its folder. Any value can contain a variable of the environment: \`\${NAME}\`, or
+The file is UTF-8, and relative paths start from its folder, \`~/\` from the home folder. Any value can contain a variable of the environment: \`\${NAME}\`, or
 \`\${NAME:-default}\` for one that may be missing or empty; inside \`{ }\` and \`[ ]\` YAML needs quotes around it. \`$\${\` stands for \`\${\`.
 
 ${chapters(wholeSchema, "##")}
