@@ -70,11 +70,14 @@ it("calls, casts and functions carry their own span, also many at once, and none
 
 it("a token that a process has only passed on is no parent, in Elixir and here", async () => {
   for (const to of [atom("second"), tuple(atom("js"), atom(shop.node.name))]) {
-    const [, seen] = await inSpan(() => shop.server("first").call("pass", to));
-    expect(seen).toBeNull();
+    for (const how of ["pass", "restore"]) {
+      const [, seen] = await inSpan(() => shop.server("first").call(how, to));
+      expect(seen).toBeNull();
+    }
     const [, spawned] = await inSpan(() => shop.call("GenServer", "call", [to, atom("parent")]));
     expect(spawned).toBeNull();
   }
+  expect((await inSpan(() => shop.call("Spans", "restore", [atom(shop.node.name)])))[1]).toBeNull();
 });
 
 it("servers and functions run in the span of their caller", async () => {

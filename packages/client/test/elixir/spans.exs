@@ -38,6 +38,12 @@ defmodule Spans do
   def handle_call(:token, _from, cast), do: {:reply, :seq_trace.get_token(), cast}
   # the token goes on with the call, but nobody has said that it belongs to it
   def handle_call({:pass, to}, _from, cast), do: {:reply, GenServer.call(to, :parent), cast}
+
+  def handle_call({:restore, to}, from, cast) do
+    MyApp.Span.carry(fn -> :ok end)
+    handle_call({:pass, to}, from, cast)
+  end
+
   def handle_cast(:parent, _), do: {:noreply, parent()}
 
   def parent do
@@ -52,6 +58,11 @@ defmodule Spans do
       function = MyApp.Span.carry(fn -> :erpc.call(node, :js, :parent, []) end)
       [current(), server, function, :seq_trace.get_token()]
     end)
+  end
+
+  def restore(node) do
+    MyApp.Span.carry(fn -> :ok end)
+    :erpc.call(node, :js, :parent, [])
   end
 
   @doc "The label that the caller has after its answer."

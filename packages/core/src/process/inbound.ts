@@ -97,7 +97,7 @@ export class Inbound implements LocalSignals {
   }
 
   spawnRequest(request: SpawnRequest, token: Term | undefined): void {
-    withSpanOf(token, () => this.#spawn(request));
+    withSpanOf(token, () => this.#spawn(request), 2);
   }
 
   spawnReply(_to: Pid, ref: Reference, flags: number, result: Pid | Atom, from: Atom): void {

@@ -62,25 +62,28 @@ export function hasSpans(): boolean {
 /**
  * Runs a handler with the span of its sender as the active one. Without one, none is active: else it would be the span in which
  * the socket was opened.
+ * @param serials how many the signal takes: a BEAM counts a spawn request twice
  */
-export function withSpanOf(token: Term | undefined, run: () => void): void {
+export function withSpanOf(token: Term | undefined, run: () => void, serials = 1): void {
   const manager = contexts();
   if (manager === undefined) {
     run();
     return;
   }
-  const span = senderSpan(token);
+  const span = senderSpan(token, serials);
   const active = manager.active();
   manager.with(span === undefined ? active.deleteValue(SPAN) : active.setValue(SPAN, span), run);
 }
 
 /**
  * A token stays in a process, and wanders on with messages that have nothing to do with it. So its span is that of the sender only if
- * the sender has set the label, and not received it: then no serial precedes it.
+ * the sender has set the label, and not received it: then the serial is 1, and none precedes it. A process that saves and restores a
+ * received token repeats the 0, but not the 1. Whoever starts a token for a server must write these two numbers.
  */
-function senderSpan(token: Term | undefined): RemoteSpan | undefined {
-  const [, label, , , previous] = token instanceof Tuple ? token.elements : [];
-  if (previous !== 0 || !(label instanceof Tuple) || label.size !== 2) return undefined;
+function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
+  const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];
+  if ((serial !== 1 && serial !== serials) || previous !== 0) return undefined;
+  if (!(label instanceof Tuple) || label.size !== 2) return undefined;
   const [tag, text] = label.elements;
   if (tag !== ISTHMUS || !(typeof text === "string" || text instanceof Uint8Array)) return undefined;
   const [, traceId, spanId, flags] = TRACEPARENT.exec(Buffer.from(text.slice(0, 56)).toString()) ?? [];
