@@ -177,6 +177,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     this.#pubSubs = new PubSubs(connections.node);
     this.#logger = logger;
     connections.prepare = (node, since) => this.#pubSubs.returned(node, since);
+    connections.forgotten = (node, since) => this.#pubSubs.forgotten(node, since);
   }
 
   /**
@@ -290,10 +291,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   subscribe(pubSub: string, topic: string, options: SubscribeOptions = {}): Subscription<unknown> {
     const closing = this.#closing.signal;
     const signal = options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]);
-    const onGap = (gap: Gap): void => {
-      if (options.onGap === undefined) this.#logger.warn({ ...gap }, "events may be missed");
-      else options.onGap(gap);
-    };
+    const { onGap = (gap: Gap): void => this.#logger.warn({ ...gap }, "events may be missed") } = options;
     const subscription: Subscription<unknown> = new Subscription(
       (sink) => this.#pubSubs.subscribe(pubSub, topic, { ...sink, gap: (gap) => this.#gap(gap, sink) }),
       async (event) =>

@@ -44,6 +44,8 @@ export class Connections {
   readonly events = new EventEmitter<ClientEvents>();
   /** Subscribes again with a node that is connected. @param since when its events were lost first */
   prepare: (node: string, since: Date | undefined) => Promise<void> | undefined = () => undefined;
+  /** A node that is not connected is no longer one of ours. @param since when its events were lost first */
+  forgotten: (node: string, since: Date) => void = () => undefined;
   readonly #logger: Logger;
   readonly #balance: Balance;
   #names: readonly Atom[] = [];
@@ -86,6 +88,7 @@ export class Connections {
   use(names: readonly string[]): void {
     this.#leaving = this.names.filter((name) => !names.includes(name) && this.#connected(atom(name)));
     this.#names = [...names, ...this.#leaving].map((name) => atom(name));
+    this.#forget();
     if (this.#isKept) this.keep();
   }
 
@@ -231,7 +234,16 @@ export class Connections {
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
     this.events.emit("disconnect", { node, reason });
+    this.#forget();
     void this.#reconnect(node);
+  }
+
+  #forget(): void {
+    for (const [node, since] of this.#lostSince) {
+      if (this.#has(node)) continue;
+      this.#lostSince.delete(node);
+      this.forgotten(node, since);
+    }
   }
 
   async #reconnect(name: string): Promise<void> {

@@ -1,9 +1,12 @@
+import { setMaxListeners } from "node:events";
+import { setTimeout as setTimer } from "node:timers";
 import { setTimeout } from "node:timers/promises";
 import {
   type HiddenNode,
   type PgScope,
   PHOENIX_PUBSUB_SCOPE,
   type PhoenixPubSub,
+  type Process,
   startPg,
   startPhoenixPubSub,
 } from "@isthmus/core";
@@ -26,6 +29,7 @@ const POLL_GROWTH = 1.2;
 const DISCOVER_MS = 100;
 
 const STARTING = atom("starting");
+const EVER = new Date(0);
 
 interface Topic {
   readonly topic: string;
@@ -35,10 +39,14 @@ interface Topic {
 
 /** One server of `Phoenix.PubSub`, and our subscriptions with it. */
 interface Server {
+  readonly name: string;
   readonly pubSub: PhoenixPubSub;
   readonly topics: Set<Topic>;
   /** Aborted when the last subscription has ended. */
   readonly left: AbortController;
+  /** Nodes whose gap is not reported yet, and its start. */
+  readonly away: Map<string, Date>;
+  readonly watcher: Process;
 }
 
 /** The servers of `Phoenix.PubSub` that a node belongs to while it has subscriptions. */
@@ -60,7 +68,10 @@ export class PubSubs {
     const server = this.#servers.get(name) ?? this.#join(name);
     const entry = { topic, sink, since: new Date() };
     server.topics.add(entry);
-    const stop = server.pubSub.subscribe(topic, ({ message }) => sink.event(message));
+    const stop = server.pubSub.subscribe(topic, ({ message }) => {
+      this.#beforeEvent(server);
+      sink.event(message);
+    });
     const stopped = new AbortController();
     void this.#check(name, sink, stopped.signal);
     return {
@@ -72,6 +83,7 @@ export class PubSubs {
         // every message of the PubSub server would still be sent to this node
         this.#servers.delete(name);
         server.left.abort();
+        if (server.watcher.alive) server.watcher.exit();
         server.pubSub.close();
       },
       ready: async () => {
@@ -81,31 +93,88 @@ export class PubSubs {
   }
 
   /**
-   * Resolves when a node that is connected again sends its events here.
-   * @param since when its events were lost first; then all subscriptions get a gap
+   * Resolves when a node that is connected now sends its events here. All subscriptions get a gap then.
+   * @param since when its events were lost first; undefined for a new node, none of whose events has come
    * @returns undefined when there are no subscriptions
    */
-  returned(node: string, since: Date | undefined): Promise<void> | undefined {
+  returned(node: string, since = EVER): Promise<void> | undefined {
     if (this.#servers.size === 0) return undefined;
-    const all = Array.from(this.#servers, async ([name, { topics, left }]) => {
-      await this.#joined(node, name, left.signal, true).catch(() => undefined);
-      if (since === undefined) return;
-      const to = new Date();
-      for (const { topic, sink, since: start } of topics)
-        sink.gap({ node, pubSub: name, topic, from: start > since ? start : since, to });
+    const all = Array.from(this.#servers.values(), (server) => {
+      this.#watch(server, node);
+      return this.#rejoin(server, node, since, true);
     });
     return Promise.all(all).then(() => undefined);
+  }
+
+  /** A node is not waited for any more. What it has broadcast since it was lost is a gap. */
+  forgotten(node: string, since: Date): void {
+    for (const server of this.#servers.values()) {
+      if (!server.away.has(node)) server.away.set(node, since);
+      reportGap(server, node);
+    }
   }
 
   #join(name: string): Server {
     this.#scope ??= startPg(this.#node, { scope: PHOENIX_PUBSUB_SCOPE, discoverIntervalMs: DISCOVER_MS });
     const server = {
+      name,
       pubSub: startPhoenixPubSub(this.#node, { name, poolSize: POOL_SIZE, pg: this.#scope }),
       topics: new Set<Topic>(),
       left: new AbortController(),
+      away: new Map<string, Date>(),
+      watcher: this.#node.spawn({ onMessage: () => undefined }),
     };
+    setMaxListeners(0, server.left.signal);
     this.#servers.set(name, server);
+    for (const { node } of this.#node.nodes()) this.#watch(server, node);
     return server;
+  }
+
+  /** A node forgets us also without a loss of the connection: when its process of `pg` restarts. */
+  #watch(server: Server, node: string, connection = this.#node.connection(atom(node))): void {
+    if (!this.#isCurrent(server, node, connection)) return;
+    const again = (): void => void setTimer(() => this.#watch(server, node, connection), DISCOVER_MS).unref();
+    if (this.#scope?.nodes().includes(node) !== true) {
+      again();
+      return;
+    }
+    const onDown = (): void => {
+      void this.#rejoin(server, node, new Date(), false, connection);
+      again();
+    };
+    server.watcher.monitor({ name: PHOENIX_PUBSUB_SCOPE, node }, { onDown });
+  }
+
+  /**
+   * Reports a gap when a node sends its events here again. If it is lost before, the gap goes on.
+   * @param isStarting whether to wait for its PubSub server, too, so that a program that reads again finds the application
+   */
+  async #rejoin(
+    server: Server,
+    node: string,
+    since: Date,
+    isStarting: boolean,
+    connection = this.#node.connection(atom(node)),
+  ): Promise<void> {
+    const { name, away, left } = server;
+    if (!away.has(node)) away.set(node, since);
+    for (let pause = POLL_MS; away.has(node); pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
+      if (!this.#isCurrent(server, node, connection)) return;
+      const members = await this.#members(node, name, left.signal).catch(() => undefined);
+      if (members?.hasUs === true && (members.hasServer || !isStarting)) reportGap(server, node);
+      else await setTimeout(pause, undefined, { ref: false });
+    }
+  }
+
+  #isCurrent({ watcher }: Server, node: string, connection: unknown): boolean {
+    return watcher.alive && connection !== undefined && this.#node.connection(atom(node)) === connection;
+  }
+
+  /** An event that can only be from a node that was away proves that it is back: its gap comes first. */
+  #beforeEvent(server: Server): void {
+    if (server.away.size === 0) return;
+    const [node, other] = this.#scope?.nodes() ?? [];
+    if (node !== undefined && other === undefined) reportGap(server, node);
   }
 
   /** Ends a subscription with an error when all connected nodes have no PubSub server of its name. */
@@ -124,16 +193,12 @@ export class PubSubs {
     }
   }
 
-  /**
-   * Resolves when a node knows that this one belongs to a PubSub server.
-   * @param isAwaited whether to wait for the server, too
-   */
-  async #joined(node: string, name: string, signal: AbortSignal, isAwaited = false): Promise<void> {
+  /** Resolves when a node knows that this one belongs to a PubSub server. */
+  async #joined(node: string, name: string, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; ; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
       const { hasServer, hasUs } = await this.#members(node, name, signal);
-      if (!(hasServer || isAwaited || (await this.#isStarting(node, start, signal))))
-        throw missing(node, name);
+      if (!(hasServer || (await this.#isStarting(node, start, signal)))) throw missing(node, name);
       if (hasServer && hasUs) return;
       await setTimeout(pause, undefined, { signal });
     }
@@ -172,9 +237,18 @@ export class PubSubs {
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);
-      return known;
+      return known.some((pid) => pid.node.text === node) ? known : [];
     }
   }
+}
+
+function reportGap({ name, topics, away }: Server, node: string): void {
+  const since = away.get(node);
+  if (since === undefined) return;
+  away.delete(node);
+  const to = new Date();
+  for (const { topic, sink, since: start } of topics)
+    sink.gap({ node, pubSub: name, topic, from: new Date(Math.max(+start, +since)), to });
 }
 
 function missing(node: string, name: string): Error {

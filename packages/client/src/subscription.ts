@@ -22,9 +22,9 @@ export interface SubscriptionLimits {
   readonly maxWaiting?: number | undefined;
   /**
    * Called in the loop, between the events before and after a gap: a node was away, and what it has broadcast meanwhile is lost.
-   * Read again what you must know. @default a warning in the log
+   * Read again what you must know; the loop waits for a promise, and fails with its error. @default a warning in the log
    */
-  readonly onGap?: ((gap: Gap) => void) | undefined;
+  readonly onGap?: ((gap: Gap) => unknown) | undefined;
 }
 
 /** A time in which events of a node may have been missed. */
@@ -64,7 +64,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   #lost = 0;
   #closed = false;
   #error: Error | undefined;
-  readonly #onGap: (gap: Gap) => void;
+  readonly #onGap: (gap: Gap) => unknown;
   /** Callbacks of readers that wait for an event or the end. */
   readonly #readers: (() => void)[] = [];
 
@@ -143,7 +143,14 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
       }
       const event = this.#events.shift();
       if (!(event instanceof Mark)) return event;
-      this.#onGap(event.gap);
+      this.#isHandling = true;
+      try {
+        await this.#onGap(event.gap);
+      } catch (error) {
+        await this.return();
+        throw error;
+      }
+      this.#isHandling = false;
     }
   }
 

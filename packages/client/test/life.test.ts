@@ -12,6 +12,7 @@ import {
   type Client,
   type ConnectOptions,
   connect,
+  type Gap,
   isTemporary,
   type NodeSource,
   ok,
@@ -126,6 +127,30 @@ it("connect tries the nodes that are discovered while it waits", async () => {
   const late = await cluster.start("late");
   report(late.name);
   expect((await connecting).status().nodes).toEqual([{ name: late.name, isConnected: true }]);
+});
+
+it("a node that is discovered late, and one that is gone for good, are gaps; the loop waits for onGap", async () => {
+  const cluster = startCluster();
+  const [old, fresh] = [await cluster.start("old"), await cluster.start("fresh")];
+  startPhoenixPubSub(old, { name: "MyApp.PubSub" });
+  const pubSub = startPhoenixPubSub(fresh, { name: "MyApp.PubSub" });
+  const { source, report } = controlledSource(old.name);
+  const client = await open(cluster, source);
+  const onGap = async ({ node }: Gap) => {
+    await new Promise((resolve) => setTimeout(resolve, 10));
+    if (node === old.name) throw new Error("cannot read again");
+    read.push(node);
+  };
+  const read: string[] = [];
+  const events = client.subscribe("MyApp.PubSub", "orders", { onGap });
+  await events.ready();
+  report(fresh.name);
+  await expect.poll(() => client.status().gaps).toBe(1);
+  pubSub.broadcast("orders", 1);
+  expect([(await events.next()).value, read]).toEqual([1, [fresh.name]]);
+  await old.close();
+  await expect(events.next()).rejects.toThrow("cannot read again");
+  expect(client.status().subscriptions).toBe(0);
 });
 
 /** A source of node names that says what the test lets it say. */

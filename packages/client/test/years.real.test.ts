@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
 import { atom, type ClientEvents, type Gap, isTemporary } from "../src/index.ts";
@@ -83,5 +84,28 @@ it("a client waits for Elixir, survives restarts, and reports what it may have m
     gaps: 3,
   });
   await shop.drain();
+  await reading;
+});
+
+it("a gap comes before the next event when Elixir's pg restarts on a connection that stays", async () => {
+  nodes = await ElixirNodes.start();
+  await nodes.node(SHOP, script);
+  const shop = await nodes.connect(SHOP);
+  const got: unknown[] = [];
+  const events = shop.subscribe("MyApp.PubSub", "orders", { onGap: () => void got.push("gap") });
+  await events.ready();
+  const reading = (async () => {
+    for await (const event of events) got.push(event);
+  })();
+  const broadcast = (event: string) => shop.broadcast("MyApp.PubSub", "orders", event);
+  for (const round of ["one", "two"]) {
+    // the client looks ten times a second whether there is a process to watch
+    await setTimeout(300);
+    got.length = 0;
+    await shop.call("Judge", "eval", ["GenServer.stop(Phoenix.PubSub); :pg.start(Phoenix.PubSub)"]);
+    await expect.poll(() => broadcast(round).then(() => got)).toContain(round);
+    expect(got.slice(0, 2)).toEqual(["gap", round]);
+  }
+  await shop.close();
   await reading;
 });
