@@ -1,4 +1,4 @@
-import { atom as bareAtom, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { atom as bareAtom, inspectTerm, Pid, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
 import {
   atom,
@@ -77,6 +77,11 @@ describe("a new value takes the type that is there, never a value:", () => {
       'address: %Address{street: "New 2", line2: nil}',
     ],
     [
+      "a struct that is made anew",
+      ({ lines }) => void lines.push(struct("Line", { ...lines[0], id: 9 })),
+      '%Line{id: 9, item: "book", kind: :new, weight: 1.0}',
+    ],
+    [
       "a value with a new key",
       ({ byId }) => {
         byId["9"] = { id: 9, item: "cup", kind: "old", weight: 3 };
@@ -96,6 +101,36 @@ describe("a new value takes the type that is there, never a value:", () => {
     const value = order();
     change(value);
     expect(sent(value)).toContain(expected);
+  });
+
+  it.each<[string, unknown[]]>([
+    ["options", keyword({ a: 1, b: atom("x"), c: float(1), d: "x" })],
+    ["results", [tuple(atom("ok"), atom("a")), tuple(atom("error"), "a"), tuple(atom("ok"), float(1), "b")]],
+    ["structs", [null, struct("Decimal", "1.50"), "1.5"].map((price, id) => struct("Line", { id, price }))],
+    ["rows", [{ id: 1, v: atom("a") }, new Map([["id", 2]]), { id: 3, v: "a" }]],
+  ])("copies of %s that have moved keep their own types", (_, list) => {
+    const value = received({ list });
+    const moved = value.list.toReversed().slice(0, -1);
+    const expected = sent({ list: moved });
+    value.list = structuredClone(moved);
+    expect(sent(value)).toBe(expected);
+  });
+
+  it("what JSON makes of pids, bytes and dates is what they were", () => {
+    const value = received({ pid: new Pid(bareAtom("a@b"), 1, 2, 3), id: Buffer.of(255), at: new Date(5) });
+    expect(sent(like(value, JSON.parse(JSON.stringify(value))))).toBe(sent(value));
+    expect(() => sent(like(value, structuredClone(value)))).toThrow("pid: A term such as a pid");
+  });
+
+  it.each(["2027-02-01T10:00:00", "2027-02-01 12:00:00+02", "Mon, 01 Feb 2027 10:00:00 GMT"])(
+    "%s is 10:00 UTC",
+    (text) => {
+      expect(received(struct("DateTime", text))).toEqual(new Date("2027-02-01T10:00:00Z"));
+    },
+  );
+
+  it.each(["room 1", "01/02/2027", "2027-02-31T10:00:00Z"])("%s is no DateTime", (text) => {
+    expect(() => struct("DateTime", text)).toThrow("cannot be a DateTime");
   });
 
   it("a date in a list has the microseconds of no other", () => {
@@ -119,6 +154,19 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
     },
     "address: Address needs all its fields, and this one lacks line2.",
   ],
+  [
+    "a new struct without some fields",
+    ({ lines }) => void lines.push(struct("Line", { id: 9 })),
+    "lines[2]: Line needs all its fields",
+  ],
+  [
+    "a property of a keyword list",
+    (value) => {
+      value.address.line2 = Object.assign(keyword({ limit: 1 }), { limit: 2 });
+    },
+    'address.line2: The property "limit" of an array is not sent.',
+  ],
+  ["half of a character", ({ tags }) => void tags.push("😀".slice(1)), "tags[2]: This text has half"],
   [
     "a struct whose field was deleted",
     (value) => {

@@ -1,8 +1,10 @@
 /** Values that plain JavaScript cannot express. */
 import { type Atom, Float, atom as internAtom, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { originOf, remember } from "./memory.ts";
+import { newAtom } from "./new-atoms.ts";
+import { isPlainObject } from "./objects.ts";
 import { STRUCT, structForm, structOf } from "./structs.ts";
-import { isPlainObject, newAtom, toTerm } from "./to-term.ts";
+import { toTerm } from "./to-term.ts";
 
 /** An atom with a known text. */
 export type AtomOf<Text extends string> = Atom & { readonly text: Text };
@@ -63,8 +65,10 @@ export function struct(name: string, value: object | string): unknown {
   const module = internAtom(`Elixir.${name}`);
   if (structForm(new TermMap([[STRUCT, module]])) !== undefined)
     return structOf(module, value, undefined, (parts) => Array.from(parts, (part) => toTerm(part)));
-  const fields = Object.keys(value).map((field): [Term, Term] => [newAtom(field), ANY]);
-  return remember({ __struct__: name, ...(value as object) }, new TermMap([[STRUCT, module], ...fields]));
+  // a copy of a struct has a name already
+  const { __struct__: _, ...rest } = value as Record<string, unknown>;
+  const fields = Object.keys(rest).map((field): [Term, Term] => [newAtom(field), ANY]);
+  return remember({ __struct__: name, ...rest }, new TermMap([[STRUCT, module], ...fields]));
 }
 
 /**

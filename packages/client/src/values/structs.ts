@@ -107,13 +107,14 @@ function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
     },
     toFields(value, old) {
       // without a time zone: that of the server would be another one on each machine
-      const text = hasDate && hasTime && isDate(value) ? isoText(value) : `${value}`;
+      const given = isDate(value) && hasDate && hasTime ? isoText(value) : textOf(value);
+      // JSON makes such a text of a Date
+      const text = hasDate && hasTime ? given.replace(/Z$/, "") : given;
       const [, date, time] = /^(\d{4}-\d\d-\d\d)?(?:[T ]?(\d\d:\d\d:\d\d(?:\.\d{1,6})?))?$/.exec(text) ?? [];
       if ((date !== undefined) !== hasDate || (time !== undefined) !== hasTime) return undefined;
       const moment = new Date(`${date ?? "2000-01-01"}T${time ?? "00:00:00"}Z`);
       // 31 February would become 3 March
-      if (Number.isNaN(moment.getTime()) || (date !== undefined && !moment.toISOString().startsWith(date)))
-        return undefined;
+      if (!isoText(moment).startsWith(date ?? "2000-01-01")) return undefined;
       return {
         calendar: ISO_CALENDAR,
         ...(hasDate ? dateFields(moment) : {}),
@@ -187,7 +188,7 @@ const dateTimeForm: StructForm = {
     return Number.isNaN(moment.getTime()) ? undefined : moment;
   },
   toFields(value, old) {
-    const moment = isDate(value) ? value : new Date(`${value}`);
+    const moment = isDate(value) ? value : momentOf(textOf(value));
     if (Number.isNaN(moment.getTime())) return undefined;
     return {
       calendar: ISO_CALENDAR,
@@ -200,6 +201,20 @@ const dateTimeForm: StructForm = {
     };
   },
 };
+
+/** `new Date(text)` finds a date in nearly any text, in the time zone of its machine. Here a text without a zone is in UTC. */
+function momentOf(text: string): Date {
+  if (/\d\d:\d\d (GMT|UTC)/.test(text)) return new Date(text);
+  const [, date = "none", time = "00:00", zone = "Z"] =
+    /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i.exec(text) ?? [];
+  const exists = isoText(new Date(`${date}T00:00Z`)).startsWith(date);
+  return new Date(exists ? `${date}T${time}${zone.length === 3 ? `${zone}:00` : zone}` : Number.NaN);
+}
+
+/** Empty for an array and the like, which JavaScript would turn into a text. */
+function textOf(value: unknown): string {
+  return Array.isArray(value) || isDate(value) ? "" : `${value}`;
+}
 
 /** Text, because a `number` rounds: `"12.50"`. */
 const decimalForm: StructForm = {
@@ -223,7 +238,7 @@ const decimalForm: StructForm = {
     return `${minus}${padded.slice(0, exponent)}.${padded.slice(exponent)}`;
   },
   toFields(value) {
-    const text = `${value}`;
+    const text = textOf(value);
     const [, minus, whole, decimals = "", exponent = "0"] =
       /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d{1,9}))?$/.exec(text) ?? [];
     const sign = text.startsWith("-") ? -1 : 1;

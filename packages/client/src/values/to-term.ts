@@ -2,16 +2,20 @@ import { isDate, isMap, isSet } from "node:util/types";
 import { Atom, atom, Float, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { isIsthmusError, nearest, pathText } from "@isthmus/wire";
 import { clientError } from "../errors.ts";
-import {
-  atomText,
-  isCharacters,
-  MAX_DEPTH,
-  propertiesOf,
-  scalarOf,
-  textOfCharacters,
-  tooDeep,
-} from "./from-term.ts";
+import { gotFor, isBrokenCopy, isSame, isTermObject, Removed } from "./copies.ts";
+import { atomText, MAX_DEPTH, propertiesOf, tooDeep } from "./from-term.ts";
 import { modelOf, originOf } from "./memory.ts";
+import { newAtom } from "./new-atoms.ts";
+import {
+  invalid,
+  isObject,
+  isPlainObject,
+  newValueType,
+  ownName,
+  type Plain,
+  strayProperty,
+  takesTypes,
+} from "./objects.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 import { elementsOf, type Field, isKeyword, Siblings, writtenAs } from "./siblings.ts";
 import { STRUCT, structForm, structName, structOf, type Written } from "./structs.ts";
@@ -72,7 +76,7 @@ class Conversion {
       );
     if (isTermObject(value)) return value;
     const origin = originOf(value);
-    return origin === undefined
+    return takesTypes(origin, here, beside)
       ? this.#object(value, here, beside, depth)
       : this.#object(value, origin, undefined, depth);
   }
@@ -102,7 +106,7 @@ class Conversion {
   }
 
   #scalar(value: unknown, here: Term | undefined, beside: Siblings | undefined): Term {
-    if (here !== undefined && this.#isSame(here, value)) return here;
+    if (here !== undefined && isSame(here, value, this.#profile)) return here;
     if (typeof value === "boolean" && structForm(here) === undefined) return value;
     const isText = typeof value === "string";
     if (!isText && typeof value !== "number" && typeof value !== "bigint" && typeof value !== "boolean")
@@ -114,28 +118,17 @@ class Conversion {
     if (isText) return this.#text(value, terms);
     if (typeof value === "number" && !Number.isFinite(value))
       throw invalid(`There is no term for ${value}. Send null, or an atom.`);
+    if (kindOf(type) === "float" && Number.isInteger(Number(value))) return new Float(Number(value));
     if (typeof value !== "number" || !Number.isInteger(value)) return value;
-    if (kindOf(type) === "float") return new Float(value);
     if (!Number.isSafeInteger(value))
       throw invalid(`${value} is no exact integer in JavaScript. Send BigInt(text), or float(${value}).`);
     return value;
   }
 
-  /** Whether `value` is what the program got for `term`. */
-  #isSame(term: Term, value: unknown): boolean {
-    if (typeof term !== "object") return term === value;
-    const form = structForm(term);
-    if (form === undefined) {
-      if (!Array.isArray(term)) return scalarOf(term, this.#profile) === value;
-      return this.#profile.charlists && isCharacters(term) && textOfCharacters(term) === value;
-    }
-    const before = form.fromStruct(term as Fields, (part) => scalarOf(part, this.#profile));
-    // JSON makes a text of a date
-    return before === value || (isDate(before) && before.getTime() === new Date(value as string).getTime());
-  }
-
   #text(text: string, types: readonly Term[]): Term {
     const [type] = types;
+    if (!text.isWellFormed())
+      throw invalid("This text has half of a character, as slice() can leave it. Send text.toWellFormed().");
     if (type instanceof Atom) {
       const hasModules = types.some((term) => (term as Atom).text !== atomText(term as Atom));
       const isModule = hasModules ? /^[A-Z]/.test(text) : /^[A-Z]\w*(\.[A-Z]\w*)+$/.test(text);
@@ -147,13 +140,23 @@ class Conversion {
 
   #object(value: object, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
     if (isDate(value)) {
-      if (here !== undefined && this.#isSame(here, value)) return here;
+      if (here !== undefined && isSame(here, value, this.#profile)) return here;
       const [type] = this.#types("date", here, beside).terms;
       return structOf(structName(type) ?? DATE_TIME, value, type as Fields | undefined, noParts);
+    }
+    const stray = strayProperty(value, here);
+    if (stray !== undefined) {
+      const cure = isMap(value) ? "Call set(key, value)." : `Change or push the pair ["${stray}", value].`;
+      throw invalid(`The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} is not sent. ${cure}`);
     }
     if (isMap(value)) return this.#jsMap(value, kindOf(here) === "map" ? (here as Fields) : undefined, depth);
     if (isSet(value) || Array.isArray(value)) return this.#array(value, here, beside, depth);
     if (!isPlainObject(value)) throw unsupported(`an object of the class ${value.constructor?.name}`);
+    if (isBrokenCopy(value, here))
+      throw invalid("A term such as a pid or an atom is lost in a copy. Take this part from the original.");
+    // what JSON makes of bytes
+    if (kindOf(here) === "binary" && value["type"] === "Buffer" && Array.isArray(value["data"]))
+      return Buffer.from(value["data"]);
     return this.#plain(value, here, beside, depth);
   }
 
@@ -165,7 +168,9 @@ class Conversion {
     depth: number,
   ): Term {
     const parts = [...value];
-    const types = this.#types(isSet(value) ? "set" : "array", here, beside);
+    // the elements of a list give their type also to those of a set in its place
+    const isForList = isSet(value) && Array.isArray(here);
+    const types = this.#types(isSet(value) && !isForList ? "set" : "array", here, beside);
     const [type] = types.terms;
     const own = type === here ? here : undefined;
     if (type instanceof Tuple) {
@@ -189,7 +194,7 @@ class Conversion {
     const struct = structName(type) ?? (isSet(value) ? MAP_SET : undefined);
     return struct === undefined
       ? elements
-      : structOf(struct, value, type as Fields | undefined, () => elements);
+      : structOf(struct, value, isForList ? undefined : (type as Fields | undefined), () => elements);
   }
 
   /**
@@ -199,11 +204,12 @@ class Conversion {
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;
     let present: Set<unknown> | undefined;
+    let removed: Removed | undefined;
     return parts.map((part, index) => {
       const here = old[index];
       const isScalar = typeof part !== "object";
-      if (here !== undefined && isScalar && this.#isSame(here, part)) return here;
-      if (part === null || originOf(part) !== undefined)
+      if (here !== undefined && isScalar && isSame(here, part, this.#profile)) return here;
+      if (part === null || !takesTypes(originOf(part), undefined, types.elements))
         return this.#part(index, part, undefined, undefined, depth);
       if (isScalar) {
         known ??= this.#byValue(old);
@@ -211,8 +217,13 @@ class Conversion {
         if (same !== undefined) return (same.length > 1 ? same.shift() : same[0]) as Term;
       }
       present ??= new Set(parts.map((other) => originOf(other) ?? other));
-      const isReplaced = here !== undefined && !present.has(here) && !present.has(this.#scalarOf(here));
-      return this.#part(index, part, isReplaced ? here : undefined, types.elements, depth);
+      const isGone = (term: Term) => !present?.has(term) && !present?.has(gotFor(term, this.#profile));
+      if (here === undefined || !isGone(here))
+        return this.#part(index, part, undefined, types.elements, depth);
+      if (!(Array.isArray(part) || (isObject(part) && isPlainObject(part))))
+        return this.#part(index, part, here, types.elements, depth);
+      removed ??= new Removed(old.filter(isGone), this.#profile);
+      return this.#part(index, part, removed.originalOf(part, here), types.elements, depth);
     });
   }
 
@@ -220,21 +231,12 @@ class Conversion {
   #byValue(old: readonly Term[]): Map<unknown, Term[]> {
     const known = new Map<unknown, Term[]>();
     for (const term of old) {
-      const value = this.#scalarOf(term);
+      const value = gotFor(term, this.#profile);
       const same = known.get(value);
       if (same === undefined) known.set(value, [term]);
       else same.push(term);
     }
     return known;
-  }
-
-  /** What the program got for a term, if it is no object. */
-  #scalarOf(term: Term): unknown {
-    if (Array.isArray(term) && this.#profile.charlists && isCharacters(term)) return textOfCharacters(term);
-    const form = structForm(term);
-    return form?.written.includes("text") === true
-      ? form.fromStruct(term as Fields, (part) => part)
-      : scalarOf(term, this.#profile);
   }
 
   /** A plain object: a map, a struct, or options in place of a keyword list. */
@@ -343,8 +345,13 @@ class Conversion {
   /** A `Map` says the types of its keys: a text is a text. */
   #jsMap(value: ReadonlyMap<unknown, unknown>, here: Fields | undefined, depth: number): Term {
     const others = here && new Siblings([...here.values()], this.#profile.none);
+    const old = new Set<unknown>(here?.keys());
+    const keys = new Siblings([...old] as Term[], this.#profile.none);
     const entries = Array.from(value, ([key, part]): [Term, Term] => {
-      const name = typeof key === "string" && here?.has(key) === true ? key : this.#key(key, depth);
+      const name =
+        typeof key === "string" && here?.has(key) === true
+          ? key
+          : this.#key(key, old.has(key) ? undefined : keys, depth);
       const before = here?.get(name);
       const beside = before === undefined && others && newValueType(part, others, name instanceof Atom);
       return [name, this.#part(`${key}`, part, before, beside || undefined, depth)];
@@ -352,8 +359,10 @@ class Conversion {
     return new TermMap(entries);
   }
 
-  #key(key: unknown, depth: number): Term {
-    return this.#part("key", key, undefined, undefined, depth);
+  #key(key: unknown, keys: Siblings | undefined, depth: number): Term {
+    const lost =
+      isObject(key) && isPlainObject(key) ? keys?.terms.find((old) => isBrokenCopy(key, old)) : undefined;
+    return this.#part("key", key, lost, Array.isArray(key) ? keys : undefined, depth);
   }
 
   /** For errors: the current part is the one with this key. */
@@ -379,74 +388,11 @@ const EXPLICIT: Readonly<Record<Written, string>> = {
 };
 const noParts = (): Term[] => [];
 
-/**
- * The type of a value with a new key: that of all other values, if they have one. A map with atom keys may be a record, whose
- * fields have nothing in common: then a text and an object are taken only for what they say.
- */
-function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
-  if (isObject(value) && typeof value["__struct__"] === "string") return others;
-  if (others.types.length !== 1) return undefined;
-  if (!isRecord) return others;
-  if (isObject(value) && structName(others.terms[0]) !== undefined)
-    return Object.keys(value).every((name) => others.fields.has(name)) ? others : undefined;
-  if (typeof value === "string" && others.terms[0] instanceof Atom) {
-    throw invalid(
-      `All other values of this map are atoms. Write atom(${JSON.stringify(value.slice(0, 60))}), or Buffer.from(text) for text.`,
-    );
-  }
-  return others;
-}
-
-function isObject(value: unknown): value is Plain {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
-}
-
-/** The name of the struct that an object says to be; undefined when `__struct__` is a key like others. */
-function ownName(value: Plain, here: Term | undefined): string | undefined {
-  const name = Object.hasOwn(value, "__struct__") ? value["__struct__"] : undefined;
-  const isKey =
-    kindOf(here) === "map" && structName(here) === undefined && (here as Fields).has("__struct__");
-  return typeof name === "string" && !isKey ? name : undefined;
-}
-
-/** Pids, atoms, bytes and the like: terms that are no plain JavaScript. */
-function isTermObject(value: object): value is Term & object {
-  return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
-}
-
 /** The code points of a text: `~c"hello"` in Elixir, `"hello"` in Erlang. */
 export function charlist(text: string): number[] {
   return Array.from(text, (character) => character.codePointAt(0) as number);
 }
 
-type Plain = Readonly<Record<string, unknown>>;
-
-/** Also of another realm: Jest has an `Object` of its own. */
-export function isPlainObject(value: object): value is Plain {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-
-/** A BEAM never frees an atom, and stops when it has a million. */
-const MAX_NEW_ATOMS = 10_000;
-const made = new Set<string>();
-
-/** The atom of a property name, or of a text where an atom was. */
-export function newAtom(text: string): Atom {
-  if (made.size >= MAX_NEW_ATOMS && !made.has(text)) {
-    throw clientError(
-      "ATOM_LIMIT",
-      `${MAX_NEW_ATOMS} names were sent as atoms, which a BEAM never frees. Send data from outside with stringKeys(data).`,
-    );
-  }
-  made.add(text);
-  return atom(text);
-}
-
-function invalid(message: string): Error {
-  return clientError("VALUE_INVALID", message);
-}
-
 function unsupported(what: string): Error {
-  return invalid(`There is no term for ${what}. Send plain data.`);
+  return invalid(`There is no term for ${what}. Send plain data, and bytes as a Buffer.`);
 }

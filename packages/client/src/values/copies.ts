@@ -1,0 +1,104 @@
+/** How a value of the program is recognized as one that came from the other side, although it remembers nothing. */
+import { isDate, isMap } from "node:util/types";
+import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
+import { isCharacters, propertiesOf, scalarOf, textOfCharacters } from "./from-term.ts";
+import type { Profile } from "./profile.ts";
+import { structForm } from "./structs.ts";
+
+type Fields = ReadonlyMap<Term, Term>;
+
+/** So many parts of an element are compared. */
+const MAX_PARTS = 64;
+
+/** Whether the scalar or date `value` is what the program got for `term`, or what JSON makes of that. */
+export function isSame(term: Term, value: unknown, profile: Profile): boolean {
+  if (typeof term !== "object") return term === value;
+  const form = structForm(term);
+  if (form === undefined) {
+    const got = gotFor(term, profile);
+    return got === value || (typeof value === "string" && isOpaque(got) && `${got}` === value);
+  }
+  const before = form.fromStruct(term as Fields, (part) => scalarOf(part, profile));
+  if (!isDate(before)) return before === value;
+  return isDate(value) ? before.getTime() === value.getTime() : before.toISOString() === value;
+}
+
+/** What the program got for a term, if that is no object; else the term, or a date. */
+export function gotFor(term: Term, profile: Profile): unknown {
+  if (Array.isArray(term) && profile.charlists && isCharacters(term)) return textOfCharacters(term);
+  const form = structForm(term);
+  return form?.written.includes("text") === true
+    ? form.fromStruct(term as Fields, (part) => part)
+    : scalarOf(term, profile);
+}
+
+/** Pids, atoms, bytes and the like: terms that are no plain JavaScript. */
+export function isTermObject(value: object): value is Term & object {
+  return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
+}
+
+function isOpaque(value: unknown): boolean {
+  const kind = typeof value === "object" ? kindOf(value) : undefined;
+  return kind === "pid" || kind === "port" || kind === "reference";
+}
+
+/** Whether a plain object is what `structuredClone` or a spread has left of an atom, or of the term in its place. */
+export function isBrokenCopy(value: object, here: Term | undefined): boolean {
+  if (Object.hasOwn(value, "hashA") && Object.hasOwn(value, "hashB") && Object.hasOwn(value, "text"))
+    return true;
+  if (typeof here !== "object" || here instanceof Atom || here instanceof Uint8Array) return false;
+  if (!isTermObject(here)) return false;
+  return Object.keys(value).join() === Object.keys(here).join();
+}
+
+/**
+ * The elements of a list that are no longer in it. `lines.filter(isOpen).map((line) => ({ ...line }))` puts copies in the places
+ * of other elements, whose types may differ. So a copy is taken for the element that has most of its scalars.
+ */
+export class Removed {
+  readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
+  /** The first element with a scalar, by the name of its field. */
+  readonly #having = new Map<string, Map<unknown, Term>>();
+
+  constructor(terms: readonly Term[], profile: Profile) {
+    for (const term of terms) {
+      const scalars = new Map(partsOf(term).map(([name, part]) => [name, gotFor(part, profile)]));
+      this.#scalars.set(term, scalars);
+      for (const [name, scalar] of scalars) {
+        const having = this.#having.get(name) ?? new Map<unknown, Term>();
+        if (!having.has(scalar)) this.#having.set(name, having.set(scalar, term));
+      }
+    }
+  }
+
+  /** @param here the element whose place `copy` has: the answer, unless another one is more like it */
+  originalOf(copy: object, here: Term): Term {
+    const entries = Object.entries(Array.isArray(copy) ? copy.slice(0, MAX_PARTS) : copy).slice(0, MAX_PARTS);
+    const likeness = (term: Term): number => {
+      const scalars = this.#scalars.get(term);
+      let count = 0;
+      // the name of a struct and the tag of a tuple count more than all other parts
+      for (const [name, part] of entries)
+        if (scalars?.get(name) === part) count += isTag(term, name) ? entries.length : 1;
+      return count;
+    };
+    let best = here;
+    let most = likeness(here);
+    for (const other of new Set(entries.map(([name, part]) => this.#having.get(name)?.get(part) ?? here))) {
+      const count = likeness(other);
+      if (count > most) [best, most] = [other, count];
+    }
+    return best;
+  }
+}
+
+function isTag(term: Term, name: string): boolean {
+  return term instanceof Tuple ? name === "0" && term.elements[0] instanceof Atom : name === "__struct__";
+}
+
+function partsOf(term: Term): (readonly [name: string, part: Term])[] {
+  const elements = term instanceof Tuple ? term.elements : Array.isArray(term) ? (term as Term[]) : undefined;
+  if (elements !== undefined) return elements.slice(0, MAX_PARTS).map((part, index) => [`${index}`, part]);
+  const fields = kindOf(term) === "map" && structForm(term) === undefined && propertiesOf(term as Fields);
+  return Array.from(fields || [], ([name, [, part]]) => [name, part]);
+}

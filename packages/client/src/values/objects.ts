@@ -1,0 +1,69 @@
+/** What the objects of a program say about themselves. */
+import { isMap } from "node:util/types";
+import { Atom, kindOf, type Term, TermMap } from "@isthmus/etf";
+import { clientError } from "../errors.ts";
+import { isKeyword, type Siblings } from "./siblings.ts";
+import { structName } from "./structs.ts";
+
+/**
+ * The type of a value with a new key: that of all other values, if they have one. A map with atom keys may be a record, whose
+ * fields have nothing in common: then a text and an object are taken only for what they say.
+ */
+export function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
+  if (isObject(value) && typeof value["__struct__"] === "string") return others;
+  if (others.types.length !== 1) return undefined;
+  if (!isRecord) return others;
+  if (isObject(value) && structName(others.terms[0]) !== undefined)
+    return Object.keys(value).every((name) => others.fields.has(name)) ? others : undefined;
+  if (typeof value === "string" && others.terms[0] instanceof Atom) {
+    throw invalid(
+      `All other values of this map are atoms. Write atom(${JSON.stringify(value.slice(0, 60))}), or Buffer.from(text) for text.`,
+    );
+  }
+  return others;
+}
+
+/** A property that was set on a keyword list or a `Map` as if it were an object. */
+export function strayProperty(value: object, here: Term | undefined): string | undefined {
+  if (isMap(value)) return Object.keys(value)[0];
+  const mayBeKeyword = Array.isArray(here) && (here.length === 0 || isKeyword(here));
+  return mayBeKeyword && Array.isArray(value) ? Object.keys(value)[value.length] : undefined;
+}
+
+export function isObject(value: unknown): value is Plain {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+/** The name of the struct that an object says to be; undefined when `__struct__` is a key like others. */
+export function ownName(value: Plain, here: Term | undefined): string | undefined {
+  const name = Object.hasOwn(value, "__struct__") ? value["__struct__"] : undefined;
+  const isKey =
+    kindOf(here) === "map" &&
+    structName(here) === undefined &&
+    (here as ReadonlyMap<Term, Term>).has("__struct__");
+  return typeof name === "string" && !isKey ? name : undefined;
+}
+
+export type Plain = Readonly<Record<string, unknown>>;
+
+/** Also of another realm: Jest has an `Object` of its own. */
+export function isPlainObject(value: object): value is Plain {
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+/** Whether a value takes its types from its place: one that `struct` has made knows only its name. */
+export function takesTypes(
+  origin: Term | undefined,
+  here: Term | undefined,
+  beside: Siblings | undefined,
+): boolean {
+  if (origin === undefined) return true;
+  const name = origin instanceof TermMap && origin.flat.at(-1) === undefined ? structName(origin) : undefined;
+  if (name === undefined) return false;
+  return structName(here) === name || (beside?.structs(name.text).terms.length ?? 0) > 0;
+}
+
+export function invalid(message: string): Error {
+  return clientError("VALUE_INVALID", message);
+}
