@@ -8,6 +8,7 @@ import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
 import { type Balance, type ClientEvents, Connections, isNameError } from "./connections.ts";
 import { Discovery, isNodeSource, type NodeSource } from "./discovery.ts";
 import { ClientName, elixirName } from "./names.ts";
+import { checkChoice, withLimits } from "./options.ts";
 import { PubSubs } from "./pubsub.ts";
 import { ok, readReply } from "./reply.ts";
 import { type RequestCounts, Requests } from "./requests.ts";
@@ -16,7 +17,7 @@ import { type MessageSchemas, type MessagesOf, Server, type ServerCallOptions } 
 import type { AnyFunctions, AnyModules, ArgumentsOf, NamesOf, ResultOf } from "./signatures.ts";
 import { type EventSink, type Gap, Subscription, type SubscriptionLimits } from "./subscription.ts";
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
-import type { ProfileName } from "./values/profile.ts";
+import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
 const MAX_NAMES = 10;
@@ -89,7 +90,15 @@ export async function connect<Modules extends object = AnyModules>(
   nodes: string | readonly string[] | NodeSource,
   options: ConnectOptions = {},
 ): Promise<Client<Modules>> {
-  const { signal, profile = "elixir", timeoutMs = 0, logger = stderrLogger } = options;
+  const {
+    signal,
+    profile = "elixir",
+    timeoutMs = 0,
+    logger = stderrLogger,
+    balance = "first",
+  } = withLimits(options);
+  checkChoice("profile", profile, Object.keys(PROFILES));
+  if (typeof balance !== "function") checkChoice("balance", balance, ["first", "round-robin"]);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const source = isNodeSource(nodes) ? nodes : undefined;
@@ -189,6 +198,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     name: Name,
     listener: (event: ClientEvents[Name][0]) => void,
   ): () => void {
+    checkChoice("The name of an event", name, ["connect", "disconnect", "gap"]);
     const { events } = this.#connections as { events: EventEmitter };
     events.on(name, listener);
     return () => void events.off(name, listener);

@@ -1,4 +1,4 @@
-import { EventEmitter, setMaxListeners } from "node:events";
+import { EventEmitter } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
 import { type Atom, atom } from "@isthmus/etf";
@@ -167,8 +167,6 @@ export class Connections {
   ): Promise<T> {
     this.checkOpen();
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;
-    // many calls may have one signal
-    if (signal !== undefined) setMaxListeners(0, signal);
     const connected = this.#pick();
     if (connected !== undefined) return run(connected, options);
     if (timeoutMs === Number.POSITIVE_INFINITY) return run(await this.connect(signal), options);
@@ -233,9 +231,10 @@ export class Connections {
     this.#lostSince.set(node, new Date());
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
+    void this.#reconnect(node);
+    // last, because a listener may throw
     this.events.emit("disconnect", { node, reason });
     this.#forget();
-    void this.#reconnect(node);
   }
 
   #forget(): void {

@@ -1,3 +1,4 @@
+import { isMap } from "node:util/types";
 import { inspectTerm, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Request } from "./requests.ts";
@@ -47,7 +48,7 @@ function adviceFor(kind: Request["kind"], sent: Term): string {
   const parts = sent instanceof Tuple ? sent.elements.slice(1) : Array.isArray(sent) ? (sent as Term[]) : [];
   if (kind !== "function" && parts.length === 1 && Array.isArray(parts[0]))
     return " Arguments follow the name without an array: call(name, 1, 2).";
-  const texts = parts.filter((part) => typeof part === "string" && /^[a-z_]\w*$/.test(part));
+  const texts = parts.filter((part) => typeof part === "string" && /^[a-z_]\w{0,60}$/.test(part));
   if (texts.length > 0) {
     const shown = texts.slice(0, 3).map((text) => `"${text}"`);
     return ` If ${shown.join(" or ")} is an atom there, write atom(${shown.length === 1 ? shown[0] : "text"}).`;
@@ -57,7 +58,7 @@ function adviceFor(kind: Request["kind"], sent: Term): string {
     : "";
 }
 
-/** The context of an error with long terms that are not enumerable. */
+/** The context of an error with long values that are not enumerable. */
 export function brief(context: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const copy = {};
   for (const [name, value] of Object.entries(context))
@@ -70,10 +71,17 @@ export function brief(context: Readonly<Record<string, unknown>>): Readonly<Reco
   return copy;
 }
 
+/** Looks only at the start of a value, which may have millions of parts. */
 function isLong(value: unknown): boolean {
-  return (
-    typeof value === "object" &&
-    kindOf(value) !== undefined &&
-    inspectTerm(value as Term, { maxLength: MAX_LENGTH }).length > MAX_LENGTH
-  );
+  let left = MAX_LENGTH;
+  const fits = (part: unknown): boolean => {
+    if (typeof part !== "object" || part === null) left -= String(part).length + 1;
+    else if (!Array.isArray(part) && !isMap(part) && kindOf(part) !== undefined)
+      left -= inspectTerm(part as Term, { maxLength: MAX_LENGTH }).length;
+    else if (--left >= 0)
+      for (const one of Symbol.iterator in part ? (part as Iterable<unknown>) : Object.entries(part))
+        if (!fits(one)) return false;
+    return left >= 0;
+  };
+  return !fits(value);
 }

@@ -1,5 +1,6 @@
 import { Atom, inspectTerm, type Term, Tuple } from "@isthmus/etf";
 import { clientError } from "./errors.ts";
+import { brief } from "./explained.ts";
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
 import { originOf } from "./values/memory.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
@@ -36,7 +37,7 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
   throw clientError(
     "ERROR_REPLY",
     `The other side replied ${text}. Handle this reason, or correct the request.`,
-    { context: { reason } },
+    { context: brief({ reason }) },
   );
 }
 

@@ -5,6 +5,7 @@ import { type Atom, inspectTerm, Pid, type Term } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import type { Connections } from "./connections.ts";
 import { explained } from "./explained.ts";
+import { withLimits } from "./options.ts";
 
 /**
  * One call, cast or function call, as subscribers of the tracing channel `isthmus.client.call` get it. `node` is known from
@@ -101,11 +102,12 @@ export class Requests {
     try {
       const { to } = request;
       this.connections.checkOpen();
-      const traced: typeof send = (node, limits) => withActiveSpan(() => send(node, limits));
+      const traced: typeof send = (node, left) => withActiveSpan(() => send(node, left));
+      const limits = withLimits(options);
       // a pid says its node; a name is looked for on a connected one
       const result = await (to instanceof Pid
-        ? traced(to.node, options)
-        : this.connections.request(options, traced));
+        ? traced(to.node, limits)
+        : this.connections.request(limits, traced));
       this.#succeeded++;
       return result;
     } catch (error) {

@@ -1,5 +1,6 @@
 import { promiseOf } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
+import { brief } from "./explained.ts";
 import { likeAll } from "./values/memory.ts";
 
 /** A schema of valibot, zod, arktype or any other library with the Standard Schema interface (standardschema.dev). */
@@ -43,10 +44,12 @@ function accept(result: Validated<unknown>, value: unknown, what: string): unkno
   if (result.issues !== undefined) {
     const issues = result.issues.slice(0, 5).map(({ message, path = [] }) => {
       const at = path.map((part) => String(typeof part === "object" ? part.key : part)).join(".");
-      return at === "" ? message : `${at}: ${message}`;
+      const text = at === "" ? message : `${at}: ${message}`;
+      // a library may quote the value
+      return text.length > 200 ? `${text.slice(0, 200)}...` : text;
     });
     const text = `${what} does not match its schema: ${issues.join("; ")}. Correct one of them.`;
-    throw clientError("SCHEMA_MISMATCH", text, { context: { issues: result.issues } });
+    throw clientError("SCHEMA_MISMATCH", text, { context: brief({ issues: result.issues }) });
   }
   return likeAll(value, result.value);
 }

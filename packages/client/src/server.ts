@@ -1,5 +1,7 @@
 import type { CallOptions, HiddenNode } from "@isthmus/core";
 import { Atom, atom, kindOf, Pid, type Term, Tuple } from "@isthmus/etf";
+import { clientError } from "./errors.ts";
+import { withLimits } from "./options.ts";
 import { readReply } from "./reply.ts";
 import type { Requests } from "./requests.ts";
 import { type OutputOf, type Schema, validate } from "./schema.ts";
@@ -87,7 +89,8 @@ export class Server<Messages extends object = AnyFunctions> {
    * @throws the signal's reason; the codes of connections
    */
   async down(): Promise<unknown> {
-    const { signal } = this.#options;
+    const limits = withLimits(this.#options);
+    const { signal } = limits;
     signal?.throwIfAborted();
     const { connections } = this.#requests;
     connections.checkOpen();
@@ -101,13 +104,18 @@ export class Server<Messages extends object = AnyFunctions> {
     const address = this.#address;
     const reason = await (address instanceof Pid
       ? watch(address)
-      : connections.request(this.#options, (node) => watch({ name: address, node })));
+      : connections.request(limits, (node) => watch({ name: address, node })));
     signal?.throwIfAborted();
     return connections.closing.aborted ? "noconnection" : fromTerm(reason, this.#profile);
   }
 
   #request(message: unknown, args: readonly unknown[]): Term | Promise<Term> {
-    if (typeof message !== "string" && !(message instanceof Atom)) return toTerm(message, this.#profile);
+    if (typeof message !== "string" && !(message instanceof Atom)) {
+      if (args.length === 0) return toTerm(message, this.#profile);
+      const text =
+        "Only a name can be followed by arguments. Send tuple(first, second), and give options to server().";
+      throw clientError("VALUE_INVALID", text);
+    }
     const name = typeof message === "string" ? atom(message) : message;
     const build = (parts: unknown): Term => {
       const terms = (parts as readonly unknown[]).map((part) => toTerm(part, this.#profile));

@@ -5,6 +5,7 @@ import { raise, startPhoenixPubSub } from "@isthmus/core";
 import { TestCluster } from "@isthmus/core/testing";
 import { atom as bareAtom, encode, type Term, TermMap, tuple as termTuple } from "@isthmus/etf";
 import { silentLogger } from "@isthmus/wire";
+import * as v from "valibot";
 import { afterEach, expect, it } from "vitest";
 import {
   atom,
@@ -17,6 +18,7 @@ import {
   type NodeSource,
   ok,
   toTerm,
+  tuple,
 } from "../src/index.ts";
 import { fromReceived } from "../src/values/from-term.ts";
 
@@ -239,6 +241,39 @@ it("an error is short, says what was sent, and has the caller's line", async () 
     false,
     false,
   ]);
+});
+
+it("an error reply and the issues of a schema are short in a log, and can be read", async () => {
+  const cluster = startCluster();
+  const fake = await cluster.start("fake");
+  const rows = Array.from({ length: 500 }, (_, id) => ({ id, text: "x".repeat(1000) }));
+  fake.serve("rows", { call: () => toTerm(tuple(atom("error"), rows)) });
+  const messages = { checked: { reply: v.tuple([v.string(), v.array(v.object({ text: v.number() }))]) } };
+  const server = (await open(cluster, fake.name)).server("rows", { messages } as object);
+  const [reply, schema] = await Promise.all(
+    ["plain", "checked"].map((name) =>
+      server
+        .call(name)
+        .then(ok)
+        .catch((error) => error),
+    ),
+  );
+  expect([reply.context.reason.length, schema.context.issues.length]).toEqual([500, 500]);
+  for (const error of [reply, schema])
+    expect(JSON.stringify(error).length + inspect(error).length).toBeLessThan(5000);
+});
+
+it("options and arguments that would be ignored are refused, and a very long time is no short one", async () => {
+  const cluster = startCluster();
+  const fake = await cluster.start("fake");
+  fake.serve("slow", { call: () => new Promise<Term>((resolve) => setTimeout(resolve, 20, 1)) });
+  for (const options of [{ timeoutMs: Number.NaN }, { balance: "random" }, { profile: "Erlang" }])
+    await expect(open(cluster, fake.name, options as object)).rejects.toMatchObject({
+      code: "OPTION_INVALID",
+    });
+  const slow = (await open(cluster, fake.name)).server("slow", { timeoutMs: Number.MAX_SAFE_INTEGER });
+  expect(await slow.call("work")).toBe(1);
+  await expect(slow.call({ id: 1 } as never, 2)).rejects.toMatchObject({ code: "VALUE_INVALID" });
 });
 
 it("each request is on a tracing channel", async () => {

@@ -1,0 +1,30 @@
+import { setMaxListeners } from "node:events";
+import type { CallOptions } from "@isthmus/core";
+import { IsthmusError } from "@isthmus/wire";
+
+/** A timer of Node.js with a longer time fires at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+/** Options with a time limit that a timer can have. @throws IsthmusError `OPTION_INVALID` */
+export function withLimits<
+  Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
+>(options: Options): Options {
+  const { timeoutMs = 0, signal } = options;
+  // many calls may have one signal
+  if (signal instanceof EventTarget) setMaxListeners(0, signal);
+  if (Number.isNaN(Number(timeoutMs)))
+    throw new IsthmusError(
+      "OPTION_INVALID",
+      `timeoutMs is ${timeoutMs}. Write a number of milliseconds, or Infinity.`,
+    );
+  return timeoutMs > MAX_TIMER_MS ? { ...options, timeoutMs: Number.POSITIVE_INFINITY } : options;
+}
+
+/** @throws IsthmusError `OPTION_INVALID` unless `value` is one of `choices` */
+export function checkChoice(name: string, value: unknown, choices: readonly string[]): void {
+  if (choices.includes(value as string)) return;
+  throw new IsthmusError(
+    "OPTION_INVALID",
+    `${name} cannot be ${JSON.stringify(value)}. Write one of "${choices.join('", "')}".`,
+  );
+}
