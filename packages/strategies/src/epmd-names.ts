@@ -8,6 +8,7 @@ import type { Discovery, Strategy, StrategyContext } from "./strategy.ts";
 /** Between two questions to the hosts. */
 const INTERVAL_MS = 5000;
 const HOST_TIMEOUT_MS = 5000;
+const MAX_WARNED = 10_000;
 
 /** What a BEAM is called before it has a name. It can announce itself, and cannot be dialed. */
 const NAMELESS = "nonode@nohost";
@@ -57,23 +58,34 @@ function isPattern(node: string): boolean {
 /** Replaces the patterns in a list of names. */
 function expansion({ logger, clock, epmdPort: port }: StrategyContext) {
   const epmd = { clock, timeoutMs: HOST_TIMEOUT_MS, ...(port === undefined ? {} : { port }) };
+  /** What each host has listed in this round. */
+  const answers = new Map<string, readonly string[]>();
   const round = new HostsRound(logger, async (host, signal) => {
     const { nodes } = await listNames({ ...epmd, host, signal });
-    return nodes.map(({ name }) => `${name}@${host}`).filter(isNodeName);
+    const listed = nodes.map(({ name }) => `${name}@${host}`).filter(isNodeName);
+    answers.set(host, listed);
+    return listed;
   });
-  let warned = "";
+  /** Hosts without a matching name that the log has. They are remembered, because a partial source names other ones each time. */
+  const warned = new Set<string>();
   return async (names: readonly string[], signal: AbortSignal): Promise<string[]> => {
-    const patterns = names.filter(isPattern).flatMap((pattern) => {
-      const { name, host } = parseNodeName(pattern);
-      return name.split(",").map((one) => `${one}@${host}`);
-    });
-    const hosts = new Set(patterns.map((pattern) => parseNodeName(pattern).host));
-    const listed = await round.run([...hosts], signal);
-    const matching = listed.filter((node) => matchesAny(node, patterns));
-    const others = matching.length === 0 ? listed.slice(0, 10).join(", ") : "";
-    if (others !== "" && others !== warned)
-      logger.warn({ patterns: patterns.slice(0, 10), nodes: others }, "no node has a matching name");
-    warned = others;
+    const patterns = new Map<string, string[]>();
+    for (const { name, host } of names.filter(isPattern).map(parseNodeName))
+      patterns.set(host, [...(patterns.get(host) ?? []), ...name.split(",").map((one) => `${one}@${host}`)]);
+    const matches = (node: string): boolean => matchesAny(node, patterns.get(parseNodeName(node).host));
+    answers.clear();
+    const matching = (await round.run([...patterns.keys()], signal)).filter(matches);
+    if (warned.size > MAX_WARNED) warned.clear();
+    for (const [host, listed] of answers) {
+      if (listed.some(matches)) warned.delete(host);
+      else if (!warned.has(host)) {
+        warned.add(host);
+        logger.warn(
+          { patterns: patterns.get(host), nodes: listed.slice(0, 10).join(", ") },
+          "no node has a matching name",
+        );
+      }
+    }
     return [...new Set([...names.filter((name) => !isPattern(name)), ...matching])];
   };
 }

@@ -118,7 +118,7 @@ export const STRATEGIES_LOG = {
     cure: "Check the names in the options. Tasks of ECS need the network mode `awsvpc`.",
   },
   "no node has a matching name": {
-    meaning: "The hosts answer, and epmd there lists only the nodes in `nodes`. None matches the basename.",
+    meaning: "A host answers, and epmd there lists only the nodes in `nodes`. None matches the basename.",
     cure: "Correct the basename, or start the nodes with such a name.",
   },
   "node discovered": {

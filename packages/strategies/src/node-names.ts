@@ -2,7 +2,7 @@ import { isIPv6, SocketAddress } from "node:net";
 import { isNodeName, type Logger, silentLogger } from "@isthmus/wire";
 import * as v from "valibot";
 import { strategiesError } from "./errors.ts";
-import { about, list, parsed, text } from "./schemas.ts";
+import { about, accepted, list, parsed, text } from "./schemas.ts";
 
 /**
  * The name of the node `basename` at an address or host name: `app@10.0.0.5`, `app@fd00::1`. IPv6 addresses have no
@@ -58,8 +58,18 @@ export const namePatterns = list(
 export const BASENAME =
   "The part of the node names before `@`; `shop-*` and `shop,web` ask the epmd of each host.";
 
+/** One basename or several, as one text with commas between them. */
+export const basenames = parsed("text that is not empty, or a list of texts", (value) =>
+  accepted(
+    text,
+    accepted(list(text), value)
+      ?.join(",")
+      .replace(/\s*,\s*/g, ","),
+  ),
+);
+
 /** The option `node_basename` where it may be missing. */
-export const ownBasename = about(`${BASENAME} Default: that of the own node.`, v.optional(text));
+export const ownBasename = about(`${BASENAME} Default: that of the own node.`, v.optional(basenames));
 
 /** Whether one of `patterns` matches. Without patterns every name does. */
 export function matchesAny(name: string, patterns: readonly NamePattern[] | undefined): boolean {

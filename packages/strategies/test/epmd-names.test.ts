@@ -35,9 +35,12 @@ describe("a basename with a pattern", () => {
   it("stands for the nodes that the host's epmd lists, also for later ones", async () => {
     await add("shop-1", "shop-2", "web", "remsh");
     const clock = new FakeClock();
-    const several = runStrategy(dnsPoll({ query: "a.test", nodeBasename: "shop-*,web", resolver }), {
-      clock,
-    });
+    const several = runStrategy(
+      dnsPoll.from({ query: "a.test", node_basename: ["shop-*", "db, web"], resolver }),
+      {
+        clock,
+      },
+    );
     await expect.poll(several.nodes).toEqual(["shop-1@127.0.0.1", "shop-2@127.0.0.1", "web@127.0.0.1"]);
     await add("shop-3");
     clock.advance(5500);
@@ -70,6 +73,14 @@ describe("a basename with a pattern", () => {
         level: "warn",
         fields: { patterns: ["shop*@127.0.0.1"], nodes: "store@127.0.0.1" },
       }),
+    );
+  });
+
+  it("on a host without any node is reported, too", async () => {
+    const run = runStrategy(dnsPoll({ query: "a.test", nodeBasename: "shop*", resolver }));
+    await expect.poll(run.nodes).toEqual([]);
+    expect(run.logger.lines).toContainEqual(
+      expect.objectContaining({ fields: { patterns: ["shop*@127.0.0.1"], nodes: "" } }),
     );
   });
 

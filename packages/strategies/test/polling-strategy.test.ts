@@ -156,3 +156,14 @@ it("stops with its context: aborts the round, reports nothing more, leaves no ti
   expect(reports).toEqual([]);
   expect(clock.pending).toBe(0);
 });
+
+it("a refresh does not end the wait that a service has asked for", async () => {
+  const { clock, rounds, polling, fail } = start();
+  polling.refresh();
+  await fail(new IsthmusError("HTTP_STATUS", "Busy.", { context: { retryAfter: "40" } }));
+  clock.advance(39_000);
+  polling.refresh();
+  expect(rounds).toHaveLength(1);
+  clock.advance(1000);
+  expect(rounds).toHaveLength(2);
+});

@@ -206,7 +206,7 @@ describe("a node that is known until it is lost", () => {
     expect(cluster.disconnected).toEqual(disconnected);
   });
 
-  it("is disconnected when partial answers of another source have not named it for a minute", async () => {
+  it("is disconnected when partial answers of another source have been the same for a minute", async () => {
     const after = new FakeStrategy();
     const topologies = { shop: { strategy, removal } };
     const all = await startCluster({ hooks: cluster, logger, clock, topologies });
@@ -217,7 +217,7 @@ describe("a node that is known until it is lost", () => {
     await settled();
     await all.replace("shop", { strategy: after, removal });
     await settled();
-    for (const node of ["c@h", "b@h", "c@h"]) {
+    for (const node of ["c@h", "b@h", "c@h", "b@h", "c@h", "c@h", "c@h"]) {
       after.report({ ok: true, nodes: [node], partial: true });
       await settled();
       expect(cluster.disconnected).toEqual([]);
@@ -226,6 +226,28 @@ describe("a node that is known until it is lost", () => {
     after.report({ ok: true, nodes: ["c@h"], partial: true });
     await settled();
     expect(cluster.disconnected).toEqual(["a@h"]);
+  });
+
+  it("outlasts partial answers after a complete one, and is forgotten after empty ones", async () => {
+    const topology = startTopology({ name: "shop", strategy, hooks: cluster, logger, clock, removal });
+    stops.push(() => topology.stop());
+    const wanted = () =>
+      topology
+        .status()
+        .nodes.map(({ node }) => node)
+        .sort();
+    await settled();
+    await say(["a@h", "b@h", "c@h"]);
+    cluster.attempts[0]!.succeed();
+    await sayPartly(["b@h"]);
+    expect(wanted()).toEqual(["a@h", "b@h", "c@h"]);
+    clock.advance(60_000);
+    const fail = (context: object) =>
+      strategy.report({ ok: false, error: new IsthmusError("DISCOVERY_FAILED", "No.", { context }) });
+    fail({});
+    expect(wanted()).toHaveLength(3);
+    fail({ empty: true });
+    expect([wanted(), cluster.disconnected]).toEqual([["a@h"], []]);
   });
 });
 

@@ -146,7 +146,7 @@ export class RunningTopology implements ConnectionOwner {
     }
     const { error } = discovery;
     this.#discoveryError = error;
-    this.#wanted.failed();
+    this.#wanted.failed(error.context["empty"] === true);
     const level = previous?.code === error.code ? "debug" : "warn";
     logger[level]({ topology, code: error.code, reason: error.message }, "discovery failed");
     publish("discoveryError", () => ({ topology, error }));

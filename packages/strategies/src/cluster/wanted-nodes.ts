@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Clock, Timer } from "@isthmus/wire";
 import type { ConnectionOwner, Connections } from "./connections.ts";
 
@@ -45,10 +46,12 @@ export class WantedNodes {
   #confirmation: Timer | undefined;
   /** Connected nodes that are not wanted any more, with the end of their grace period if they have one. */
   readonly #leaving = new Map<string, Timer | undefined>();
-  /** When partial answers have named a node last. */
+  /** When answers have named a node last, since the last complete one. */
   readonly #namedAt = new Map<string, number>();
   /** Since when another strategy answers, while there may be nodes that only the earlier one has named. */
   #replacedAt: number | undefined;
+  /** The last answer of that strategy. */
+  #last: ReadonlySet<string> | undefined;
 
   constructor(options: WantedNodesOptions) {
     this.#options = options;
@@ -77,7 +80,13 @@ export class WantedNodes {
     answer.delete(this.#options.connections.hooks.self);
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
-    if (isTrusted && isPartial) this.#addKnown(answer);
+    if (this.#replacedAt !== undefined && isPartial) {
+      // answers that vary may never name a node, although the source has it
+      if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
+      this.#last = new Set(answer);
+    }
+    if (!isPartial) this.#namedAt.clear();
+    if (isTrusted) this.#addKnown(answer);
     const trusted = { nodes: answer, kept: [], answers: 0 };
     const verdict = isTrusted ? trusted : this.#guard.check(this.#wanted, answer);
     this.#apply(verdict);
@@ -89,13 +98,18 @@ export class WantedNodes {
       });
       return;
     }
-    // partial answers need some time until they have named all
+    // a partial answer counts as complete when it has been the same for a while
     const sureAt = (this.#replacedAt ?? Number.POSITIVE_INFINITY) + (isPartial ? PARTIAL_MS : 0);
     if (answer.size > 0 && this.#options.clock.now() >= sureAt) this.#releaseLeaving();
   }
 
-  /** Discovery failed: the nodes stay, and no earlier answer is confirmed. */
-  failed(): void {
+  /**
+   * Discovery failed: the nodes stay, and no earlier answer is confirmed.
+   * @param isEmpty whether the source has answered without nodes, which its strategy doubts. Lost nodes are then forgotten in time
+   */
+  failed(isEmpty = false): void {
+    if (isEmpty && this.#rules.removal === "when_lost" && this.#replacedAt === undefined)
+      this.answered([], true);
     this.#cancelConfirmation();
     this.#guard.reset();
   }
@@ -135,7 +149,7 @@ export class WantedNodes {
     this.#confirmation = undefined;
   }
 
-  /** Adds what earlier partial answers have named: connected nodes, and for a while others. */
+  /** Adds what earlier answers have named: connected nodes, and for a while others. */
   #addKnown(answer: Set<string>): void {
     const { connections, clock } = this.#options;
     const now = clock.now();

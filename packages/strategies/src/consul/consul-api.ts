@@ -51,16 +51,16 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
     throw refused(status, path, text, retryAfter);
   // many changes are answered with an empty body
   const empty = method === "PUT" && (text === "" || status > 299);
-  return { status, headers, value: empty ? undefined : json(status, path, text) };
+  return { status, headers, value: empty ? undefined : json(status, path, text, retryAfter) };
 }
 
-function json(status: number, path: string, text: string): unknown {
+function json(status: number, path: string, text: string, retryAfter?: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
     // "unknown service" and the like are plain text
     if (status === 404) return undefined;
-    if (status > 299) throw refused(status, path, text);
+    if (status > 299) throw refused(status, path, text, retryAfter);
     throw strategiesError(
       "HTTP_BODY_INVALID",
       `Consul's answer to /v1${path} is not JSON. Check base_url: another service may answer there.`,

@@ -75,5 +75,5 @@ function emptied({ using, service }: ConsulLookup): Error {
   const message =
     `Consul (${using}) has no instance of ${which} any more. ` +
     "Check that the token has service:read and node:read, or set empty_is_valid if there may be none.";
-  return strategiesError("DISCOVERY_FAILED", message, { context: { using, service: which } });
+  return strategiesError("DISCOVERY_FAILED", message, { context: { using, service: which, empty: true } });
 }

@@ -1,10 +1,11 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid } from "../errors.ts";
-import { httpText } from "../http/http-client.ts";
-import { BASENAME } from "../node-names.ts";
+import { optionInvalid, strategiesError } from "../errors.ts";
+import { httpRequest, requireSuccess } from "../http/http-client.ts";
+import { eachPage } from "../http/pages.ts";
+import { BASENAME, basenames } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
-import { pollingStrategy } from "../polling-strategy.ts";
+import { type PollAnswer, pollingStrategy } from "../polling-strategy.ts";
 import {
   about,
   anyMap,
@@ -22,7 +23,7 @@ import type { Strategy } from "../strategy.ts";
 import { requiredFile } from "../text-file.ts";
 import { runCommand } from "./command.ts";
 import { lazyStrategy, loadModule } from "./module.ts";
-import { checkNames, parseNames, textsAt } from "./names.ts";
+import { checkNames, nodesIn, parseNames, textsAt } from "./names.ts";
 
 export type { CustomModuleContext } from "./module.ts";
 
@@ -33,7 +34,7 @@ const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
   url: about(
-    "An HTTP service that returns the names with status 2xx. Redirects are not followed.",
+    "An HTTP service that returns the names with status 2xx. Pages in `Link` are followed, redirects are not.",
     v.optional(httpUrl(true)),
     { secret: true },
   ),
@@ -54,7 +55,16 @@ const OPTIONS = {
     "Where the names or hosts are in a JSON answer: keys with dots between them, `*` for every item. Default: the answer is their list.",
     v.optional(text),
   ),
-  nodeBasename: about(`${BASENAME} With it, names without \`@\` are hosts.`, v.optional(text)),
+  namePath: about("Where the node's name is within each item at `path`.", v.optional(text)),
+  addressPath: about(
+    "Where the address is within each item. The node is dialed there; without `name_path` it is its host.",
+    v.optional(text),
+  ),
+  portPath: about(
+    "Where the port of distribution is within each item. Then epmd is not asked.",
+    v.optional(text),
+  ),
+  nodeBasename: about(`${BASENAME} With it, names without \`@\` are hosts.`, v.optional(basenames)),
   pollingInterval: pollingInterval(),
   timeout: about(
     "Longest round, in milliseconds; then a command is killed.",
@@ -91,36 +101,67 @@ export const custom = defineStrategy({
         "With shell, command is not one text. Write the whole command line as one text.",
       );
     }
+    const { path, namePath, addressPath, portPath } = given;
+    if ((namePath ?? addressPath ?? portPath) !== undefined && path === undefined)
+      throw invalid(
+        "path",
+        'custom has paths within items, but no path to the items. Set path, such as "*".',
+      );
+    if (portPath !== undefined && (namePath ?? addressPath) === undefined)
+      throw invalid("port_path", "custom has only port_path. Set name_path or address_path, too.");
     if (command?.length === 0) throw invalid("command", "command of custom is empty. Name a program.");
     return module === undefined ? poller(given, readerOf(given)) : fromModule(module, given);
   },
 });
 
-type ReadNames = (signal: AbortSignal) => Promise<readonly string[]>;
+type ReadNames = (signal: AbortSignal) => Promise<PollAnswer>;
 
 function readerOf(given: Options): ReadNames {
-  const { discover, command, shell, file, url, headers, caFile, maxBytes, nodeBasename, path } = given;
-  const parse = (text: string, source: string): string[] =>
-    path === undefined
-      ? parseNames(text, source, nodeBasename)
-      : checkNames(textsAt(text, path, source), source, nodeBasename);
+  const { discover, command, shell, file, url, maxBytes, nodeBasename, path } = given;
+  const parse = (texts: readonly string[], source: string): PollAnswer => {
+    if (path === undefined) return { nodes: texts.flatMap((one) => parseNames(one, source, nodeBasename)) };
+    return nodesIn(
+      texts.flatMap((one) => textsAt(one, path, source)),
+      given,
+      source,
+    );
+  };
   if (discover !== undefined) {
     const source = "The result of the function discover";
-    return async (signal) => checkNames(await discover(signal), source, nodeBasename);
+    return async (signal) => ({ nodes: checkNames(await discover(signal), source, nodeBasename) });
   }
   if (command !== undefined) {
     const source = `The output of ${shell ? "the command" : command[0]}`;
     const run = { argv: command, shell, maxBytes };
-    return async (signal) => parse(await runCommand(run, signal), source);
+    return async (signal) => parse([await runCommand(run, signal)], source);
   }
-  if (file !== undefined) return async () => parse(await requiredFile(file), `The file ${file}`);
-  return async (signal) => {
-    const ca = caFile === undefined ? undefined : await requiredFile(caFile);
-    const text = await httpText({ url: url!, headers, maxBytes, ca, signal });
-    // without the query, which can contain a token
-    const { origin, pathname } = new URL(url!);
-    return parse(text, `The answer of ${origin}${pathname}`);
-  };
+  if (file !== undefined) return async () => parse([await requiredFile(file)], `The file ${file}`);
+  // without the query, which can contain a token
+  const { origin, pathname } = new URL(url!);
+  return async (signal) => parse(await pagesOf(url!, given, signal), `The answer of ${origin}${pathname}`);
+}
+
+/** The answer, and those that `Link` names as the next (RFC 8288). */
+async function pagesOf(
+  first: string,
+  { headers, maxBytes, caFile }: Options,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const ca = caFile === undefined ? undefined : await requiredFile(caFile);
+  const { origin } = new URL(first);
+  const pages: string[] = [];
+  await eachPage(origin, async (url = first) => {
+    const request = { url, headers, maxBytes, ca, signal };
+    const answer = await httpRequest(request);
+    requireSuccess(request, answer);
+    pages.push(answer.body);
+    const link = /<([^<>]*)>[^,<]*;\s*rel="?next\b/i.exec(String(answer.headers["link"]))?.[1];
+    if (link === undefined) return undefined;
+    if (URL.canParse(link, url) && new URL(link, url).origin === origin) return new URL(link, url).href;
+    const message = `The next page of ${origin} is on another server, which must not get the headers. Correct url.`;
+    throw strategiesError("HTTP_BODY_INVALID", message);
+  });
+  return pages;
 }
 
 function fromModule(path: string, given: Options): Strategy {
@@ -130,7 +171,7 @@ function fromModule(path: string, given: Options): Strategy {
     if ("strategy" in loaded) return loaded.strategy;
     return poller(given, async (signal) => {
       const names = await loaded.discover({ self, logger, clock, signal, options });
-      return checkNames(names, `The result of the module ${path}`, nodeBasename);
+      return { nodes: checkNames(names, `The result of the module ${path}`, nodeBasename) };
     });
   });
 }
@@ -139,7 +180,7 @@ function poller({ pollingInterval: intervalMs, timeout }: Options, readNames: Re
   return pollingStrategy({
     intervalMs,
     timeoutMs: timeout,
-    discover: async (signal) => ({ nodes: await readNames(signal) }),
+    discover: readNames,
   });
 }
 

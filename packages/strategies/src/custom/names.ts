@@ -1,6 +1,10 @@
 import { isNodeName } from "@isthmus/wire";
+import * as v from "valibot";
 import { strategiesError } from "../errors.ts";
 import type { JsonObject } from "../json.ts";
+import type { PollAnswer } from "../polling-strategy.ts";
+import { accepted, port } from "../schemas.ts";
+import type { Endpoint } from "../strategy.ts";
 
 /** Most names of one source. */
 export const MAX_NAMES = 10_000;
@@ -33,20 +37,63 @@ export function parseNames(text: string, source: string, basename?: string): str
  * @throws IsthmusError `DISCOVERY_FAILED` when the text is no JSON, or the first key is missing: another service may answer
  */
 export function textsAt(text: string, path: string, source: string): unknown[] {
-  let found: unknown[];
+  let json: unknown;
   try {
-    found = [JSON.parse(text)];
+    json = JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (cause) {
     throw invalid(source, "is no JSON. Check who answers there", cause);
   }
-  for (const [i, key] of path.split(".").entries()) {
+  const [first = ""] = path.split(".");
+  // Go writes an empty list as null
+  if (first !== "*" && (json as JsonObject | null)?.[first] === undefined)
+    throw invalid(source, `has no ${first}. Correct path`);
+  return valuesAt(json, path);
+}
+
+function valuesAt(json: unknown, path: string): unknown[] {
+  let found = [json];
+  for (const key of path.split("."))
     found = found
       .flatMap((one) => (key === "*" ? Object.values(one ?? {}) : [(one as JsonObject | null)?.[key]]))
-      .filter((one) => one !== undefined && one !== null);
-    if (i === 0 && key !== "*" && found.length === 0) throw invalid(source, `has no ${key}. Correct path`);
-  }
+      .filter((one) => one !== undefined && one !== null && one !== "");
   return found;
 }
+
+/** Where the parts of a node are within an item. Without any the item is the name. */
+export interface ItemPaths {
+  readonly namePath: string | undefined;
+  readonly addressPath: string | undefined;
+  readonly portPath: string | undefined;
+  readonly nodeBasename: string | undefined;
+}
+
+/**
+ * The nodes of the items that {@link textsAt} has found. An item that lacks a part is left out.
+ * @throws IsthmusError `DISCOVERY_FAILED` as {@link checkNames}, for an invalid address or port, and when all items lack a part
+ */
+export function nodesIn(items: readonly unknown[], paths: ItemPaths, source: string): PollAnswer {
+  const { namePath, addressPath, portPath, nodeBasename } = paths;
+  const named = namePath ?? addressPath;
+  if (named === undefined) return { nodes: checkNames(items, source, nodeBasename) };
+  const needed = [namePath, addressPath, portPath].filter((one) => one !== undefined);
+  const whole = items.filter((item) => needed.every((one) => valuesAt(item, one).length > 0));
+  if (whole.length === 0 && items.length > 0)
+    throw invalid(source, `has no item with ${needed.join(" and ")}. Correct the paths`);
+  const endpoints: Record<string, Endpoint> = {};
+  for (const item of whole) {
+    const at = (path: string | undefined): unknown =>
+      path === undefined ? undefined : valuesAt(item, path)[0];
+    const endpoint = accepted(ENDPOINT, { host: at(addressPath), port: at(portPath) });
+    if (endpoint === undefined) throw invalid(source, "has an invalid address or port. Correct the paths");
+    for (const node of checkNames([at(named)], source, nodeBasename)) endpoints[node] = endpoint;
+  }
+  return { nodes: checkNames(Object.keys(endpoints), source), endpoints };
+}
+
+const ENDPOINT = v.object({
+  host: v.optional(v.pipe(v.string(), v.regex(/^[\w.:%-]+$/))),
+  port: v.optional(port),
+});
 
 /**
  * Checks a list of node names, and removes duplicates.

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
 import {
@@ -29,7 +29,7 @@ const OPTIONS = {
     v.optional(oneOf(["private", "public"]), "private"),
   ),
   ipv6: about("`true`: the IPv6 address, which is `public`.", v.optional(flag, false)),
-  nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(text)),
+  nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(basenames)),
   healthCheck: about(
     "`{ port: 4369, timeout: 500, failures: 3 }`: only droplets that accept connections have a node.",
     v.optional(

@@ -29,8 +29,8 @@ const OPTIONS = {
   nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
   srvHost: about(
-    "What follows the `@` for a SRV record: the `addresses` of its target, or its `name`.",
-    v.optional(oneOf(["addresses", "name"]), "addresses"),
+    "What follows the `@` for a SRV record: the `addresses` of its target, its `name`, or the `short_name` before the first dot.",
+    v.optional(oneOf(["addresses", "name", "short_name"]), "addresses"),
   ),
   search: search(false),
   ...DNS_OPTIONS,

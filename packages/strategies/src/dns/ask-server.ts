@@ -18,14 +18,15 @@ const UDP_BYTES = 1232;
 const EDNS = { extendedRcode: 0, ednsVersion: 0, flags: 0, flag_do: false, options: [] };
 const TRUNCATED = 0x0200;
 const RCODE = 0x000f;
-const FORMERR = 1;
+/** FORMERR and NOTIMP. */
+const WITHOUT_EDNS = [1, 4];
 /** Consul leaves out what does not fit, and does not mark the answer as truncated. A longer one is asked for again over TCP. */
 const SURE_BYTES = 400;
 /** Some firewalls let no TCP through. */
 const TCP_MS = 500;
 
 /**
- * Asks one name server: over UDP, and over TCP when the answer is longer.
+ * Asks one name server: over UDP, and over TCP when the answer is longer. Without TCP the reply can be truncated.
  * @throws the error of the socket, or an `AbortError`
  */
 export async function askServer(
@@ -51,10 +52,14 @@ export async function askServer(
       if (bytes.length < 4 || bytes.readUInt16BE(0) !== query.id) continue;
       const flags = bytes.readUInt16BE(2);
       // a server without EDNS, which often repeats no question (RFC 6891, section 7)
-      if (withEdns && (flags & RCODE) === FORMERR) return await askServer(server, name, type, signal, false);
-      // its last record may be incomplete
-      if ((flags & TRUNCATED) !== 0) break;
+      if (withEdns && WITHOUT_EDNS.includes(flags & RCODE))
+        return await askServer(server, name, type, signal, false);
       const reply = read(bytes, query);
+      if ((flags & TRUNCATED) !== 0) {
+        // its last record may be incomplete, which makes it unreadable
+        if (!reply?.answers?.length) break;
+        return await askAgain(server, query, signal).catch(() => reply);
+      }
       if (reply === undefined) continue;
       if (bytes.length <= SURE_BYTES) return reply;
       const whole = askAgain(server, query, AbortSignal.any([signal, AbortSignal.timeout(TCP_MS)]));

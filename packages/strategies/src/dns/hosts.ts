@@ -14,8 +14,8 @@ export interface HostSource {
   readonly name: string;
   readonly types: readonly DnsRecordType[];
   readonly search: boolean;
-  /** The host of a SRV record: its target's name, or its target's addresses. */
-  readonly srv: "name" | "addresses";
+  /** The host of a SRV record: its target's name, the first part of it, or its target's addresses. */
+  readonly srv: "name" | "short_name" | "addresses";
   /** See {@link DnsQuery.port}. */
   readonly port?: string;
 }
@@ -31,8 +31,10 @@ export interface HostFinderOptions {
   readonly clock: Clock;
 }
 
-/** The result of one lookup. */
-type Result = DnsAnswer | { readonly outcome: "failed"; readonly error: Error };
+/** The result of one lookup. One with hosts has an error when a part of it has failed. */
+type Result =
+  | (DnsAnswer & { readonly error?: Error })
+  | { readonly outcome: "failed"; readonly error: Error };
 
 interface Lookup {
   /** Record type and name. */
@@ -56,10 +58,13 @@ export class HostFinder {
   }
 
   /**
-   * @returns the hosts of each source, in the order of the sources
+   * @returns the hosts of each source, in the order of the sources, and whether an answer is known to lack some
    * @throws IsthmusError `DISCOVERY_FAILED` when no source has a result
    */
-  async find(sources: readonly HostSource[], signal: AbortSignal): Promise<readonly (readonly string[])[]> {
+  async find(
+    sources: readonly HostSource[],
+    signal: AbortSignal,
+  ): Promise<{ hosts: readonly (readonly string[])[]; partial: boolean }> {
     const lookups = await Promise.all(sources.map((source) => this.#lookUp(source, signal)));
     signal.throwIfAborted();
     const found = sources.map((source, i) => this.#evaluate(source, lookups[i]!));
@@ -67,7 +72,10 @@ export class HostFinder {
     const [first] = failures;
     if (first !== undefined && !found.some(({ known }) => known)) throw first;
     this.#logFailures(failures);
-    return found.map(({ hosts }) => hosts);
+    const partial = lookups
+      .flat()
+      .some(({ result }) => result.outcome === "found" && result.partial === true);
+    return { hosts: found.map(({ hosts }) => hosts), partial };
   }
 
   /** The hosts of a source, and whether any of them comes from this round. */
@@ -77,12 +85,13 @@ export class HostFinder {
   ): { readonly hosts: readonly string[]; readonly known: boolean; readonly failure?: Error } {
     const { emptyIsValid, compat } = this.#options;
     const found = lookups.flatMap(({ result }) => (result.outcome === "found" ? result.hosts : []));
-    const [failure] = lookups.flatMap(({ result }) => (result.outcome === "failed" ? result.error : []));
+    const [failure] = lookups.flatMap(({ result }) => result.error ?? []);
     if (compat) return { hosts: found, known: true, ...(failure && { failure }) };
     const empty = found.length === 0 && failure === undefined;
     const trusted = failure === undefined && (!empty || emptyIsValid);
     for (const { key, result } of lookups) {
-      if (result.outcome === "found") this.#lastGood.set(key, result.hosts);
+      const kept = result.error === undefined ? [] : (this.#lastGood.get(key) ?? []);
+      if (result.outcome === "found") this.#lastGood.set(key, [...new Set([...result.hosts, ...kept])]);
       else if (trusted) this.#lastGood.delete(key);
     }
     const hosts = lookups.flatMap(({ key }) => this.#lastGood.get(key) ?? []);
@@ -161,9 +170,15 @@ async function lookUpType(
 ): Promise<Result> {
   const answer = await resolver.resolve({ name, type, search, port, signal });
   if (answer.outcome !== "found" || type !== "SRV" || srv === "name") return answer;
-  const found = await inParallel(answer.hosts, PARALLEL, (target) => addresses(resolver, target, signal));
-  const hosts = [...new Set(found.flatMap((one) => one.hosts))];
-  return { outcome: hosts.length > 0 ? "found" : "nodata", hosts };
+  if (srv === "short_name") return { ...answer, hosts: answer.hosts.map((host) => host.replace(/\..*/, "")) };
+  const found = await inParallel(answer.hosts, PARALLEL, (target) =>
+    attempt(() => addresses(resolver, target, signal)),
+  );
+  const hosts = [...new Set(found.flatMap((one) => (one.outcome === "found" ? one.hosts : [])))];
+  // one target in a broken zone does not hide the others
+  const failure = found.find(({ outcome }) => outcome === "failed");
+  if (hosts.length === 0) return failure ?? { outcome: "nodata", hosts };
+  return { ...answer, hosts, ...(failure?.error && { error: failure.error }) };
 }
 
 /** The addresses of a SRV record's target: IPv6 only without IPv4. */
@@ -178,6 +193,6 @@ function noHosts(name: string, types: readonly DnsRecordType[], lookups: readonl
   const what = nodata ? `has no ${types.join(" or ")} records` : "does not exist";
   const todo = "Check the name, or set empty_is_valid if there may be no nodes.";
   return strategiesError("DISCOVERY_FAILED", `The name ${name} ${what}. ${todo}`, {
-    context: { name, reason: nodata ? "nodata" : "nxdomain" },
+    context: { name, reason: nodata ? "nodata" : "nxdomain", empty: true },
   });
 }

@@ -17,6 +17,8 @@ export interface DnsAnswer {
   readonly outcome: "found" | "nodata" | "nxdomain";
   /** Addresses, as Erlang prints them, or the targets of SRV records. Empty unless `found`. */
   readonly hosts: readonly string[];
+  /** Whether it is known to lack some. */
+  readonly partial?: boolean;
 }
 
 /** A name to look up. */
@@ -62,12 +64,13 @@ export function parseServerAddress(text: string): ServerAddress | undefined {
 
 /** A resolver without a cache, which uses the search list. */
 export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
+  const plain = new Set<string>();
   return {
     async resolve(query) {
       const text = query.search ? await readTextFile(options.resolvConf ?? "/etc/resolv.conf") : undefined;
       const found = searchNames(query.name, readSearchList(text ?? ""));
       const names = found.flatMap((name) => (query.port ? [`_${query.port}._tcp.${name}`, name] : [name]));
-      return firstFound(names, (name) => resolveName({ ...query, name }, options));
+      return firstFound(names, (name) => resolveName({ ...query, name }, options, plain));
     },
   };
 }
@@ -95,8 +98,15 @@ async function firstFound(
   return negative.find(({ outcome }) => outcome === "nodata") ?? negative[0]!;
 }
 
-/** Looks up one absolute name: asks each server in turn, and all of them again when none has answered. */
-async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<DnsAnswer> {
+/**
+ * Looks up one absolute name: asks each server in turn, and all of them again when none has answered.
+ * @param plain the servers that are asked without EDNS. Some drop such queries, or fail, so a failure changes the way to ask
+ */
+async function resolveName(
+  query: DnsQuery,
+  options: ResolverOptions,
+  plain: Set<string>,
+): Promise<DnsAnswer> {
   const { name, type, signal } = query;
   // a new resolver of Node.js reads the present `resolv.conf`
   const { servers = new Resolver().getServers(), timeoutMs = 2000, attempts = 3 } = options;
@@ -106,11 +116,14 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
       signal.throwIfAborted();
       const late = AbortSignal.timeout(timeoutMs);
       const limit = AbortSignal.any([signal, late]);
+      const withEdns = !plain.has(server);
       try {
-        const { rcode, answers = [] } = await askServer(parseServerAddress(server)!, name, type, limit);
+        const reply = await askServer(parseServerAddress(server)!, name, type, limit, withEdns);
+        const { rcode, answers = [], flag_tc: isCut } = reply;
         if (rcode === "NXDOMAIN") return { outcome: "nxdomain", hosts: [] };
         const hosts = [...new Set(answers.flatMap((answer) => hostOf(answer, type)))];
-        if (rcode === "NOERROR") return { outcome: hosts.length > 0 ? "found" : "nodata", hosts };
+        if (rcode === "NOERROR")
+          return { outcome: hosts.length > 0 ? "found" : "nodata", hosts, ...(isCut && { partial: true }) };
         failure = dnsFailure(query, rcode, `${server} answered ${rcode}`);
       } catch (cause) {
         signal.throwIfAborted();
@@ -119,6 +132,7 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
           ? dnsFailure(query, "TIMEOUT", `${server} did not answer within ${timeoutMs} ms`)
           : dnsFailure(query, code, `${server} failed (${message})`, cause);
       }
+      plain[withEdns ? "add" : "delete"](server);
     }
   }
   throw failure;

@@ -101,9 +101,9 @@ export function dnsStrategy(
     return {
       intervalMs,
       async discover(signal) {
-        const hosts = await finder.find(sources, signal);
+        const { hosts, partial: isCut } = await finder.find(sources, signal);
         const nodes = sources.flatMap(({ basename = own }, i) => nodeNames(basename, hosts[i]!, logger));
-        return { nodes: [...new Set(nodes)], ...(partial && { partial }) };
+        return { nodes: [...new Set(nodes)], ...((partial || isCut) && { partial: true }) };
       },
     };
   });

@@ -1,5 +1,6 @@
 import { loadOptional } from "@isthmus/wire";
-import { toIsthmusError } from "../errors.ts";
+import { strategiesError } from "../errors.ts";
+import { asObject } from "../json.ts";
 
 /** A filter of `DescribeInstances`. One of the values must match; `*` and `?` are wildcards. */
 export interface Ec2Filter {
@@ -112,5 +113,6 @@ function failed(error: unknown): Error {
     ? "Allow ec2:DescribeInstances."
     : "Check region, credentials and network.";
   const text = `EC2 DescribeInstances failed: ${name}: ${message}. ${todo}`;
-  return toIsthmusError(error, "DISCOVERY_FAILED", text);
+  const retryAfter = asObject(asObject(asObject(error)["$response"])["headers"])["retry-after"];
+  return strategiesError("DISCOVERY_FAILED", text, { cause: error, context: { retryAfter } });
 }

@@ -12,7 +12,7 @@ import { isNodeName, type Logger } from "@isthmus/wire";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { isObject } from "../json.ts";
-import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
 import { about, fn, httpUrl, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
@@ -33,7 +33,7 @@ const OPTIONS = {
     v.optional(parsed<TagValue>("text, a list of texts, or a function", readTagValue)),
     { aliases: ["ec2_tagvalue"] },
   ),
-  nodeBasename: about(BASENAME, v.optional(text, "app"), { aliases: ["app_prefix"] }),
+  nodeBasename: about(BASENAME, v.optional(basenames, "app"), { aliases: ["app_prefix"] }),
   ipType: about(
     "The address in names: `private`, `public` or `ipv6`.",
     v.optional(oneOf(["private", "public", "ipv6"]), "private"),

@@ -217,7 +217,7 @@ const LONGEST_RETRY_AFTER_MS = 3_600_000;
 /** How long a service wants no request after `error`, by its `Retry-After`: seconds, or a date. Milliseconds. */
 export function retryAfterMs(error: unknown): number {
   const given = isIsthmusError(error) ? String(error.context["retryAfter"] ?? "") : "";
-  const ms = /^\d+$/.test(given) ? Number(given) * 1000 : Date.parse(given) - Date.now();
+  const ms = /^\d+(\.\d+)?$/.test(given) ? Number(given) * 1000 : Date.parse(given) - Date.now();
   return Number.isNaN(ms) ? 0 : Math.min(Math.max(0, ms), LONGEST_RETRY_AFTER_MS);
 }
 

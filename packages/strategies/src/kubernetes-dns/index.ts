@@ -1,8 +1,8 @@
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, domainName, recordTypes } from "../dns/strategy.ts";
-import { BASENAME } from "../node-names.ts";
+import { BASENAME, basenames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
-import { about, text } from "../schemas.ts";
+import { about } from "../schemas.ts";
 
 export type { HostsFunction } from "../dns/hosts.ts";
 
@@ -11,7 +11,7 @@ const OPTIONS = {
     "A headless service: `shop-nodes`, `shop-nodes.orders` for another namespace, or the full name; a final dot saves requests.",
     domainName,
   ),
-  applicationName: about(BASENAME, text),
+  applicationName: about(BASENAME, basenames),
   resourceTypes: recordTypes(["a", "aaaa"], ["a"]),
   ...DNS_OPTIONS,
 };

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { DNS_OPTIONS, dnsStrategy, domainName } from "../dns/strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { BASENAME } from "../node-names.ts";
+import { BASENAME, basenames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { about, text } from "../schemas.ts";
 
@@ -13,7 +13,7 @@ const OPTIONS = {
   service: about("The short name of a headless service.", domainName),
   namespace: about("Its namespace.", domainName),
   portName: about("The name of a TCP port of the service.", v.optional(text, "epmd")),
-  applicationName: about(BASENAME, text),
+  applicationName: about(BASENAME, basenames),
   clusterDomain: about("Default: `CLUSTER_DOMAIN`, or `cluster.local`.", v.optional(domainName)),
   ...DNS_OPTIONS,
 };

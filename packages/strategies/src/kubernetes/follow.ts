@@ -97,9 +97,16 @@ export class Follower {
         this.#failures = 0;
         await this.#follow(selection, version, phase);
       } catch (error) {
-        if (!signal.aborted) await pause(this.#context.clock, this.#failed(error), phase);
+        if (!signal.aborted) await this.#pause(this.#failed(error), error, phase);
       }
     }
+  }
+
+  /** Waits after a failure. A refresh ends only the part that the API has not asked for. */
+  async #pause(ms: number, error: unknown, phase: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    const askedMs = retryAfterMs(error);
+    await Promise.all([pause(clock, ms, phase), askedMs > 0 && pause(clock, askedMs, this.#stop.signal)]);
   }
 
   readonly #read = (object: JsonObject): readonly PodAddress[] => this.#options.read(object, this.#lookup);
@@ -159,7 +166,7 @@ export class Follower {
           const backoffMs = backoffDelay(this.#setbacks - 1, WATCH_BACKOFF, this.#random());
           const retryMs = Math.max(backoffMs, retryAfterMs(end.error));
           this.#logSetback(end, retryMs);
-          await pause(this.#context.clock, retryMs, phase);
+          await this.#pause(retryMs, end.error, phase);
           if (end.how === "expired" || this.#setbacks > 1) return;
         }
       }
@@ -229,7 +236,7 @@ export class Follower {
     }
     const retryMs = backoffDelay(this.#failures++, bounds, this.#random());
     context.report({ ok: false, error });
-    return Math.max(retryMs, retryAfterMs(error));
+    return retryMs;
   }
 
   #flush(): void {

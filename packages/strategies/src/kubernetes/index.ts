@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { asObject, type JsonObject } from "../json.ts";
-import { BASENAME, nodeName, nodeNames } from "../node-names.ts";
+import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
 import { about, flag, milliseconds, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
 import type { Strategy, StrategyContext } from "../strategy.ts";
@@ -38,7 +38,7 @@ const OPTIONS = {
     text,
     { aliases: ["kubernetes_selector"] },
   ),
-  nodeBasename: about(BASENAME, text, { aliases: ["kubernetes_node_basename"] }),
+  nodeBasename: about(BASENAME, basenames, { aliases: ["kubernetes_node_basename"] }),
   namespace: about("Default: the own one.", v.optional(label("a namespace")), {
     aliases: ["kubernetes_namespace"],
   }),

@@ -3,13 +3,13 @@ import { defineStrategy } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
 import { httpJson } from "../http/http-client.ts";
 import { asObject, asText } from "../json.ts";
-import { BASENAME, canonicalAddress, nodeName, nodeNames } from "../node-names.ts";
+import { BASENAME, basenames, canonicalAddress, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
 import { about, httpUrl, milliseconds, pollingInterval, text } from "../schemas.ts";
 
 const OPTIONS = {
-  nodeBasename: about(BASENAME, text),
+  nodeBasename: about(BASENAME, basenames),
   service: about(
     "The service with the nodes: the own one, or `stacks/STACK/services/NAME`.",
     v.optional(text, "self/service"),

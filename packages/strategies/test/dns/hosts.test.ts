@@ -40,7 +40,11 @@ function finder(options: Partial<HostFinderOptions> = {}) {
     ...options,
   });
   const signal = new AbortController().signal;
-  return { logger, clock, find: (sources: readonly HostSource[]) => made.find(sources, signal) };
+  return {
+    logger,
+    clock,
+    find: async (sources: readonly HostSource[]) => (await made.find(sources, signal)).hosts,
+  };
 }
 
 const source = (name: string, types: HostSource["types"] = ["A", "AAAA"]): HostSource => ({
@@ -158,10 +162,16 @@ describe("SRV records", () => {
     const names = { ...source("n", ["SRV"]), srv: "name" } as const;
     expect(await find([names])).toEqual([["shop-0.shop", "shop-1.shop"]]);
     expect(asked).toEqual(["SRV n"]);
+    expect(await find([{ ...names, srv: "short_name" }])).toEqual([["shop-0", "shop-1"]]);
   });
 
-  it("with a failed target are a failure, not fewer nodes", async () => {
+  it("with a failed target have the other hosts, and lose none", async () => {
+    const { find } = finder();
     zone = { "SRV n": ["a", "b"], "A a.": ["10.0.0.1"], "A b.": "fail" };
+    expect(await find([source("n", ["SRV"])])).toEqual([["10.0.0.1"]]);
+    zone = { "SRV n": ["a", "b"], "A a.": "fail", "A b.": ["10.0.0.2"] };
+    expect(await find([source("n", ["SRV"])])).toEqual([["10.0.0.2", "10.0.0.1"]]);
+    zone["A b."] = "fail";
     await expect(finder().find([source("n", ["SRV"])])).rejects.toMatchObject({
       context: { reason: "servfail" },
     });

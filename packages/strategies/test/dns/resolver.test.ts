@@ -153,3 +153,23 @@ it("an aborted query rejects at once, and is not sent if it was aborted before",
   await expect(resolve([silent], {}, { signal: abort.signal })).rejects.toThrow("enough");
   expect(silent.queries).toHaveLength(1);
 });
+
+describe("a name server", () => {
+  it.each<[string, Script]>([
+    ["answers NOTIMP", (query) => [answerTo(query, { flags: 4, questions: [] })]],
+    ["answers SERVFAIL", (query) => [answerTo(query, { flags: SERVFAIL })]],
+    ["is silent", () => []],
+  ])("that %s to EDNS is asked without", async (_, refusal) => {
+    const old = await server((query) =>
+      query.packet.additionals?.length ? refusal(query) : [addressesTo(query, ["10.0.0.1"])],
+    );
+    expect(await resolve([old], { timeoutMs: 500 })).toEqual(found("10.0.0.1"));
+  });
+
+  it("that truncates, and has no TCP, gives a part", async () => {
+    const answers = [{ type: "A" as const, name: "nodes.beam.test", data: "10.0.0.1" }];
+    const small = await server((query) => [answerTo(query, { flags: TRUNCATED, answers })]);
+    small.tcpWrite = (socket) => void socket.destroy();
+    expect(await resolve([small])).toEqual({ ...found("10.0.0.1"), partial: true });
+  });
+});
