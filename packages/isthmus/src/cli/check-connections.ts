@@ -6,6 +6,7 @@ import {
   type RouteOptions,
 } from "@isthmus/bridge";
 import { pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
+import { epmdResolver, type NodeResolver, staticResolver } from "@isthmus/epmd-client";
 import {
   type IsthmusError,
   isIsthmusError,
@@ -80,7 +81,7 @@ export function reasonOf(
 }
 
 async function askCluster(id: string, cluster: OwnClusterOptions, config: BridgeConfig): Promise<Asked[]> {
-  const { node: self, cookie, resolver, tls, hosts = [], discovery = {} } = cluster;
+  const { node: self, cookie, resolver = epmdResolver(), tls, hosts = [], discovery = {} } = cluster;
   const { port: epmdPort } = cluster.epmd || {};
   const discovered = await Promise.all(
     Object.entries(discovery).map(async ([topology, { strategy, config = {}, compat = false }]) => {
@@ -94,7 +95,17 @@ async function askCluster(id: string, cluster: OwnClusterOptions, config: Bridge
   );
   const found = discovered.flatMap(({ answer }) => (answer.ok ? answer.nodes.slice(0, MAX_DISCOVERED) : []));
   const nodes = new Set([...dialledNodes(id, hosts, config), ...found].filter((node) => node !== self));
-  const access = { cookie, ...(resolver && { resolver }), ...(tls && { tls }) };
+  const endpoints = new Map(
+    discovered.flatMap(({ answer }) => Object.entries((answer.ok && answer.endpoints) || {})),
+  );
+  const asDiscovered: NodeResolver = (name, within) => {
+    const { host = name.host, port } = endpoints.get(name.full) ?? {};
+    return staticResolver(port === undefined ? {} : { [name.full]: { port } }, resolver)(
+      { ...name, host },
+      within,
+    );
+  };
+  const access = { cookie, resolver: asDiscovered, ...(tls && { tls }) };
   const asked = Array.from(nodes, async (node): Promise<Asked> => {
     const names = await withNode(node, access, (_, call) => registeredNames(call)).catch((error) => {
       if (isIsthmusError(error)) return error;

@@ -1,4 +1,5 @@
 import type * as v from "valibot";
+import { STRATEGY_FACTS } from "../reference/strategies.ts";
 import type { Shape } from "./schema-types.ts";
 
 type JsonSchema = Readonly<Record<string, unknown>>;
@@ -22,7 +23,23 @@ export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
     $schema: "http://json-schema.org/draft-07/schema#",
     title,
     ...convert(schema as unknown as Shape),
+    definitions: { topology: topology() },
   };
+}
+
+/** What `config` has for each `strategy`. An option has many spellings, so only `isthmus check` knows the missing and unknown ones. */
+function topology(): JsonSchema {
+  const cases = STRATEGY_FACTS.map(({ name, modules, options }) => {
+    const properties = options.flatMap(({ name: option, aliases, shape, description }) =>
+      [option, ...aliases].map((key) => [key, { ...convert(shape), description }]),
+    );
+    return {
+      if: { properties: { strategy: { enum: [name, ...modules] } }, required: ["strategy"] },
+      // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema
+      then: { properties: { config: { type: "object", properties: Object.fromEntries(properties) } } },
+    };
+  });
+  return { type: "object", allOf: cases };
 }
 
 function convert(part: Shape): JsonSchema {
@@ -44,6 +61,7 @@ function convert(part: Shape): JsonSchema {
         }),
       ),
       ...(required.length > 0 && { required }),
+      ...("strategy" in entries && "config" in entries && { allOf: [{ $ref: "#/definitions/topology" }] }),
     };
   }
   if (type === "record") return { type: "object", additionalProperties: convert(value!) };

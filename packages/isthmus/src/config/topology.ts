@@ -14,7 +14,7 @@ export const topologyEntries = {
     text("the name of a strategy"),
   ),
   config: about(
-    "Options of the strategy, which `isthmus explain STRATEGY` lists. Names of libcluster work, too.",
+    "Options of the strategy, which `isthmus explain strategy.dns-poll` lists. Names of libcluster work, too.",
     v.optional(anyMap, {}),
   ),
   removal: REMOVAL_OPTIONS.removal,

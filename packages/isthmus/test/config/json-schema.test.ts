@@ -1,8 +1,10 @@
+import { STRATEGY_NAMES } from "@isthmus/strategies";
 import { Ajv } from "ajv";
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { jsonSchema } from "../../src/config/json-schema.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
+import { STRATEGY_FACTS, strategiesPage, strategyKeys } from "../../src/reference/strategies.ts";
 
 const validate = new Ajv({ strict: true, allErrors: true, strictTypes: false }).compile(
   jsonSchema(wholeSchema, "run"),
@@ -15,12 +17,34 @@ function problems(text: string): string[] {
 const clusters =
   "clusters: { shop: { node: b@10.0.0.5, cookie: c }, billing: { node: b2@10.0.0.5, cookie: c } }\n";
 
+const discovery = (strategy: string, config: string): string =>
+  `clusters: { a: { node: b@h, cookie: c, discovery: { strategy: ${strategy}, config: ${config} } } }`;
+
+it("every strategy is in the reference, and each option with its meaning", () => {
+  expect(STRATEGY_FACTS.map(({ name }) => name).sort()).toEqual([...STRATEGY_NAMES].sort());
+  const options = STRATEGY_FACTS.flatMap((strategy) => strategy.options);
+  expect(options.filter(({ shape }) => !shape.description?.endsWith("."))).toEqual([]);
+  expect(strategyKeys()).toContainEqual({
+    path: "strategy.ec2.node_basename",
+    description: expect.stringMatching(/before `@`.* Default: `app`\. Also `app_prefix`\.$/),
+  });
+  const page = strategiesPage();
+  for (const { name, description } of options) expect(page).toContain(`- \`${name}\`: ${description}`);
+});
+
 describe("the JSON schema for editors", () => {
+  it("accepts options of strategies as the strategies do", () => {
+    const config = '{ service: [a, b], nodeBasename: [shop, web], polling_interval: "${MS}", host: ipv6 }';
+    expect([config, "{ service: a }"].flatMap((one) => problems(discovery("ecs", one)))).toEqual([]);
+  });
+
   it.each([
     ["clusters: { a: { nod: x@y, cookie: c } }", "additional properties"],
     ["routes: []", "required property 'clusters'"],
     [`${clusters}admin: { listen: { port: 70000 } }`, "must be <= 65535"],
     [`${clusters}log: { level: loud }`, "allowed values"],
     [`${clusters}routes: [{ from: shop, to: billing }]`, "required property 'name'"],
+    [discovery("nomad", "{ service: shop, polling_interval: 0 }"), "polling_interval must be >= 1"],
+    [discovery("Cluster.Strategy.Kubernetes", "{ kubernetes_ip_lookup_mode: pod }"), "allowed values"],
   ])("refuses %j", (text, problem) => expect(problems(text).join("\n")).toContain(problem));
 });
