@@ -1,4 +1,5 @@
 import { defineStrategy, option, type Strategy } from "@isthmus/strategies";
+import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 
 const nothing: Strategy = { start: () => undefined, stop: async () => undefined };
@@ -84,6 +85,25 @@ describe("options of a strategy", () => {
   it("never shows a secret", () => {
     const thrown = error(() => shop.from({ node_basename: "a", token: ["hunter2"] }));
     expect(thrown).toEqual(invalid(/^token of shop must be text that is not empty\.$/));
+  });
+
+  it("can be schemas of valibot, and kinds that a program has written itself", () => {
+    const even = { expected: "even", aliases: ["n"], required: false, secret: false, fallback: 1 };
+    const mixed = defineStrategy({
+      name: "mixed",
+      options: {
+        zone: v.string(),
+        count: { ...even, parse: (value: unknown) => (Number(value) % 2 === 0 ? Number(value) : undefined) },
+      },
+      create: (options) => {
+        seen = options;
+        return nothing;
+      },
+    });
+    mixed({ zone: "eu" });
+    expect(seen).toEqual({ zone: "eu", count: 1 });
+    expect(error(() => mixed.from({ zone: 7 }))).toEqual(invalid(/^zone of mixed must be string, not 7/));
+    expect(error(() => mixed.from({ zone: "eu", n: 3 }))).toEqual(invalid(/^n of mixed must be even, not 3/));
   });
 
   it("treats undefined as not given", () => {

@@ -4,7 +4,13 @@ import { createServer as createHttpServer, type ServerResponse } from "node:http
 import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { loadStrategy, type Removal, type Strategy, startTopology } from "@isthmus/strategies";
+import {
+  loadStrategy,
+  type Removal,
+  STRATEGY_NAMES,
+  type Strategy,
+  startTopology,
+} from "@isthmus/strategies";
 import { silentLogger } from "@isthmus/wire";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { encodeHeartbeat } from "../src/gossip/packet.ts";
@@ -14,7 +20,7 @@ import { addressesTo, answerTo, NameServer } from "./dns/name-server.ts";
 import { LoopbackPeer } from "./gossip/loopback-peer.ts";
 import { slice } from "./kubernetes/objects.ts";
 
-const WEATHER = ["partial", "empty", "cut", "refused", "wrong", "flapping", "slow"] as const;
+const WEATHER = ["partial", "empty", "cut", "refused", "wrong", "foreign", "flapping", "slow"] as const;
 const HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 
 /** The weather, and what a source answers in it. */
@@ -27,6 +33,7 @@ class Sky {
   /** The hosts that the next answer names. */
   hosts(): readonly string[] {
     this.answers++;
+    if (this.weather === "foreign") return ["10.0.0.9"];
     if (this.weather === "partial") return [HOSTS[this.answers % 3]!];
     if (this.weather === "empty" || (this.weather === "flapping" && this.answers % 2 === 0)) return [];
     return HOSTS;
@@ -166,6 +173,39 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
       region: "eu-west-1",
     });
   },
+  async ecs(sky) {
+    const task = (ip: string) => ({
+      ...{ taskArn: ip, lastStatus: "RUNNING" },
+      containers: [{ networkInterfaces: [{ privateIpv4Address: ip }] }],
+    });
+    const endpoint = await http(sky, (hosts) => ({ taskArns: hosts, tasks: hosts.map(task) }));
+    return make("ecs", { ...basename, endpoint, cluster: "a", service: "b", region: "eu-west-1" });
+  },
+  async "cloud-map"(sky) {
+    const endpoint = await http(sky, (hosts) => ({
+      Instances: hosts.map((ip) => ({ Attributes: { AWS_INSTANCE_IPV4: ip } })),
+    }));
+    return make("cloud-map", { ...basename, endpoint, namespace: "a", service: "b", region: "eu-west-1" });
+  },
+  async gce(sky) {
+    const endpoint = await http(sky, (hosts) => ({
+      ...{ kind: "compute#instanceList", access_token: "t" },
+      items: hosts.map((networkIP) => ({ status: "RUNNING", networkInterfaces: [{ networkIP }] })),
+    }));
+    const where = { endpoint, metadata_endpoint: endpoint, project: "a", zone: "b" };
+    return make("gce", { ...basename, ...where, labels: { app: "shop" } });
+  },
+  async nomad(sky) {
+    const base_url = await http(sky, (hosts) => hosts.map((Address) => ({ Address })));
+    return make("nomad", { ...basename, base_url, service: "shop" });
+  },
+  async etcd(sky) {
+    const endpoints = await http(sky, (hosts) => ({
+      ...{ header: {}, ID: "7", TTL: "15" },
+      kvs: hosts.map((host) => ({ value: btoa(`shop@${host}`) })),
+    }));
+    return make("etcd", { endpoints, prefix: "/shop" });
+  },
   async custom(sky) {
     return make("custom", { url: await http(sky, (hosts) => hosts.map((host) => `shop@${host}`)) });
   },
@@ -222,6 +262,7 @@ describe("working connections", () => {
   let sky: Sky;
   beforeEach(() => {
     sky = new Sky();
+    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
     vi.stubEnv("AWS_ACCESS_KEY_ID", "test");
     vi.stubEnv("AWS_SECRET_ACCESS_KEY", "test");
   });
@@ -266,12 +307,16 @@ describe("working connections", () => {
         .toBeGreaterThanOrEqual(weather === "slow" ? 1 : 6);
     }
     await topology.stop();
-    if (removal === "when_lost") expect(connected.size).toBe(3);
+    if (removal === "when_lost") expect(connected.size).toBeGreaterThanOrEqual(3);
     return disconnected;
   }
 
   it.each(Object.keys(SOURCES))("of %s outlast all weather", { timeout: 120_000 }, async (name) => {
     expect(await endure(await SOURCES[name]!(sky), "when_lost")).toEqual([]);
+  });
+
+  it("are tried with each strategy that asks a source", () => {
+    expect(STRATEGY_NAMES.filter((name) => !(name in SOURCES))).toEqual(["epmd"]);
   });
 
   it("do not if each answer counts, as in libcluster", async () => {

@@ -1,0 +1,247 @@
+// Strategies for platforms, against services that answer as their documentation says.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { loadStrategy } from "@isthmus/strategies";
+import { cloudMap } from "@isthmus/strategies/cloud-map";
+import { consul } from "@isthmus/strategies/consul";
+import { custom } from "@isthmus/strategies/custom";
+import { ecs } from "@isthmus/strategies/ecs";
+import { gce } from "@isthmus/strategies/gce";
+import { nomad } from "@isthmus/strategies/nomad";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { parseAuthorization, sigv4 } from "./ec2/sigv4.ts";
+import { type Asked, jsonService, Reply } from "./support/json-service.ts";
+import { runStrategy } from "./support/run-strategy.ts";
+
+beforeEach(() => {
+  const env = { AWS_ACCESS_KEY_ID: "AKID", AWS_SECRET_ACCESS_KEY: "s3cret", AWS_SESSION_TOKEN: "s3ssion" };
+  for (const [name, value] of Object.entries({ ...env, AWS_EC2_METADATA_DISABLED: "true" }))
+    vi.stubEnv(name, value);
+  for (const name of ["AWS_REGION", "AWS_DEFAULT_REGION", "ECS_CONTAINER_METADATA_URI_V4"])
+    vi.stubEnv(name, "");
+});
+afterEach(() => vi.unstubAllEnvs());
+
+/** @returns region and service of a request with the right signature */
+function signedFor(asked: Asked): string {
+  const authorization = parseAuthorization(asked.headers.authorization!);
+  expect(sigv4(asked, "s3cret", authorization)).toBe(authorization.signature);
+  return `${authorization.region} ${authorization.service}`;
+}
+
+describe("ecs", () => {
+  const ARN = "arn:aws:ecs:eu-north-1:1:task/live/";
+  const task = (i: number, service = "shop", lastStatus = "RUNNING") => ({
+    ...{ taskArn: `${ARN}${i}`, group: `service:${service}`, lastStatus },
+    containers: [{ networkInterfaces: [{ privateIpv4Address: `10.0.0.${i}` }] }],
+  });
+  const actionOf = ({ headers }: Asked) => String(headers["x-amz-target"]).split(".")[1];
+  const api = (tasks: ReturnType<typeof task>[]) =>
+    jsonService((asked) => {
+      if (asked.url === "/v4/id/task") return { Cluster: "live", TaskARN: `${ARN}1` };
+      const { cluster, serviceName, nextToken = 0, tasks: wanted } = JSON.parse(asked.body);
+      if (cluster !== "live" || wanted?.length > 100)
+        return new Reply({ __type: "InvalidParameterException" }, 400);
+      if (actionOf(asked) === "DescribeTasks")
+        return { tasks: tasks.filter((one) => wanted.includes(one.taskArn) && one.lastStatus !== "MISSING") };
+      const all = tasks.filter(
+        ({ group }) => serviceName === undefined || group === `service:${serviceName}`,
+      );
+      const end = Number(nextToken) + 100;
+      const taskArns = all.slice(end - 100, end).map(({ taskArn }) => taskArn);
+      return { taskArns, ...(end < all.length && { nextToken: `${end}` }) };
+    });
+
+  it("finds the own service on all pages, and describes a task only until it runs", async () => {
+    const tasks = [task(0, "web"), task(251, "shop", "PENDING"), task(252, "shop", "MISSING")];
+    tasks.push(...Array.from({ length: 250 }, (_, i) => task(i + 1)));
+    const { url, requests } = await api(tasks);
+    vi.stubEnv("ECS_CONTAINER_METADATA_URI_V4", `${url}/v4/id`);
+    const run = runStrategy(ecs({ endpoint: url }), { self: "shop@10.0.0.1" });
+    await expect.poll(run.nodes).toHaveLength(250);
+    expect(signedFor(requests.at(-1)!)).toBe("eu-north-1 ecs");
+    tasks.splice(1, 3, task(251, "shop", "ACTIVATING"), task(252));
+    run.strategy.refresh!();
+    await expect.poll(run.nodes).toContain("shop@10.0.0.252");
+    expect(run.nodes()).toHaveLength(251);
+    expect(run.nodes()).not.toContain("shop@10.0.0.1");
+    expect(JSON.parse(requests.at(-1)!.body).tasks).toEqual([`${ARN}251`, `${ARN}252`]);
+  });
+
+  it("takes libcluster's options, several services and patterns", async () => {
+    const { url } = await api([task(1, "shop-Ab12"), task(2, "web"), task(3, "db")]);
+    const options = { cluster: "live", region: "eu-west-1", app_prefix: "app", endpoint: url };
+    const factory = await loadStrategy("Cluster.EcsStrategy");
+    await expect
+      .poll(runStrategy(factory.from({ ...options, service_name: ["shop-*", "web"] })).nodes)
+      .toEqual(["app@10.0.0.1", "app@10.0.0.2"]);
+    await expect
+      .poll(runStrategy(factory.from({ ...options, service_name: ["db", "web"] })).nodes)
+      .toEqual(["app@10.0.0.2", "app@10.0.0.3"]);
+  });
+
+  it("warns of tasks without an address of their own", async () => {
+    const { url } = await api([{ ...task(1), containers: [] }]);
+    const run = runStrategy(ecs({ cluster: "live", service: ["shop"], region: "eu-west-1", endpoint: url }));
+    await expect.poll(run.nodes).toEqual([]);
+    expect(run.logger.lines).toMatchObject([{ level: "warn", fields: { wanted: "shop", instances: 1 } }]);
+  });
+
+  it.each([
+    [{ __type: "ThrottlingException", message: "Rate exceeded" }, /400: ThrottlingException Rate exceeded\./],
+    [{ __type: "Expired", Message: "s3ssion is old\nmore" }, /400: Expired \*\*\* is old\. Check/],
+  ])("says why AWS refuses, without the token: %j", async (body, message) => {
+    const { url } = await jsonService(() => new Reply(body, 400));
+    const run = runStrategy(ecs({ cluster: "live", service: ["shop"], region: "eu-west-1", endpoint: url }));
+    await expect.poll(() => run.failure()?.message).toMatch(message);
+  });
+
+  it.each([
+    [{}, /no task of ECS.* Set cluster and service/],
+    [{ cluster: "live", service: "shop" }, /Set region/],
+  ])("outside of a task says what %j lacks", async (options, message) => {
+    const run = runStrategy(ecs.from({ ...options, endpoint: "http://127.0.0.1:1" }));
+    await expect.poll(() => run.failure()?.message).toMatch(message);
+  });
+});
+
+it("cloud-map has ports, and knows that a full answer may lack instances", async () => {
+  const Instances = Array.from({ length: 1000 }, (_, i) => ({
+    Attributes: { AWS_INSTANCE_IPV6: `FD00:0::${i + 1}`, AWS_INSTANCE_PORT: "9100" },
+  }));
+  const { url, requests } = await jsonService(() => ({ Instances }));
+  const where = { namespace: "local", service: "shop", region: "eu-west-1", endpoint: url };
+  const run = runStrategy(cloudMap({ ...where, ipFamily: "ipv6", usePort: true }));
+  await expect.poll(run.nodes).toHaveLength(1000);
+  expect(run.reports[0]).toMatchObject({ partial: true, endpoints: { "me@fd00::1": { port: 9100 } } });
+  expect(signedFor(requests[0]!)).toBe("eu-west-1 servicediscovery");
+});
+
+describe("gce", () => {
+  const vm = (i: number, status = "RUNNING") => ({
+    ...{ name: `shop-${i}`, status, networkInterfaces: [{ networkIP: `10.0.0.${i}` }] },
+    zone: "https://www.googleapis.com/compute/v1/projects/acme/zones/europe-west1-b",
+  });
+  const kind = "compute#instanceAggregatedList";
+  async function start(options: object, ...pages: unknown[]) {
+    const { url, requests } = await jsonService(({ url: path, headers, query }) => {
+      if (path.startsWith("/compute/"))
+        return headers.authorization === "Bearer ya29"
+          ? pages[Number(query["pageToken"] ?? 0)]
+          : new Reply({}, 401);
+      if (headers["metadata-flavor"] !== "Google") return new Reply("", 403);
+      return path.endsWith("/project/project-id") ? "acme" : { access_token: "ya29", expires_in: 3599 };
+    });
+    const given = { labels: { app: "shop", tier: 1 }, endpoint: url, metadata_endpoint: url, ...options };
+    return { requests, ...runStrategy(gce.from(given)) };
+  }
+
+  it("finds running instances in all zones, also behind a page without any", async () => {
+    const none = { warning: { code: "NO_RESULTS_ON_PAGE" } };
+    const run = await start(
+      { host: "hostname" },
+      { kind, items: { "zones/a": none }, nextPageToken: "1" },
+      {
+        kind,
+        items: {
+          "zones/b": { instances: [vm(1), vm(2, "TERMINATED"), { ...vm(3), hostname: "a.example" }] },
+        },
+      },
+    );
+    await expect
+      .poll(() => run.reports)
+      .toEqual([{ ok: true, nodes: ["me@shop-1.europe-west1-b.c.acme.internal", "me@a.example"] }]);
+    expect(run.requests.at(-1)).toMatchObject({
+      url: expect.stringMatching(/^\/compute\/v1\/projects\/acme\/aggregated\/instances\?/),
+      query: { filter: '(labels.app = "shop") (labels.tier = "1")', returnPartialSuccess: "true" },
+    });
+  });
+
+  it.each([
+    { items: { "zones/b": { instances: [vm(1)] } }, unreachables: ["zones/a"] },
+    { items: { "zones/b": { instances: [vm(1)] }, "zones/a": { warning: { code: "UNREACHABLE" } } } },
+  ])("has a partial answer while a zone is down", async (page) => {
+    const run = await start({}, { kind, ...page });
+    await expect.poll(() => run.reports).toEqual([{ ok: true, nodes: ["me@10.0.0.1"], partial: true }]);
+  });
+
+  it.each([
+    [
+      new Reply({ error: { code: 403, message: "Request had insufficient authentication scopes." } }, 403),
+      /scopes/,
+    ],
+    [{ hello: "world" }, /not that of Compute Engine/],
+    [{ kind, nextPageToken: "0" }, /more than 100 pages/],
+  ])("fails for %j", async (page, message) => {
+    const run = await start({}, page);
+    await expect.poll(() => run.failure()?.message).toMatch(message);
+  });
+});
+
+describe("nomad", () => {
+  const instances = [
+    { Address: "10.0.0.5", Port: 29_702, Tags: null },
+    { Address: "10.0.0.5", Port: 27_232, Tags: ["live", "node=shop-1@10.0.0.5"] },
+  ];
+
+  it("asks the socket of its task, and has names and ports", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "isthmus-nomad-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const { requests } = await jsonService(() => instances, join(folder, "api.sock"));
+    vi.stubEnv("NOMAD_TOKEN", "identity");
+    vi.stubEnv("NOMAD_NAMESPACE", "orders");
+    const run = runStrategy(nomad({ service: "shop", baseUrl: `unix://${folder}/api.sock`, usePort: true }));
+    await expect
+      .poll(() => run.reports)
+      .toMatchObject([
+        { endpoints: { "me@10.0.0.5": { port: 29_702 }, "shop-1@10.0.0.5": { port: 27_232 } } },
+      ]);
+    expect(requests).toMatchObject([
+      { url: "/v1/service/shop?namespace=orders", headers: { authorization: "Bearer identity" } },
+    ]);
+  });
+
+  it("waits as long as it is told", async () => {
+    const { url, requests } = await jsonService(() => new Reply("Too many", 429, { "retry-after": "90" }));
+    const clock = new FakeClock();
+    const run = runStrategy(nomad({ service: "shop", baseUrl: url }), { clock });
+    await expect.poll(() => run.failure()?.message).toMatch(/429: Too many/);
+    clock.advance(89_000);
+    expect(clock.pending).toBe(1);
+    clock.advance(1000);
+    await expect.poll(() => requests).toHaveLength(2);
+  });
+});
+
+it("consul has the ports of its instances", async () => {
+  const { url } = await jsonService(() => [{ Service: { Address: "10.0.0.5", Port: 9100 } }]);
+  const run = runStrategy(consul({ service: "shop", baseUrl: url, usePort: true }));
+  await expect.poll(() => run.reports).toMatchObject([{ endpoints: { "me@10.0.0.5": { port: 9100 } } }]);
+});
+
+describe("custom", () => {
+  const paths = { path: "*", namePath: "name", addressPath: "at.ip", portPath: "at.port" };
+
+  it.each([
+    [[{ name: "a@h", at: { ip: "10.0.0.1", port: "http" } }], /invalid address or port/],
+    [[{ name: "a@h" }], /no item with name and at.ip and at.port/],
+    [new Reply([], 200, { link: '<http://127.0.0.1:1/2>; rel="next"' }), /another server/],
+  ])("fails for %j", async (answer, message) => {
+    const { url } = await jsonService(() => answer);
+    const run = runStrategy(custom({ url, ...paths }));
+    await expect.poll(() => run.failure()?.message).toMatch(message);
+  });
+});
+
+it.each<[string, object, RegExp]>([
+  ["gce", {}, /Set labels or filter/],
+  ["ecs", { service: [] }, /is empty/],
+  ["nomad", { service: "a", base_url: "nomad:4646" }, /no URL of Nomad/],
+  ["etcd", { prefix: "/a", username: "u" }, /Set both/],
+  ["custom", { file: "a", name_path: "name" }, /Set path/],
+])("%s refuses %j", async (name, options, message) => {
+  const factory = await loadStrategy(name);
+  expect(() => factory.from({ ...options })).toThrow(message);
+});

@@ -1,0 +1,41 @@
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { lookupPort } from "@isthmus/epmd-client";
+import { expect, it, onTestFinished } from "vitest";
+import { jsonService } from "../../packages/strategies/test/support/json-service.ts";
+import { BridgeCommands, command } from "../e2e/bridge-command.ts";
+import { startBeam } from "../support/beam.ts";
+import { startEpmd } from "../support/epmd.ts";
+
+it("the bridge dials a node at the address and port that discovery has, also at a new port", async () => {
+  // the bridge does not know the node's epmd
+  const [theirs, ours] = await Promise.all([startEpmd(), startEpmd()]);
+  const bridges = new BridgeCommands();
+  onTestFinished(async () => {
+    await bridges.stop();
+    await Promise.all([theirs.stop(), ours.stop()]);
+  });
+  let port: number | undefined;
+  const open = async () => {
+    const beam = await startBeam({ name: "shop@127.0.0.9", cookie: "biscuit", epmdPort: theirs.port });
+    onTestFinished(() => beam.stop());
+    port = (await lookupPort("shop", { host: "127.0.0.1", port: theirs.port }))?.port;
+    return beam;
+  };
+  const first = await open();
+  const { url } = await jsonService(() => [{ node: first.node, ip: "127.0.0.1", port }]);
+  const own = `cookie: biscuit, listen: { host: 127.0.0.1 }, epmd: { port: ${ours.port} }`;
+  const config = `{ url: "${url}", path: "*", name_path: node, address_path: ip, port_path: port, polling_interval: 100 }`;
+  const text = `clusters:
+  shop: { node: bridge@127.0.0.1, ${own}, discovery: { strategy: custom, config: ${config} } }
+  other: { node: other@127.0.0.1, ${own} }
+admin: { listen: { port: 0 } }
+`;
+  const check = [command, "check", "--connect", bridges.write("checked.yaml", text)];
+  expect((await promisify(execFile)(process.execPath, check)).stdout).toContain(first.node);
+  await bridges.run("ports.yaml", text);
+  await expect.poll(() => first.eval("nodes(hidden)")).toBe("['bridge@127.0.0.1']");
+  await first.stop();
+  const second = await open();
+  await expect.poll(() => second.eval("nodes(hidden)")).toBe("['bridge@127.0.0.1']");
+});
