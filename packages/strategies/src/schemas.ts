@@ -21,7 +21,7 @@ export function about<T extends v.GenericSchema>(description: string, schema: T,
   return { ...schema, description, ...more };
 }
 
-/** The value, or the reason why it is none. */
+/** The value, or the reason why it is invalid. */
 export function check<T>(schema: Schema<T>, value: unknown): v.SafeParseResult<Schema<T>> {
   // valibot's own messages show the value, which may be a secret
   const message = ({ expected, type }: v.BaseIssue<unknown>) => `must be ${expected ?? `a valid ${type}`}.`;

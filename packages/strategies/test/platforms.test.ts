@@ -203,7 +203,7 @@ describe("nomad", () => {
     ]);
   });
 
-  it("waits as long as it is told", async () => {
+  it("waits as long as the service asks", async () => {
     const { url, requests } = await jsonService(() => new Reply("Too many", 429, { "retry-after": "90" }));
     const clock = new FakeClock();
     const run = runStrategy(nomad({ service: "shop", baseUrl: url }), { clock });
