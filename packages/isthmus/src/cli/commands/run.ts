@@ -1,6 +1,7 @@
 import { loadConfig } from "../../config/config.ts";
 import { type Daemon, startDaemon } from "../../daemon.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
+import { shareLookups } from "../share-lookups.ts";
 import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
 
 /**
@@ -14,12 +15,17 @@ export async function run(file: string, options: LogChoice): Promise<number> {
     logger.warn({ file: config.file, line, key, reason: `${key} ${message}` }, "configuration warning");
   let daemon: Daemon | undefined;
   const stopped = waitForShutdownSignal(logger, () => daemon?.stop());
-  daemon = await startDaemon(config, {
-    logger,
-    onReload: ({ log }) => logger.configure(log),
-    lostLogLines: logger.lost,
-  });
-  const status = await stopped;
-  exitSoon(status);
-  return status;
+  const endSharing = shareLookups();
+  try {
+    daemon = await startDaemon(config, {
+      logger,
+      onReload: ({ log }) => logger.configure(log),
+      lostLogLines: logger.lost,
+    });
+    const status = await stopped;
+    exitSoon(status);
+    return status;
+  } finally {
+    endSharing();
+  }
 }
