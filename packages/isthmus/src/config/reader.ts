@@ -151,17 +151,24 @@ export class ConfigReader {
   }
 
   #checkDates(pem: Buffer, path: OptionPath, what: "certificate" | "authorities"): void {
-    const [own, ...others] = validitiesIn(pem);
-    if (what === "certificate") this.certificates.push({ key: pathText(path), ...own! });
-    // one authority of several may be of the past
-    else if (others.length > 0) return;
+    const all = validitiesIn(pem);
+    const byEnd = all.toSorted((a, b) => a.to.getTime() - b.to.getTime());
+    const isOwn = what === "certificate";
     const now = Date.now();
-    const left = own!.to.getTime() - now;
-    const isShort = left < SOON_MS && left < (own!.to.getTime() - own!.from.getTime()) / 5;
-    const effect = what === "certificate" ? "others refuse the bridge" : "the bridge refuses all others";
-    const problem = dateProblem(own!, now);
-    if (problem !== undefined) this.warn(path, `${problem}: ${effect}. Renew it.`);
-    else if (isShort) this.warn(path, `expires on ${dayOf(own!.to)}: then ${effect}. Renew it.`);
+    const unusable = (link: Validity): boolean => dateProblem(link, now) !== undefined;
+    // a chain needs each of its links; of several authorities one is enough
+    const one = isOwn
+      ? (all.find(unusable) ?? byEnd[0]!)
+      : (byEnd.findLast((link) => !unusable(link)) ?? byEnd.at(-1)!);
+    if (isOwn) this.certificates.push({ key: pathText(path), ...one });
+    const left = one.to.getTime() - now;
+    const isShort = left < SOON_MS && left < (one.to.getTime() - one.from.getTime()) / 5;
+    const subject = isOwn && one !== all[0] ? "has an authority in its chain that " : "";
+    const refused = typeof path.at(-1) === "number" ? "those whom it has signed" : "all others";
+    const effect = isOwn ? "others refuse the bridge" : `the bridge refuses ${refused}`;
+    const problem = dateProblem(one, now);
+    if (problem !== undefined) this.warn(path, `${subject}${problem}: ${effect}. Renew it.`);
+    else if (isShort) this.warn(path, `${subject}expires on ${dayOf(one.to)}: then ${effect}. Renew it.`);
   }
 
   /** Resolves a path, which may be relative to the folder of the configuration. */

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
@@ -102,6 +103,28 @@ describe("the dates of a certificate", () => {
       ]);
       vi.setSystemTime(from.getTime() - 60_000);
       expect((await warningsOf(`{ ${ALL} }`)).join()).toContain("tls.certificate is not valid before");
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+
+  it("are those of the link of a chain that ends first, and of the authority that ends last", async () => {
+    const script = `openssl req -x509 -key ca.key -out short.pem -days 1 -subj /CN=short
+      cat node.pem short.pem > chain.pem; cat short.pem ca.pem > both.pem`;
+    execFileSync("sh", ["-ec", script], { cwd: made.folder });
+    const chain = "{ certificate: chain.pem, key: node.key, ca: both.pem }";
+    const { to } = (await parse(chain)).certificates[0]!;
+    const day = to.toISOString().slice(0, 10);
+    vi.useFakeTimers({ toFake: ["Date"], now: to.getTime() + 60_000 });
+    try {
+      expect(await warningsOf(chain)).toEqual([
+        `clusters.shop.tls.certificate has an authority in its chain that expired on ${day}: others refuse the bridge. Renew it.`,
+      ]);
+      expect(await warningsOf("{ certificate: node.pem, key: node.key, ca: [short.pem, ca.pem] }")).toEqual([
+        `clusters.shop.tls.ca[0] expired on ${day}: the bridge refuses those whom it has signed. Renew it.`,
+      ]);
+      vi.setSystemTime(to.getTime() + 2 * 86_400_000);
+      expect((await warningsOf(chain)).join()).toContain("tls.ca expired on");
     } finally {
       vi.useRealTimers();
     }
