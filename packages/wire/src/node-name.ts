@@ -13,14 +13,18 @@ export interface NodeName {
 /** An atom holds at most 255 characters (erts `MAX_ATOM_CHARACTERS`). */
 const MAX_CHARACTERS = 255;
 
+/** What is copied with a name: the variable or flag before it, the comma after it. */
+const AROUND = /^(?:export +)?[A-Z_]+=|^--?s?name +|[,;]$/g;
+const QUOTED = /^(?::?(["'`])([^"']*)\1|:([\w.@-]+)|(?:iex)?\(([^()]+)\)\d*>?)$/;
+
 /**
- * A node name as people copy it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, `"a@10.0.0.5"` from a shell or an environment
- * file, with blanks around it. Other text stays as it is.
+ * A node name as people copy it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, the prompt of either, `"a@10.0.0.5"` or
+ * `RELEASE_NODE=a@10.0.0.5` from a shell or an environment file, with blanks around it. Other text stays as it is.
  */
 export function plainNodeName(text: string): string {
-  const trimmed = text.trim();
-  const [, , quoted, atom] = /^(?::?(["'])([^"']*)\1|:([\w.@-]+))$/.exec(trimmed) ?? [];
-  return (quoted ?? atom ?? trimmed).trim();
+  const bare = text.trim().replace(AROUND, "");
+  const [, , quoted, atom, prompt] = QUOTED.exec(bare) ?? [];
+  return (quoted ?? atom ?? prompt ?? bare).trim();
 }
 
 /** Splits and checks a node name. @throws IsthmusError `NODE_NAME_INVALID` */

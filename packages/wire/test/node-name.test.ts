@@ -45,6 +45,13 @@ it("reads node names as people copy them", () => {
     " a@10.0.0.5\r\n",
     ":a@10.0.0.5",
     "\u00a0a@10.0.0.5",
+    "iex(a@10.0.0.5)12>",
+    "(a@10.0.0.5)1> ",
+    ':"a@10.0.0.5",',
+    "`a@10.0.0.5`",
+    "RELEASE_NODE=a@10.0.0.5",
+    'export RELEASE_NODE="a@10.0.0.5"',
+    "-name a@10.0.0.5",
   ];
   for (const text of copied) expect(plainNodeName(text), text).toBe("a@10.0.0.5");
   for (const text of ["'a@10.0.0.5", "a", "", ":", "''a@b''"])
