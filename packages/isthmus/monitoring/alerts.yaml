@@ -145,7 +145,7 @@ groups:
           summary: "{{ $labels.instance }} loses its lease again and again"
           description: The service of the lease is slow or unreachable.
       - alert: IsthmusBusy
-        expr: nodejs_eventloop_lag_p99_seconds{job=~".*isthmus.*"} > 0.2
+        expr: nodejs_eventloop_lag_p99_seconds > 0.2 and on (job, instance) isthmus_build_info
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -196,3 +196,13 @@ tests:
         exp_samples:
           - { labels: '{alertname="IsthmusDown"}', value: 1 }
           - { labels: '{alertname="IsthmusNoActiveBridge"}', value: 1 }
+  - name: a busy bridge is noticed whatever its job is called, and another program of that job is not
+    interval: 1m
+    input_series:
+      - { series: 'isthmus_build_info{job="pods", instance="a", version="1"}', values: "1x20" }
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="a"}', values: "0.5x20" }
+      - { series: 'nodejs_eventloop_lag_p99_seconds{job="pods", instance="b"}', values: "0.5x20" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="IsthmusBusy", instance="a"}', value: 1 }]
