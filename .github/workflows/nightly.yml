@@ -16,6 +16,8 @@ jobs:
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git xz-utils
       - uses: actions/checkout@v4
+      # tests ask git, and the folder belongs to a user outside the container
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v4
         with:
           node-version: 20
