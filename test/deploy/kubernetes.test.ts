@@ -55,6 +55,7 @@ interface Template {
   readonly spec: PodSpec;
 }
 
+const [certificate] = makeCertificates("*.south.example");
 let folder: string;
 let kubernetes: Kubernetes;
 const rendered = new Map<Overlay, readonly ApiObject[]>();
@@ -86,16 +87,21 @@ describe.skipIf(kubernetesMissing)("in Kubernetes", () => {
     writeFileSync(join(folder, "kubeconfig"), await kubectl("config", "view", "--raw"));
     for (const name of ["shop", "billing"]) await kubectl("create", "namespace", name);
     await kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/enforce=restricted");
-    // the commands of the page, but for the one that needs a running pod
-    const page = /```sh\n(.*?)```/s.exec(readFileSync(join(manifests, "README.md"), "utf8"))![1]!;
-    execFileSync("sh", ["-ec", page.replace(/^kubectl .* exec .*$/m, "")], {
-      cwd: join(manifests, "../.."),
+    // the commands of the page, but for those that need a running pod
+    const blocks = readFileSync(join(manifests, "README.md"), "utf8").matchAll(/```sh\n(.*?)```/gs);
+    const page = Array.from(blocks, ([, lines]) => lines).join("");
+    symlinkSync(join(manifests, ".."), join(folder, "deploy"));
+    writeFileSync(join(folder, "south.pem"), certificate!.cert);
+    writeFileSync(join(folder, "south.key"), certificate!.key);
+    execFileSync("sh", ["-ec", page.replace(/^kubectl .* (exec|rollout) .*$/gm, "")], {
+      cwd: folder,
       env: {
         PATH: `${requireKubernetes()}:${process.env["PATH"]}`,
         KUBECONFIG: join(folder, "kubeconfig"),
         HOME: folder,
         SHOP_COOKIE: "cookie-of-the-shop",
         BILLING_COOKIE: "cookie-of-billing",
+        TRUNK_SECRET: "+123456789abcdef/trunk==",
       },
       stdio: ["ignore", "ignore", "inherit"],
     });
@@ -121,13 +127,9 @@ describe.skipIf(kubernetesMissing)("in Kubernetes", () => {
 
   describeNetwork("with the names, files and variables of a pod", () => {
     const COOKIES = { shop: "cookie-of-the-shop", billing: "cookie-of-billing" };
-    const SECRETS: Readonly<Record<string, string>> = {
-      ...COOKIES,
-      ...{ lease: "0123456789abcdef-lease", trunk: "0123456789abcdef-trunk" },
-    };
+    /** What the commands of the page have made, by name. */
+    const secrets = new Map<string, object>();
     const nodes = "10.77.0.11";
-    const [certificate] = makeCertificates("*.south.example");
-    const tls = { "tls.crt": certificate!.cert, "tls.key": certificate!.key };
     let network: Network;
     let relay: Server;
     let shop: OwnedProcess;
@@ -149,6 +151,11 @@ describe.skipIf(kubernetesMissing)("in Kubernetes", () => {
       });
       [clusters, ...pods] = network.hosts as [NetworkHost, ...NetworkHost[]];
       await startNameServer(clusters);
+      for (const { metadata, data } of JSON.parse(await kubectl("-n=bridge", "get", "secrets", "-o=json"))
+        .items) {
+        const files = Object.entries<string>(data).map(([key, text]) => [key, atob(text)]);
+        secrets.set(metadata.name, Object.fromEntries(files));
+      }
       await kubectl("apply", "-k", join(manifests, "with-standby"));
       // hosts of the network cannot reach the API server on our loopback, but files
       relay = createServer((socket) => {
@@ -196,7 +203,7 @@ zone:
     }
 
     /** Writes the files of a projected volume as the kubelet does: all change at once. */
-    function project(overlay: Overlay, at: string, secrets = SECRETS): void {
+    function project(overlay: Overlay, at: string, changed = {}): void {
       const maps = new Map(
         rendered
           .get(overlay)!
@@ -207,12 +214,9 @@ zone:
       const files = Object.assign(
         {},
         ...sources.map(({ configMap, secret }) =>
-          configMap !== undefined
-            ? maps.get(configMap.name)
-            : secret?.name === "isthmus-tls"
-              ? tls
-              : secret && secrets,
+          configMap !== undefined ? maps.get(configMap.name) : secret && secrets.get(secret.name),
         ),
+        changed,
       ) as Readonly<Record<string, string>>;
       const version = `..${process.hrtime.bigint()}`;
       mkdirSync(join(at, version), { recursive: true });
@@ -287,10 +291,7 @@ zone:
         `http://${pod.address}:4390/metrics`,
       ];
       expect(await clusters.run("curl", ...scrape)).toContain("isthmus_ready 1");
-      project("one-bridge", join(folder, `one-bridge-${pod.name}`), {
-        ...SECRETS,
-        billing: "another-cookie",
-      });
+      project("one-bridge", join(folder, `one-bridge-${pod.name}`), { billing: "another-cookie" });
       await logged(bridge, "configuration reloaded");
       await bridge.stop();
     });

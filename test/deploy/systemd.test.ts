@@ -51,7 +51,7 @@ it("is accepted by systemd 252 and 257, with little that it could harm", () => {
 
 it("runs by the commands of its page; a changed cookie is read, and a credential of systemd", async () => {
   const page = /```sh\n(.*?)```/s.exec(read("README.md"))![1]!;
-  const commands = page.split("\n").filter((line) => !/^(systemctl|isthmus) /.test(line));
+  const commands = page.split("\n").filter((line) => !line.startsWith("systemctl "));
   const user = /^User=(.*)$/m.exec(unit)![1]!;
   const start = /^ExecStart=(.*)$/m.exec(unit)![1]!;
   // /etc and others are as on this machine, and forget what is written

@@ -41,6 +41,8 @@ kind: Service
 metadata: { name: isthmus-admin }
 spec:
   clusterIP: None
+  # a bridge that is not ready has most to tell
+  publishNotReadyAddresses: true
   ports: [{ name: admin, port: 4390 }]
 ---
 # In: only monitoring. Out: name servers, and the pods of the namespaces with the label `isthmus: linked`.

@@ -31,7 +31,8 @@ spec:
       terminationGracePeriodSeconds: 60
       securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
       initContainers:
-        # `Always` makes it a sidecar: it starts before the release, and stops after it
+        # `Always` makes it a sidecar: it starts before the release, and stops after it. It has no probe: one that fails would take the release out
+        # of its Services, although its cluster stays as it is without the sidecar
         - name: isthmus
           restartPolicy: Always
           image: isthmus:0.1.0

@@ -5,7 +5,9 @@ clusters:
     listen: { host: 127.0.0.1 }
     epmd: { register: false }
     cookie: { file: shop, check_permissions: false }
-    discovery: { strategy: dns-poll, config: { query: shop-nodes.shop.svc.cluster.local, node_basename: shop } }
+    discovery:
+      strategy: dns-poll
+      config: { query: shop-nodes.shop.svc.cluster.local, node_basename: shop }
   billing: { site: south }
 routes:
   - { from: shop, to: billing, name: Elixir.MyApp.Orders }
@@ -17,5 +19,7 @@ trunk:
       connect: [wss://isthmus-0.south.example:8443/trunk, wss://isthmus-1.south.example:8443/trunk]
       secret: { file: trunk, check_permissions: false }
 high_availability: { lease: kubernetes, name: isthmus, secret: { file: lease, check_permissions: false } }
-admin: { listen: { host: 0.0.0.0 }, hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local] }
+admin:
+  listen: { host: 0.0.0.0 }
+  hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 watch_config: true

@@ -5,7 +5,9 @@ clusters:
     listen: { host: 127.0.0.1 }
     epmd: { register: false }
     cookie: { file: billing, check_permissions: false }
-    discovery: { strategy: dns-poll, config: { query: billing-nodes.billing.svc.cluster.local, node_basename: billing } }
+    discovery:
+      strategy: dns-poll
+      config: { query: billing-nodes.billing.svc.cluster.local, node_basename: billing }
   shop: { site: north }
 routes:
   - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
@@ -14,5 +16,7 @@ trunk:
   listen: { port: 8443, tls: { certificate: tls.crt, key: tls.key } }
   sites: { north: { secret: { file: trunk, check_permissions: false } } }
 high_availability: { lease: kubernetes, name: isthmus, secret: { file: lease, check_permissions: false } }
-admin: { listen: { host: 0.0.0.0 }, hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local] }
+admin:
+  listen: { host: 0.0.0.0 }
+  hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 watch_config: true
