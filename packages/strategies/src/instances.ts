@@ -1,4 +1,4 @@
-import { isNodeName, parseNodeName } from "@isthmus/wire";
+import { isNodeName, type Logger, parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { canonicalAddress, nodeName } from "./node-names.ts";
 import { pollingStrategy } from "./polling-strategy.ts";
@@ -52,20 +52,30 @@ export function instancesStrategy(
   if (options.nodeBasename !== undefined) nodeName(options.nodeBasename, "host");
   return pollingStrategy(({ self, logger }) => {
     const basename = options.nodeBasename ?? parseNodeName(self).name;
-    let wasEmpty = false;
+    const warnIfEmpty = emptyWarner(logger, wanted);
     return {
       intervalMs: options.pollingInterval,
       timeoutMs: ROUND_TIMEOUT_MS,
       async discover(signal) {
         const { instances, partial } = await find(signal);
         const found = nodesOf(instances, basename, options.usePort === true);
-        if (found.nodes.length === 0 && !wasEmpty)
-          logger.warn({ wanted, instances: instances.length }, "no instance has an address");
-        wasEmpty = found.nodes.length === 0;
+        warnIfEmpty(found.nodes, instances.length);
         return { ...found, ...(partial && { partial }) };
       },
     };
   });
+}
+
+/** Returns a function that warns when a platform begins to have no node for `wanted`, which may be misspelled. */
+export function emptyWarner(
+  logger: Logger,
+  wanted: string,
+): (nodes: readonly string[], instances?: number) => void {
+  let wasEmpty = false;
+  return (nodes, instances) => {
+    if (nodes.length === 0 && !wasEmpty) logger.warn({ wanted, instances }, "no instance has an address");
+    wasEmpty = nodes.length === 0;
+  };
 }
 
 /** The nodes of instances; with `hasPorts` also where they listen. */

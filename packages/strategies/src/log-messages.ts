@@ -115,7 +115,7 @@ export const STRATEGIES_LOG = {
   "no instance has an address": {
     meaning:
       "A platform lists nothing for `wanted`, or only `instances` without an address of the wanted kind.",
-    cure: "Check the names in the options. Tasks of ECS need the network mode `awsvpc`.",
+    cure: "Check the names in the options, health checks, and the rights of a token for Consul. Tasks of ECS need the network mode `awsvpc`.",
   },
   "no node has a matching name": {
     meaning: "A host answers, and epmd there lists only the nodes in `nodes`. None matches the basename.",
@@ -139,10 +139,6 @@ export const STRATEGIES_LOG = {
   "selector matches nothing": {
     meaning: "The API has no object with these labels, so there is no node to connect to.",
     cure: "Compare `selector` and `namespace` with the labels of your service.",
-  },
-  "service has no instances": {
-    meaning: "Consul knows no healthy instance of the service.",
-    cure: "Check the name of the service and its health checks.",
   },
   "silent node disconnected": {
     meaning: "Discovery does not name this node any more, and it did not answer.",

@@ -221,6 +221,23 @@ it("consul has the ports of its instances", async () => {
   await expect.poll(() => run.reports).toMatchObject([{ endpoints: { "me@10.0.0.5": { port: 9100 } } }]);
 });
 
+it.each<[string, (url: string) => object, unknown]>([
+  ["consul", (base_url) => ({ base_url, service: "shpo" }), []],
+  ["digitalocean", (base_url) => ({ base_url, token: "t", tag_name: "shpo" }), { droplets: [] }],
+  [
+    "ec2",
+    (endpoint) => ({ endpoint, region: "eu-west-1", tag_name: "shpo", tag_value: "a" }),
+    "<DescribeInstancesResponse/>",
+  ],
+])("%s warns once when it finds nothing", async (name, options, answer) => {
+  const { url } = await jsonService(() => answer);
+  const run = runStrategy((await loadStrategy(name)).from({ ...options(url), polling_interval: 100 }));
+  await expect.poll(() => run.reports.length).toBeGreaterThan(1);
+  expect(run.logger.lines).toMatchObject([
+    { level: "warn", fields: { wanted: expect.stringContaining("shpo") } },
+  ]);
+});
+
 describe("custom", () => {
   const paths = { path: "*", namePath: "name", addressPath: "at.ip", portPath: "at.port" };
 

@@ -1,4 +1,5 @@
 import { strategiesError } from "../errors.ts";
+import { emptyWarner } from "../instances.ts";
 import { type PollAnswer, type Polling, startPolling } from "../polling-strategy.ts";
 import type { StrategyContext } from "../strategy.ts";
 import { type ConsulLookup, type LookupAnswer, longestQueryMs, lookUp } from "./lookup.ts";
@@ -24,6 +25,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   const basename = context.self.slice(0, context.self.indexOf("@"));
   let index: string | undefined;
   let known = 0;
+  const warnIfEmpty = emptyWarner(logger, "name" in lookup.service ? lookup.service.name : lookup.service.id);
   /** Interrupts a blocking query. */
   let hurry = new AbortController();
 
@@ -51,7 +53,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
     const wentBack = from !== undefined && next !== undefined && BigInt(next) < BigInt(from);
     if (waitMs > 0 && !wentBack) index = next;
     if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup);
-    if (nodes.length === 0 && known === 0) logger.debug({ using: lookup.using }, "service has no instances");
+    warnIfEmpty(nodes);
     known = nodes.length;
     const waits = next !== undefined && (from !== next || clock.now() - startedAt >= waitMs / 2);
     return waitMs > 0 && waits ? { ...found, nextMs: REST_MS } : found;

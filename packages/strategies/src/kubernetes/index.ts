@@ -160,7 +160,8 @@ function follow(context: StrategyContext, given: Options): Follower {
       warnIfTruncated(object);
       return addressesOf(kind, object, condition, family);
     },
-    names: (addresses) => namesOf(logger, given.nodeBasename, onePerPod(addresses, family), naming),
+    names: (addresses) =>
+      namesOf(logger, given.nodeBasename, onePerPod(addresses, family, given.mode === "hostname"), naming),
   });
 }
 

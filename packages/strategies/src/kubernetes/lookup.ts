@@ -59,14 +59,21 @@ export function addressesOf(
  * Keeps one address of each pod: a service with both families has slices of both, and several services can have the same pods, but a
  * node has one name. Only the headless service of a StatefulSet gives a pod its host name, so that address is preferred.
  * @param family preferred for pods with both
+ * @param needsName whether node names have the host name. Otherwise only the family counts
  */
-export function onePerPod(addresses: readonly PodAddress[], family: 4 | 6 = 4): readonly PodAddress[] {
+export function onePerPod(
+  addresses: readonly PodAddress[],
+  family: 4 | 6 = 4,
+  needsName = true,
+): readonly PodAddress[] {
   const chosen = new Map<string, PodAddress>();
   for (const address of addresses) {
     const { namespace, pod, ip } = address;
     const key = pod === undefined ? ip : `${namespace}/${pod}`;
     const other = chosen.get(key);
-    const named = Number(address.hostname !== undefined) - Number(other?.hostname !== undefined);
+    const named = needsName
+      ? Number(address.hostname !== undefined) - Number(other?.hostname !== undefined)
+      : 0;
     const fits = Number(isIP(ip) === family) - Number(other !== undefined && isIP(other.ip) === family);
     if (other === undefined || named > 0 || (named === 0 && fits > 0)) chosen.set(key, address);
   }

@@ -230,3 +230,9 @@ describe("an invalid part", () => {
     },
   );
 });
+
+it("an address with a host name does not win over the wanted family where names have addresses", () => {
+  const four = { ip: "10.0.0.1", namespace: "a", pod: "shop-0" };
+  const six = { ...four, ip: "fd00::1", hostname: "shop-0" };
+  expect([onePerPod([four, six], 4, false), onePerPod([four, six], 4, true)]).toEqual([[four], [six]]);
+});
