@@ -5,7 +5,7 @@ import { type CallOptions, type HiddenNode, type NodeOptions, startNode } from "
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import type { Atom, Pid, Term } from "@isthmus/etf";
 import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
-import { type Balance, type ClientEvents, Connections, isNameError } from "./connections.ts";
+import { type Balance, type ClientEvents, Connections, hasCause, isNameError } from "./connections.ts";
 import { Discovery, isNodeSource, type NodeSource } from "./discovery.ts";
 import { ClientName, elixirName } from "./names.ts";
 import { checkChoice, withLimits } from "./options.ts";
@@ -47,7 +47,7 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
   /** TLS options, for nodes with `-proto_dist inet_tls`. */
   readonly tls?: NonNullable<NodeOptions["tls"]>["dial"] | undefined;
-  /** Our own node name. Other nodes see it, and keep it in memory. @default made of host name and process id */
+  /** Our own node name. Other nodes see it, and keep it in memory. @default made of the host name and a number that no other client has */
   readonly name?: string | undefined;
   /** How to find the ports of the nodes. @default epmd on their hosts */
   readonly resolver?: NonNullable<NodeOptions["resolver"]> | undefined;
@@ -106,9 +106,7 @@ export async function connect<Modules extends object = AnyModules>(
   try {
     const names = isNodeSource(nodes)
       ? ((await discovered?.first(signal, timeoutMs || DISCOVERY_TIMEOUT_MS)) ?? [])
-      : typeof nodes === "string"
-        ? [nodes]
-        : nodes;
+      : [nodes].flat();
     const connections = await firstConnection(names, discovered, options, closing.signal, logger);
     connections.keep();
     return new Client<Modules>(connections, profile, closing, logger);
@@ -126,10 +124,14 @@ async function firstConnection(
   closing: AbortSignal,
   logger: Logger,
 ): Promise<Connections> {
-  const { host } = parseNodeName(names[0] ?? "");
+  const { host } = parseNodeName(`${names[0]}`);
   const { signal, tls, timeoutMs, profile: _, balance = "first", ...rest } = options;
-  for (let attempt = 0; ; attempt++) {
-    const name = options.name === undefined ? new ClientName(host, attempt) : undefined;
+  for (let attempt = 0, rejections = 0; ; attempt++) {
+    const name = options.name === undefined ? await ClientName.take(host, attempt) : undefined;
+    const abandoned = new AbortController();
+    const ended = AbortSignal.any([closing, abandoned.signal]);
+    setMaxListeners(0, ended);
+    ended.addEventListener("abort", () => name?.[Symbol.dispose](), { once: true });
     const node = await startNode({
       ...(Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined)) as object),
       name: options.name ?? (name as ClientName).text,
@@ -139,10 +141,6 @@ async function firstConnection(
       listen: false,
       epmd: false,
     });
-    const abandoned = new AbortController();
-    const ended = AbortSignal.any([closing, abandoned.signal]);
-    setMaxListeners(0, ended);
-    ended.addEventListener("abort", () => name?.[Symbol.dispose](), { once: true });
     const connections = new Connections({ node, names, closing: ended, logger, balance });
     discovered?.follow((found) => connections.use(found));
     const isLast = name === undefined || attempt >= MAX_NAMES;
@@ -156,7 +154,9 @@ async function firstConnection(
       await abandon();
     } catch (error) {
       await abandon();
-      if (isLast || !isNameError(error)) throw error;
+      // when two clients come with one name at the same moment, a BEAM drops one as if its cookie were wrong
+      const mayHaveMet = hasCause(error, ["HANDSHAKE_COOKIE_REJECTED"]) && ++rejections === 1;
+      if (isLast || !(isNameError(error) || mayHaveMet)) throw error;
     }
   }
 }

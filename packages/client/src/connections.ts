@@ -268,10 +268,15 @@ export class Connections {
 }
 
 /** What a node says when another one has our name, or connects with it at the same moment. */
-const NAME_CODES: ReadonlySet<string> = new Set(["NODE_NAME_TAKEN", "HANDSHAKE_NOK", "HANDSHAKE_CLOSED"]);
+const NAME_CODES = ["NODE_NAME_TAKEN", "HANDSHAKE_NOK", "HANDSHAKE_CLOSED"];
 
 export function isNameError(error: unknown): boolean {
-  return causesOf(error).some((cause) => isIsthmusError(cause) && NAME_CODES.has(cause.code));
+  return hasCause(error, NAME_CODES);
+}
+
+/** Whether a connection, or one of several, has failed with one of these codes. */
+export function hasCause(error: unknown, codes: readonly string[]): boolean {
+  return causesOf(error).some((cause) => isIsthmusError(cause) && codes.includes(cause.code));
 }
 
 /** The errors of all nodes, if there are several. */

@@ -25,7 +25,7 @@ export interface NodeSource {
 }
 
 export function isNodeSource(nodes: string | readonly string[] | NodeSource): nodes is NodeSource {
-  return typeof nodes === "object" && "start" in nodes;
+  return typeof nodes === "object" && nodes !== null && "start" in nodes;
 }
 
 /** Follows a source of node names. A failure or an empty answer removes no node. */

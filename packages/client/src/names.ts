@@ -1,5 +1,5 @@
-import { hostname } from "node:os";
-import { threadId } from "node:worker_threads";
+import { createServer, type Server } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
 import { type Atom, atom } from "@isthmus/etf";
 import { registeredName } from "@isthmus/wire";
 
@@ -10,21 +10,34 @@ export function elixirName(name: string): Atom {
 
 /** The numbers in the names of this thread's clients. */
 const taken = new Set<number>();
+/** Where the system has names of sockets that end with their process, and are no files. */
+const LOCKS = { linux: "\0", win32: "\\\\.\\pipe\\" }[process.platform as string];
 
 /**
  * The name of a client's node. A BEAM keeps each name for ever, so clients use few again and again: each takes a low number that
- * no other has. Other threads, processes and containers are found when a node says that the name is taken.
+ * no other has. It holds the number on its machine, also while no node is connected that could refuse it to another client. What
+ * this misses is found when a node says that the name is taken.
  */
 export class ClientName implements Disposable {
   readonly text: string;
   readonly #number: number;
+  readonly #lock: Server;
 
   /** @param attempt how many names were taken by others; the more, the wider the choice */
-  constructor(host: string, attempt: number) {
-    let number = attempt === 0 ? threadId + 1 : 1 + Math.floor(Math.random() * 2 ** (attempt + 2));
-    while (taken.has(number)) number++;
+  static async take(host: string, attempt: number): Promise<ClientName> {
+    const first = firstNumber() + (attempt === 0 ? 0 : Math.floor(Math.random() * 2 ** (attempt + 2)));
+    for (let number = first; ; number++) {
+      if (taken.has(number)) continue;
+      const name = new ClientName(host, number);
+      if (await name.#hold()) return name;
+      name[Symbol.dispose]();
+    }
+  }
+
+  private constructor(host: string, number: number) {
     taken.add(number);
     this.#number = number;
+    this.#lock = createServer((socket) => socket.destroy()).unref();
     const machine = hostname()
       .replaceAll(/[^\w-]/g, "-")
       .slice(0, 100);
@@ -32,7 +45,32 @@ export class ClientName implements Disposable {
     this.text = `remsh-js-${machine}-${number}@${host}`;
   }
 
+  /** False when another thread or process has the number. */
+  async #hold(): Promise<boolean> {
+    if (LOCKS === undefined) return true;
+    const error = await new Promise<unknown>((resolve) => {
+      // not exclusive, the workers of node:cluster would share it
+      const lock = { path: `${LOCKS}isthmus-client-${this.#number}`, exclusive: true };
+      this.#lock.on("error", resolve).listen(lock, () => resolve(undefined));
+    }).catch((refused: unknown) => refused);
+    return (error as NodeJS.ErrnoException | undefined)?.code !== "EADDRINUSE";
+  }
+
   [Symbol.dispose](): void {
     taken.delete(this.#number);
+    this.#lock.close();
+  }
+}
+
+/** Containers with one host name do not see each other's numbers, but have different addresses: each starts at its own hundred. */
+function firstNumber(): number {
+  try {
+    const own = Object.values(networkInterfaces())
+      .flat()
+      .find((one) => one?.family === "IPv4" && !one.internal);
+    return 1 + 100 * Number(own?.address.split(".")[3] ?? 0);
+  } catch {
+    // a sandbox may hide them
+    return 1;
   }
 }

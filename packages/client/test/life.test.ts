@@ -50,9 +50,22 @@ it("clients have different names, which are used again", async () => {
   const [one, two] = [await open(cluster, fake.name), await open(cluster, fake.name)];
   expect(one.node.name).toMatch(/^remsh-js-.*-\d+@127\.0\.0\.1$/);
   expect(two.node.name).not.toBe(one.node.name);
-  await one.close();
-  const { node } = await open(cluster, fake.name);
-  expect(node.name).toBe(one.node.name);
+  const names = new Set<string>();
+  for (let i = 0; i < 20; i++) {
+    await using client = await open(cluster, fake.name);
+    names.add(client.node.name);
+  }
+  // other tests on this machine take and free names meanwhile
+  expect(names.size).toBeLessThan(10);
+});
+
+it("a name that another process has is not taken, although no node knows it", async () => {
+  const cluster = startCluster();
+  const { name } = (await open(cluster, (await cluster.start("fake")).name)).node;
+  // a second copy of the module knows as little as another process
+  const { ClientName } = await import("../src/names.ts?copy" as string);
+  using other = await ClientName.take("127.0.0.1", 0);
+  expect(other.text).not.toBe(name);
 });
 
 it("ok tells the atom :error from the text, also in answers that arrive together", async () => {

@@ -1,4 +1,3 @@
-import { hostname } from "node:os";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
@@ -31,8 +30,10 @@ it("clients have different names also when the first node of each is another one
   nodes = await ElixirNodes.start();
   const start = async (name: string) => (await nodes!.node(`${name}@127.0.0.1`, script)).name;
   const [a, b] = [await start("a"), await start("b")];
-  // what a client of another process takes first
-  const name = `remsh-js-${hostname().replaceAll(/[^\w-]/g, "-")}-1@127.0.0.1`;
+  // what a client of another machine with this host name takes first
+  const first = await nodes.connect(b);
+  const { name } = first.node;
+  await first.close();
   const other = await nodes.connect(a, { name });
   const client = await nodes.connect([b, a]);
   expect(client.node.name).not.toBe(name);
