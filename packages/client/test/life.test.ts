@@ -326,6 +326,17 @@ it("an open client keeps its program alive, and a closed one does not", async ()
   expect(timers()).toBeLessThan(before);
 });
 
+it("a long reply of short lists is converted in slices, too", async () => {
+  const row = (id: number) => new TermMap([[Buffer.from(id % 3 === 0 ? "ab" : "ac"), id]]);
+  const groups = Array.from({ length: 200 }, () => Array.from({ length: 500 }, (_, id) => row(id)));
+  let hasTurned = false;
+  setImmediate(() => {
+    hasTurned = true;
+  });
+  const [[last]] = (await fromReceived([[groups]], "elixir", {})) as [[unknown[][]]];
+  expect([hasTurned, last[199]?.slice(0, 2)]).toEqual([true, [{ ab: 0 }, { ac: 1 }]]);
+});
+
 it("a long reply lets the program do other work while it is converted", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");

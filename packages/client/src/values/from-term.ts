@@ -38,19 +38,21 @@ export function fromTerm(
  */
 export function fromReceived(term: Term, profile: ProfileName, { text = true }: TextOptions): unknown {
   const reading = new Reading(PROFILES[profile], text, true);
-  return isLong(term, 0) ? reading.inSlices(term) : reading.value(term, 0);
+  return spare(term, LONG) < 0 ? reading.inSlices(term) : reading.value(term, 0);
 }
 
-/** Longer lists and maps are converted in slices, if they are so near to the root: `{:ok, %{rows: [...]}}`. */
+/** Terms with more parts, at any depth, are converted in slices. */
 const LONG = 1000;
-const NEAR = 3;
 /** The program does something else at least so often. */
 const SLICE_MS = 10;
 const NO_PARTS: readonly Term[] = [];
 
-function isLong(term: Term, depth: number): boolean {
+/** `count` less the number of parts of a term; it stops below 0. */
+function spare(term: Term, count: number): number {
   const parts = partsOf(term);
-  return parts.length > LONG || (depth < NEAR && parts.some((part) => isLong(part, depth + 1)));
+  let left = count - parts.length;
+  for (let i = 0; i < parts.length && left >= 0; i++) left = spare(parts[i] as Term, left);
+  return left;
 }
 
 function partsOf(term: Term): readonly Term[] {
@@ -78,9 +80,9 @@ class Reading {
   value(term: Term, depth: number): unknown {
     if (typeof term !== "object") return typeof term === "string" && !this.#text ? Buffer.from(term) : term;
     if (term instanceof Atom) return term === this.#profile.none ? null : atomText(term);
+    if (term instanceof Uint8Array) return this.#binary(term);
     const ready = this.#ready?.get(term);
     if (ready !== undefined) return ready;
-    if (term instanceof Uint8Array) return this.#binary(term);
     if (depth > MAX_DEPTH) throw tooDeep();
     if (term instanceof TermMap) return this.#map(term, term.flat, depth);
     if (Array.isArray(term)) return this.#list(term, depth);
@@ -95,26 +97,33 @@ class Reading {
     const ready = new Map<Term, unknown>();
     this.#ready = ready;
     let start = performance.now();
+    /** Parts since the last look at the clock. */
+    let done = 0;
     const prepare = async (container: Term, depth: number): Promise<void> => {
+      if (depth > MAX_DEPTH) throw tooDeep();
       const parts = partsOf(container);
-      const isWhole = parts.length <= LONG;
       const isList = Array.isArray(container);
+      // the map in a MapSet becomes no value of its own
+      const isForm = structForm(container) !== undefined;
       const made: unknown[] = [];
       for (let i = 0; i < parts.length; i++) {
         const part = parts[i] as Term;
-        // in a long list, only what is long by itself
-        if (isLong(part, isWhole ? depth : NEAR)) await prepare(part, depth + 1);
-        if (isWhole) continue;
+        const left = spare(part, LONG);
+        if (left < 0) await prepare(part, depth + 1);
+        if (isForm) continue;
         const value = this.#part(parts, i, depth);
         if (isList) made.push(value);
-        else if (typeof part === "object") ready.set(part, value);
-        if (i % 64 !== 63 || performance.now() - start < SLICE_MS) continue;
+        else if (partsOf(part).length > 0) ready.set(part, value);
+        done += 1 + LONG - Math.max(left, 0);
+        if (done < LONG) continue;
+        done = 0;
+        if (performance.now() - start < SLICE_MS) continue;
         await setImmediate();
         start = performance.now();
       }
-      if (isList && !isWhole && !this.#isText(container)) ready.set(container, rememberNew(made, container));
+      if (isList && !this.#isText(container)) ready.set(container, rememberNew(made, container));
     };
-    await prepare(term, 1);
+    await prepare(term, 0);
     return this.value(term, 0);
   }
 
@@ -203,7 +212,7 @@ interface Layout {
   readonly hasPrototype: boolean;
 }
 
-/** Layouts of maps whose keys are atoms: the rows of a table have the same. */
+/** Layouts of maps whose keys are atoms or short texts: the rows of a table have the same. */
 const layouts: ({ readonly keys: readonly Term[]; readonly layout: Layout | undefined } | undefined)[] = [];
 const MAX_LAYOUTS = 256;
 
@@ -211,19 +220,36 @@ const MAX_LAYOUTS = 256;
 function layoutOf(flat: readonly Term[]): Layout | undefined {
   const first = flat[0];
   const last = flat[flat.length - 2];
-  if (!(first instanceof Atom && last instanceof Atom)) return newLayout(flat);
-  const slot = (first.id * 31 + last.id + flat.length) & (MAX_LAYOUTS - 1);
+  if (!(isName(first) && isName(last)) || flat.length > LONG) return newLayout(flat);
+  const slot = (hashOf(first) * 31 + hashOf(last) + flat.length) & (MAX_LAYOUTS - 1);
   const known = layouts[slot];
   if (known !== undefined && hasKeys(flat, known.keys)) return known.layout;
   const layout = newLayout(flat);
   const keys = flat.filter((_, index) => index % 2 === 0);
-  if (keys.every((key) => key instanceof Atom)) layouts[slot] = { keys, layout };
+  if (keys.every(isName))
+    layouts[slot] = { keys: keys.map((key) => (key instanceof Atom ? key : Buffer.from(key))), layout };
   return layout;
+}
+
+function isName(key: Term | undefined): key is Atom | Uint8Array {
+  return key instanceof Atom || (key instanceof Uint8Array && key.length <= 64);
+}
+
+function hashOf(name: Atom | Uint8Array): number {
+  return name instanceof Atom ? name.id : name.length * 7 + (name[0] ?? 0);
 }
 
 function hasKeys(flat: readonly Term[], keys: readonly Term[]): boolean {
   if (flat.length !== keys.length * 2) return false;
-  for (let i = 0; i < keys.length; i++) if (flat[i * 2] !== keys[i]) return false;
+  for (let i = 0; i < keys.length; i++)
+    if (flat[i * 2] !== keys[i] && !hasBytes(flat[i * 2], keys[i])) return false;
+  return true;
+}
+
+function hasBytes(one: Term | undefined, other: Term | undefined): boolean {
+  if (!(one instanceof Uint8Array && other instanceof Uint8Array) || one.length !== other.length)
+    return false;
+  for (let i = 0; i < one.length; i++) if (one[i] !== other[i]) return false;
   return true;
 }
 
