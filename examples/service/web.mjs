@@ -13,7 +13,9 @@ const routes = {
   "GET /orders": async () => orders.call("list"),
   "POST /orders": async (request) => {
     const order = JSON.parse(await text(request));
-    ok(await stock.call("take", String(order.item)));
+    // a message without a clause would end the GenServer
+    if (typeof order?.item !== "string" || typeof order.customer !== "string") throw new SyntaxError();
+    ok(await stock.call("take", order.item));
     return ok(await orders.call("place", stringKeys(order)));
   },
 };
@@ -46,7 +48,7 @@ const server = createServer(async (request, response) => {
     if (route === undefined) answer(404, { error: "not found" });
     else answer(200, await route(request));
   } catch (error) {
-    if (error instanceof SyntaxError) answer(400, { error: "The body is not JSON." });
+    if (error instanceof SyntaxError) answer(400, { error: "Send JSON with an item and a customer." });
     else if (isIsthmusError(error) && error.code === "ERROR_REPLY")
       answer(409, { error: error.context.reason });
     else if (isTemporary(error)) answer(503, { error: "Try again in a moment." });

@@ -47,7 +47,8 @@ it("the service answers, and tells browsers what happens, before and after Elixi
     for await (const part of events.body as unknown as AsyncIterable<Uint8Array>) seen += Buffer.from(part);
   })();
   expect(await place()).toMatchObject([200, { id: 1, ...order, status: "open" }]);
-  expect(await place({ item: "cup" })).toEqual([409, { error: "sold_out" }]);
+  expect(await place({ ...order, item: "cup" })).toEqual([409, { error: "sold_out" }]);
+  for (const body of [null, { item: "book" }]) expect((await place(body))[0]).toBe(400);
   await expect.poll(() => seen).toContain('event: placed\ndata: {"__struct__":"Shop.Orders"');
   await expect.poll(() => mailer.output).toContain("Dear Ada, your book is on its way.");
   await shop.process.stop();
