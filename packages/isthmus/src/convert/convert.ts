@@ -3,6 +3,7 @@ import { loadStrategy, type StrategyFactory } from "@isthmus/strategies";
 import { isIsthmusError } from "@isthmus/wire";
 import { stringify } from "yaml";
 import { isthmusError } from "../errors.ts";
+import { PORTS } from "./ports.ts";
 import type { Settings } from "./settings.ts";
 
 type Options = Record<string, unknown>;
@@ -50,7 +51,7 @@ export async function convert(
     known.push(["main", { strategy, config }]);
   }
   if (known.length === 0) {
-    const message = `${origin} has no topologies. Give the file that configures them, such as config/runtime.exs.`;
+    const message = `${origin} has no topologies of libcluster and no query of dns_cluster.`;
     throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes].join(" "));
   }
   const head = [`Made of ${origin} by isthmus convert.`, ...notes];
@@ -84,18 +85,23 @@ async function convertTopology(name: string, given: unknown, old: boolean | unde
   if (typeof strategy !== "string") return comment([`${name} is not converted: it has no strategy.`]);
   const comments: string[] = [];
   const known = /^\$\{\w+:-(.*)\}$/.exec(strategy)?.[1] ?? strategy;
-  const factory = await loadStrategy(known).catch((error: unknown) => {
+  const port = PORTS.get(known.replace(/^Elixir\./, ""));
+  const factory = await loadStrategy(port?.strategy ?? known).catch((error: unknown) => {
     if (!isIsthmusError(error) || error.code !== "STRATEGY_UNKNOWN") throw error;
     comments.push(error.message);
     return undefined;
   });
-  const options = optionsOf(config);
+  const options = { ...port?.defaults, ...optionsOf(config) };
+  if (port?.note !== undefined && !(String(port.unless) in options)) comments.push(port.note);
+  if (typeof config === "string") comments.push(`Not converted: ${source("config", config) ?? config}`);
   const converted: Options = { strategy: factory?.strategyName ?? strategy };
   if (strategy !== known) {
     converted["strategy"] = strategy;
     comments.push(`The options are for ${known}: another strategy needs its own.`);
   }
-  if (factory?.strategyName === "epmd" && !("hosts" in options)) {
+  if (factory?.strategyName === "dns-cluster" && /^\$\{\w+\}$/.test(String(options["query"])))
+    comments.push("dns_cluster does nothing where this variable is not set: remove the topology there.");
+  if (factory?.strategyName === "epmd" && !("hosts" in options) && typeof config !== "string") {
     options["hosts"] = [];
     comments.push("The strategy has no hosts, so it connected nothing: name the nodes.");
   }
@@ -107,6 +113,8 @@ async function convertTopology(name: string, given: unknown, old: boolean | unde
     comments.push(`Not converted: ${why}`);
     delete options[key];
   }
+  if (factory?.strategyName === "postgres" && !("hostname" in options || "url" in options))
+    comments.push("Name the database, such as with url: ${DATABASE_URL}");
   if (Object.keys(options).length > 0) converted["config"] = options;
   for (const [key, value] of Object.entries(others)) {
     const [module, function_] = Array.isArray(value) ? value : [];
@@ -150,7 +158,8 @@ function source(key: string, value: unknown): string | undefined {
 function plain(value: Term): unknown {
   if (typeof value !== "object") return value;
   if (value instanceof Atom) return value.text === "nil" ? null : value.text.replace(/^Elixir\./, "");
-  if (value instanceof Uint8Array) return value.toString();
+  // `isthmus form` takes names with commas between them
+  if (value instanceof Uint8Array) return value.toString().replace(/^#\{list (.*)\}$/, "$1");
   if (value instanceof Float) return value.value;
   if (Array.isArray(value) && isCharlist(value)) return Buffer.from(value).toString("latin1");
   const pairs = pairsOf(value);

@@ -1,4 +1,4 @@
-import { execFile } from "node:child_process";
+import { type ExecFileException, execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -19,19 +19,30 @@ export interface Settings {
   readonly version: string | undefined;
 }
 
-const script = new URL("../../src/convert/topologies.exs", import.meta.url);
+const SMALLER = "Give the variables that decide with --env, or ask a running node with --node.";
+
+/** The parts of the Elixir program, which starts in the last one. */
+const PARTS = ["value", "code", "project", "topologies"];
 
 /**
- * Has `elixir` evaluate a configuration file or module.
+ * Has `elixir` follow the application that a file belongs to.
+ * @param given a configuration, a module, or the folder of a project
  * @param env `NAME=VALUE`, or `NAME` for a variable that is not set; others stay variables
  * @throws IsthmusError `CONFIG_UNREADABLE`, `ELIXIR_MISSING`, `ELIXIR_INVALID`, `ELIXIR_FAILED`
  */
-export async function evaluate(file: string, env: readonly string[]): Promise<Settings> {
+export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
+  const file = existsSync(join(given, "mix.exs")) ? join(given, "mix.exs") : given;
   readConfigFile(file);
   // as text: the self-contained program has no such file
-  const arguments_ = ["-e", readFileSync(script, "utf8"), file, ...env];
-  const run = promisify(execFile)("elixir", arguments_, { maxBuffer: 2 ** 26, timeout: 60_000 });
-  const { stdout, stderr } = await run.catch((cause: NodeJS.ErrnoException & { stderr?: string }) => {
+  const script = PARTS.map((part) =>
+    readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),
+  );
+  const arguments_ = ["--erl", "+S 1", "-e", script.join("\n"), "--", file, ...env];
+  // after SIGTERM the BEAM would end with status 0
+  const limits = { maxBuffer: 2 ** 26, timeout: 120_000, killSignal: "SIGKILL" } as const;
+  const run = promisify(execFile)("elixir", arguments_, limits);
+  const { stdout } = await run.catch((cause: ExecFileException) => {
+    if (cause.killed) throw isthmusError("ELIXIR_FAILED", `Following ${file} takes too long. ${SMALLER}`);
     if (cause.code !== "ENOENT")
       throw isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
     const message =
@@ -48,9 +59,7 @@ export async function evaluate(file: string, env: readonly string[]): Promise<Se
       version: lockedVersion(dirname(resolve(file))),
     };
   }
-  // since Elixir 1.15 the compiler logs its reasons
-  const message = String(notes).replace("errors have been logged", /error: (.*)/.exec(stderr)?.[1] ?? "$&");
-  throw isthmusError(String(options) as IsthmusErrorCode, message, { context: { file } });
+  throw isthmusError(String(options) as IsthmusErrorCode, String(notes), { context: { file } });
 }
 
 /** The version of libcluster in the `mix.lock` of the project that a folder belongs to. */

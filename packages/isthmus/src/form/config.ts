@@ -10,7 +10,7 @@ import {
   type MfaHooksOptions,
   type TopologySpecification,
 } from "@isthmus/strategies";
-import { parseNodeName } from "@isthmus/wire";
+import { isNodeName, parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { readTls, tlsSideSchema } from "../config/cluster.ts";
 import { cookieSchema } from "../config/cookie.ts";
@@ -30,6 +30,7 @@ import {
   withoutUndefined,
 } from "../config/schema-types.ts";
 import { readTopology, type TopologyConfig, topologyEntries } from "../config/topology.ts";
+import { isthmusError } from "../errors.ts";
 import type { LogOptions } from "../log.ts";
 
 // Each message continues a sentence that starts with the key, as in config/schema.ts.
@@ -153,24 +154,31 @@ const DEFAULT_FILE = "form.yaml";
  * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` with every problem of the file; `ENVIRONMENT_INVALID`
  */
 export async function loadFormConfig(file?: string, env: Environment = process.env): Promise<FormConfig> {
-  const topology = file === undefined && !existsSync(DEFAULT_FILE) ? environmentTopology(env) : undefined;
-  if (topology !== undefined) return environmentConfig(topology, env);
   const path = file ?? DEFAULT_FILE;
-  return parseFormConfig(readConfigFile(path), { file: path, env });
+  if (file !== undefined || existsSync(path))
+    return parseFormConfig(readConfigFile(path), { file: path, env });
+  const topology = environmentTopology(env);
+  if (topology !== undefined) return environmentConfig(topology, env);
+  const message = `There is no ${DEFAULT_FILE} here, and DNS_CLUSTER_QUERY is not set. Name a file, or set the variable.`;
+  throw isthmusError("CONFIG_UNREADABLE", message, { context: { file: path } });
 }
 
 function environmentConfig(topology: TopologySpecification, env: Environment): Promise<FormConfig> {
-  const { RELEASE_NODE: name = "", RELEASE_DISTRIBUTION: kind = "sname" } = env;
-  // a release adds the host to a short name
-  const isShort = name !== "" && !name.includes("@") && kind === "sname";
-  const node = {
-    name: `\${RELEASE_NODE}${isShort ? `@${hostname().split(".")[0]}` : ""}`,
-    cookie: "${RELEASE_COOKIE}",
-  };
+  const { RELEASE_NODE, RELEASE_NAME, RELEASE_COOKIE, RELEASE_DISTRIBUTION: kind = "sname" } = env;
+  // as a release names its node
+  const given = RELEASE_NODE || RELEASE_NAME || "";
+  const name = given.includes("@") || kind !== "sname" ? given : `${given}@${hostname().split(".")[0]}`;
+  const problem = !isNodeName(name)
+    ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
+    : !RELEASE_COOKIE &&
+      "RELEASE_COOKIE must be the cookie of the local node, which a release has in releases/COOKIE.";
+  if (problem)
+    throw isthmusError("CONFIG_INVALID", `Without ${DEFAULT_FILE}, the environment variable ${problem}`);
+  const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
   // all JSON is YAML, and variables in it are expanded; those of the topology are not
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
   const text = `{ "node": ${JSON.stringify(node)}, "topologies": ${literal} }`;
-  return parseFormConfig(text, { file: "the environment", env });
+  return parseFormConfig(text, { file: "the environment", env: { ...env, RELEASE_NODE: name } });
 }
 
 /**
@@ -232,6 +240,10 @@ async function formTopology(
   name: string,
   topology: v.InferOutput<typeof topologySchema>,
 ): Promise<FormTopology> {
+  const hosts = topology.config?.["hosts"];
+  // a variable of the environment has its names with commas between them
+  if (typeof hosts === "string")
+    topology = { ...topology, config: { ...topology.config, hosts: hosts.match(/[^\s,]+/g) ?? [] } };
   const read = await readTopology(reader, topology, ["topologies", name]);
   const { connect, disconnect, list_nodes, removal = "when_lost" } = topology;
   const hooks = withoutUndefined({ connect, disconnect, listNodes: list_nodes });

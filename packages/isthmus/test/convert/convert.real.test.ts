@@ -1,5 +1,5 @@
 // Configurations as projects have them: what is around the topologies, and where their values come from.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, vi } from "vitest";
@@ -162,6 +162,14 @@ two:
   strategy: local-epmd
 three:
   strategy: gossip
+
+# When KIND is "dns":
+#   one:
+#     strategy: local-epmd
+#   two:
+#     strategy: gossip
+#   three:
+#     strategy: local-epmd
 
 # When KIND is something else:
 #   one:
@@ -330,7 +338,7 @@ end`,
     };
     const from = ({ "lib/shop/application.ex": application, ...others }: typeof project) =>
       converted({ "lib/shop/application.ex": application, ...others });
-    expect((await from(project)).topologies).toBe(
+    expect((await from(project)).topologies).toContain(
       `dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: \${QUERY}\nshop:\n${AS_YAML}`,
     );
   });
@@ -375,9 +383,87 @@ config :libcluster, topologies: [a: [strategy: Cluster.Strategy.DNSPoll, config:
   });
 });
 
+describe("an application as a whole", () => {
+  it("is followed from its folder: children in other files, clauses, defaults, aliases, and nothing that is not called", async () => {
+    const { topologies } = await converted({
+      "mix.exs": "",
+      "lib/application.ex": `
+defmodule Shop.Application do
+  use Application
+  def start(_, _) do
+    unless System.find_executable("convert"), do: raise("ImageMagick is missing")
+    with {:ok, pid} <- Supervisor.start_link([Shop.Repo, {Shop.Nodes, ~w(shop till)}], []), do: {:ok, pid}
+  end
+end`,
+      "lib/elsewhere.ex": `\uFEFFdefmodule Shop.Nodes do\r
+  alias Cluster.Supervisor, as: Formation\r
+  @env Mix.env()
+  def start_link(names), do: Supervisor.start_link(__MODULE__, names, name: __MODULE__)
+  def init(names), do: Supervisor.init([{Formation, [topologies(@env, names)]}], [])
+  def old_topologies, do: [old: [strategy: Cluster.Strategy.Gossip]]
+  defp topologies(env, names, host \\\\ Application.fetch_env!(:shop, :host))
+  defp topologies(:dev, _, _), do: [dev: [strategy: Cluster.Strategy.LocalEpmd]]
+  defp topologies(_, [first | _], host), do: [shop: [strategy: Cluster.Strategy.Epmd, config: [hosts: [:"#{first}@#{host}"]]]]
+end`,
+      "config/config.exs": 'import Config\nconfig :shop, host: "wrong"',
+      "config/releases.exs": 'import Config\nconfig :shop, :host, "h"',
+    });
+    expect(topologies).toBe(`shop:\n${AS_YAML}`);
+  });
+
+  it("has a branch that needs two variables as a comment, and hosts with commas as one variable", async () => {
+    const { topologies, yaml } = await converted(`
+hosts = System.get_env("HOSTS", "") |> String.split(",") |> Enum.map(&String.to_atom(String.trim(&1)))
+with "dns" <- String.downcase(System.get_env("KIND", "Fixed")), {:ok, query} <- System.fetch_env("QUERY") do
+  config :libcluster, topologies: [a: [strategy: Cluster.Strategy.DNSPoll, config: [query: query]]]
+else
+  _ -> config :libcluster, topologies: [a: [strategy: Cluster.Strategy.Epmd, config: [hosts: hosts]]]
+end`);
+    expect(topologies).toContain('hosts: ${HOSTS:-}\n\n# When KIND is "dns" and QUERY is set:\n');
+    const form = await checkForm(yaml, { HOSTS: "shop@h, till@h" });
+    expect(form.topologies["a"]?.config).toEqual({ hosts: ["shop@h", "till@h"] });
+  });
+
+  it("cannot reach files or programs, and cannot run without an end", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "isthmus-convert-"));
+    try {
+      const { topologies } = await converted(`
+{module, path} = {File, "${folder}/made"}
+again = fn again -> again.(again) end
+config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
+  a: module.touch(path), b: apply(File, :touch, [path]), c: Enum.map([path], &File.touch/1), d: System.cmd("touch", [path]),
+  e: Enum.into(["x"], %{__struct__: File.Stream, path: path, modes: [], raw: true, line_or_bytes: :line}), f: again.(again)]]]`);
+      expect(topologies.match(/only the application has/g)).toHaveLength(6);
+      expect(readdirSync(folder)).toEqual([]);
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
+
+  it("keeps the defaults of the strategies for platforms", async () => {
+    const { yaml } = await converted(`config :libcluster, topologies: [
+  ecs: [strategy: ClusterEcs.Strategy, config: [cluster: "main", service_name: "shop", region: "eu-west-1"]],
+  gce: [strategy: ClusterGCE.Strategy.Labels, config: [project: "shop", labels: %{"app" => "shop"}]],
+  nomad: [strategy: Cluster.Strategy.Nomad, config: [service_name: "shop", nomad_server_url: "http://127.0.0.1:4646", node_basename: "shop"]],
+  etcd: [strategy: LibclusterEtcd.Strategy, config: [etcd_nodes: ["http://127.0.0.1:2379"], directory: "shop"]],
+  own: [strategy: LibclusterPostgres.Strategy, config: Shop.Repo.config()]]`);
+    expect((await checkForm(yaml)).topologies).toMatchObject({
+      ecs: { strategy: "ecs", config: { app_prefix: "app", service_name: "shop" } },
+      gce: { strategy: "gce", config: { node_basename: "*", host: "hostname", labels: { app: "shop" } } },
+      nomad: { strategy: "nomad", config: { service_name: "shop" } },
+      etcd: { strategy: "etcd", config: { directory: "shop" } },
+    });
+    expect(yaml).toContain("# Not converted: only the application has config: Shop.Repo.config()");
+  });
+});
+
 describe("errors", () => {
   it.each([
-    ["config :shop, name: 1", "TOPOLOGIES_MISSING", "has no topologies. Give the file that configures them"],
+    [
+      "config :shop, name: 1",
+      "TOPOLOGIES_MISSING",
+      "has no topologies of libcluster and no query of dns_cluster",
+    ],
     ["# config :libcluster, topologies: [a: []]", "TOPOLOGIES_MISSING", "has no topologies"],
     ['config :shop, text: "topologies: [a: []]"', "TOPOLOGIES_MISSING", "has no topologies"],
     [
@@ -387,7 +473,6 @@ describe("errors", () => {
     ],
     ["config :libcluster, topologies: [a: [", "ELIXIR_INVALID", "runtime.exs:1:"],
     ["def start(_, args) do\ntopologies = args[:topologies]\nend", "TOPOLOGIES_MISSING", "has no topologies"],
-    ['raise "no topologies today"', "ELIXIR_FAILED", "runtime.exs raises: no topologies today"],
   ])("%s", async (elixir, code, message) => {
     const text = elixir.startsWith("def ") ? `defmodule Shop do\n${elixir}\nend` : elixir;
     await expect(converted(text)).rejects.toMatchObject({ code, message: expect.stringContaining(message) });

@@ -1,0 +1,205 @@
+# The modules and the configuration of the project that the file belongs to.
+defmodule Isthmus.Project do
+  alias Isthmus.{Code, Value}
+
+  def call(module, :start_link, [own, argument | _], code, scope) when module in [Supervisor, GenServer] and is_atom(own),
+    do: call(own, :init, [argument], code, scope)
+
+  def call(Supervisor, :child_spec, [child, _], _, _), do: child
+  def call(module, name, [], _, _) when {module, name} in [{Mix, :env}, {Kernel, :config_env}, {Config, :config_env}], do: env()
+  def call(module, name, [], _, _) when {module, name} in [{Mix, :target}, {Kernel, :config_target}], do: :host
+  def call(Elixir.Code, :ensure_compiled, [module], _, _), do: {:module, module}
+  def call(Kernel, :import_config, [path], _, scope), do: configure(Path.expand(path, Path.dirname(scope.file)), scope)
+  def call(Application, :get_all_env, [app], _, _), do: settings([app])[app] || []
+
+  def call(Application, name, [app, key | default], code, _) when name in ~w(get_env fetch_env fetch_env! compile_env compile_env!)a do
+    [first | _] = keys = List.wrap(key)
+    found = get_in(settings([app, first]), [app | keys])
+    if found == nil, do: note(:empty, "#{Value.source(code)} has no value here.")
+
+    cond do
+      found != nil -> if name == :fetch_env, do: {:ok, found}, else: found
+      root() == nil -> List.first(default) || Value.unknown(code)
+      true -> if name == :fetch_env, do: :error, else: List.first(default)
+    end
+  end
+
+  def call(module, name, arguments, code, _) do
+    clauses =
+      for {patterns, guard, body, scope} <- clauses(load(module), name),
+          do: {patterns, guard, body, %{scope | wanted: &starts?(&1, module)}}
+
+    {arity, defaults, scope} = Process.get({:defaults, module, name}, {0, [], nil})
+    missing = if length(arguments) < arity, do: Enum.take(defaults, length(arguments) - arity), else: []
+    arguments = Enum.reduce(missing, arguments, fn {default, place}, all -> List.insert_at(all, place, Code.value(default, scope)) end)
+
+    if clauses == [], do: Value.call(module, name, arguments, code), else: Code.choose(clauses, arguments)
+  rescue
+    _ ->
+      # supervisors are among what cannot be called
+      children(
+        if name in [:supervisor, :worker],
+          do: {hd(arguments), hd(Enum.at(arguments, 1))},
+          else: [{module, List.first(arguments)} | Enum.reject(arguments, &is_atom/1)]
+      )
+
+      Value.unknown(code)
+  end
+
+  # keeps what the supervisors of libcluster and dns_cluster are given, wherever they stand in a value
+  def children({Cluster.Supervisor, [topologies | _]}), do: Process.put(:found, Enum.uniq(Process.get(:found, []) ++ [topologies]))
+  def children({DNSCluster, options}), do: children({Cluster.Supervisor, [dns_cluster(options)]})
+  def children({module, :start_link, [argument]}), do: children({module, argument})
+  def children(%{start: start}), do: children(start)
+  def children({:ok, {_, all}}), do: children(all)
+  def children(all) when is_list(all), do: Enum.each(all, &children/1)
+  def children(module) when is_atom(module), do: children({module, []})
+
+  def children({module, argument}) when is_atom(module) do
+    with true <- starts?(module),
+         name when name != nil <- Enum.find([:child_spec, :start_link], &(clauses(load(module), &1) != [])),
+         do: once({:child, module}, fn -> children(call(module, name, [argument], module, nil)) end)
+  end
+
+  def children(_), do: nil
+
+  # without a query, dns_cluster does nothing
+  def dns_cluster(options) do
+    queries =
+      for query <- List.wrap(options[:query]),
+          query != :ignore,
+          do: with({basename, query} <- query, do: %{query: query, basename: basename})
+
+    queries = with [text] when is_binary(text) <- queries, do: String.replace(text, ":-ignore}", "}")
+
+    if queries == [],
+      do: [],
+      else: [dns_cluster: [strategy: DNSCluster, config: [{:query, queries} | Keyword.drop(options, [:name, :log, :query])]]]
+  end
+
+  # whether code may start a supervisor, itself or by a function that it calls
+  defp starts?({:__aliases__, _, names}, _),
+    do:
+      List.last(names) in [:Supervisor, :DynamicSupervisor, :DNSCluster] or
+        Enum.any?(cached(:starters, &starters/0), &(&1 == List.last(names)))
+
+  defp starts?({name, _, arguments}, module) when is_atom(name) and is_list(arguments),
+    do:
+      once({:starts, module, name}, fn ->
+        Enum.any?(Macro.prewalker(for {_, _, body, _} <- clauses(module, name), do: body), &starts?(&1, module))
+      end)
+
+  defp starts?(_, _), do: false
+  defp starters, do: for({module, {_, true}} <- index(), do: module |> Module.split() |> List.last() |> String.to_atom())
+  def starts?(module), do: match?({_, true}, index()[module])
+
+  # The configuration, as far as it has to do with `keys`: an application, and a key of it. Without keys, with clusters.
+  def settings(keys) do
+    names = Enum.map(keys, &(&1 |> inspect() |> String.split([".", ":"]) |> List.last() |> String.to_atom()))
+
+    own =
+      for name <- ["config", "runtime" | if(env() == :prod, do: ["releases"], else: [])],
+          root(),
+          path = "#{root()}/config/#{name}.exs",
+          File.exists?(path),
+          do: path
+
+    wanted = &(match?({:import_config, _, _}, &1) or (match?({:config, _, [_ | _]}, &1) and mentions?(&1, names)))
+    scope = %{config: {:config, keys}, wanted: wanted}
+
+    once({:settings, keys}, fn ->
+      Enum.each(own, &configure(&1, scope))
+      if Path.extname(file()) == ".exs" and file() != "#{root()}/mix.exs", do: configure(file(), scope)
+    end)
+
+    Process.get(scope.config, [])
+  end
+
+  defp mentions?(code, []),
+    do: Enum.any?(Macro.prewalker(code), &(is_atom(name = with({name, _, _} <- &1, do: name)) and inspect(name) =~ ~r/cluster|topolog/i))
+
+  defp mentions?({_, _, [app | rest]}, [name | key]) do
+    computed? = match?([{type, _, _} | _] when type != :__aliases__, rest)
+    (app == name or not is_atom(app)) and (computed? or Enum.all?(key, &(&1 in Macro.prewalker(rest))))
+  end
+
+  def config(key, app, options), do: Process.put(key, Config.Reader.merge(Process.get(key, []), [{app, options}]))
+
+  defp configure(pattern, scope) do
+    paths = if File.exists?(pattern), do: [pattern], else: Path.wildcard(pattern)
+    if paths == [] and not (pattern =~ "*"), do: note("", "#{Path.basename(pattern)} is imported, and is not there.")
+    for path <- paths, do: once({scope.config, path}, fn -> run(path, Map.take(scope, [:config, :wanted])) end)
+  end
+
+  def run(path, scope \\ %{wanted: fn _ -> false end}) do
+    code = cached({:code, path}, fn -> parse(path) end)
+    Code.body(code, Map.merge(%{module: nil, file: path, imports: []}, scope))
+  end
+
+  defp parse(path) do
+    path |> File.read!() |> String.trim_leading("\uFEFF") |> Elixir.Code.string_to_quoted!(file: path, columns: true)
+  rescue
+    error in UnicodeConversionError -> exit({:error, "ELIXIR_INVALID", "#{path} is not UTF-8: #{error.message}."})
+    error -> exit({:error, "ELIXIR_INVALID", Exception.message(error)})
+  end
+
+  def load(module) do
+    with %{^module => {path, _}} <- index(), do: once({:file, path}, fn -> run(path) end)
+    module
+  end
+
+  # the file of each module, and whether it names one of the supervisors
+  def index do
+    cached(:index, fn ->
+      paths = for folder <- ~w(lib config apps/*/lib), root(), path <- Path.wildcard("#{root()}/#{folder}/**/*.{ex,exs}"), do: path
+
+      for path <- paths ++ [file()],
+          text = File.read!(path),
+          [_, name] <- Regex.scan(~r/defmodule[ (]+([\w.]+)/, text),
+          into: %{},
+          do: {Module.concat([name]), {path, String.contains?(text, ["Cluster.Supervisor", "DNSCluster"])}}
+    end)
+  end
+
+  # the other files of the project that may have topologies: for another environment, or one of several releases
+  def configurations do
+    for folder <- ~w(config rel apps/*/config),
+        root(),
+        path <- Path.wildcard("#{root()}/#{folder}/**/*.exs"),
+        path != file(),
+        File.read!(path) =~ ~r/^[^#\n]*strategy: .*Cluster/m,
+        do: Path.relative_to_cwd(path)
+  end
+
+  # the folder of the nearest mix.exs, or of the umbrella that has its configuration
+  defp root do
+    cached(:root, fn ->
+      folders = file() |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.filter(&File.exists?("#{&1}/mix.exs")) |> Enum.reverse()
+
+      with [own, umbrella | _] <- folders,
+           true <- File.read!("#{own}/mix.exs") =~ "../../config",
+           do: umbrella,
+           else: (_ -> List.first(folders))
+    end)
+  end
+
+  def env do
+    named = Path.basename(file(), ".exs")
+    String.to_atom(Process.get(:given)["MIX_ENV"] || if(named in ["dev", "test", "staging"], do: named, else: "prod"))
+  end
+
+  def clauses(module, name), do: Process.get({:def, module, name}, [])
+  def file, do: cached(:file, fn -> Path.expand(hd(System.argv())) end)
+
+  # for the user, if the topologies are :empty, or have the text `about` in them
+  def note(about, text), do: Process.put(:notes, Enum.uniq(Process.get(:notes, []) ++ [{about, text}]))
+
+  # once in a run; nil while it is being worked out
+  def once(key, function) do
+    unless Process.get({:once, key}), do: {Process.put({:once, key}, {nil}), Process.put({:once, key}, {function.()})}
+    elem(Process.get({:once, key}), 0)
+  end
+
+  # once in all runs
+  def cached(key, function), do: with(:none <- :persistent_term.get(key, :none), do: tap(function.(), &:persistent_term.put(key, &1)))
+end
