@@ -138,13 +138,13 @@ export class Formation implements AsyncDisposable {
    */
   async completed(ms: number, count?: number): Promise<boolean> {
     const deadline = this.#clock.now() + ms;
-    const isComplete = (): boolean => (count === undefined ? this.complete : this.#peers >= count);
+    const isComplete = (): boolean => (count === undefined ? this.complete : this.peers >= count);
     while (!isComplete() && this.#clock.now() < deadline) await pause(this.#clock, 50);
     return isComplete();
   }
 
   /** How many discovered nodes are connected. */
-  get #peers(): number {
+  get peers(): number {
     const nodes = this.status().topologies.flatMap((topology) => topology.nodes);
     return new Set(nodes.filter(({ state }) => state === "connected").map(({ node }) => node)).size;
   }

@@ -45,7 +45,15 @@ describe("the configuration of isthmus form", () => {
       },
     });
     await expect(loadFormConfig(undefined, { ...env, RELEASE_COOKIE: "" })).rejects.toThrow(/RELEASE_COOKIE/);
-    await expect(loadFormConfig(undefined, {})).rejects.toMatchObject({ code: "CONFIG_UNREADABLE" });
+    await expect(loadFormConfig(undefined, { ...env, RELEASE_DISTRIBUTION: "name" })).rejects.toThrow(
+      /RELEASE_NODE must be the full name/,
+    );
+    const named = await loadFormConfig(undefined, { ...env, RELEASE_NODE: "", RELEASE_NAME: "app" });
+    expect(named.node.name).toBe(node.name);
+    await expect(loadFormConfig(undefined, {})).rejects.toMatchObject({
+      code: "CONFIG_UNREADABLE",
+      message: expect.stringContaining("DNS_CLUSTER_QUERY is not set"),
+    });
   });
 
   it("accepts every key of a topology", async () => {

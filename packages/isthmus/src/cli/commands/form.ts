@@ -1,4 +1,4 @@
-import { silentLogger, systemClock } from "@isthmus/wire";
+import { type Logger, systemClock } from "@isthmus/wire";
 import { type FormConfig, loadFormConfig } from "../../form/config.ts";
 import { type Formation, type FormationStatus, startFormation } from "../../form/formation.ts";
 import { makePlan, type Plan } from "../../form/plan.ts";
@@ -35,7 +35,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   const keepAlive = setInterval(() => undefined, 60_000);
   try {
     const status = options.dryRun
-      ? await dryRun(beside, timeoutMs)
+      ? await dryRun(beside, timeoutMs, options)
       : options.once || options.waitFor !== undefined
         ? await once(beside, timeoutMs, options)
         : await run(file, config, options);
@@ -46,20 +46,26 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   }
 }
 
-async function dryRun(config: FormConfig, timeoutMs: number): Promise<number> {
-  const plan = await makePlan(config, { timeoutMs, logger: silentLogger, clock: systemClock });
+/** Says why a node is not found or not connected. */
+function warnings({ logLevel: level = "warn", logFormat: format = "pretty" }: FormOptions): Logger {
+  return createLogger({ level, format, stream: process.stderr });
+}
+
+async function dryRun(config: FormConfig, timeoutMs: number, options: FormOptions): Promise<number> {
+  const plan = await makePlan(config, { timeoutMs, logger: warnings(options), clock: systemClock });
   console.log(describePlan(plan));
   return plan.topologies.some(({ error }) => error !== undefined) ? EXIT.FAILED : EXIT.OK;
 }
 
 async function once(config: FormConfig, timeoutMs: number, options: FormOptions): Promise<number> {
-  const { logLevel: level = "warn", logFormat: format = "pretty" } = options;
-  // why a node is not connected
-  const logger = createLogger({ level, format, stream: process.stderr });
-  const formation = await startFormation(config, { logger });
+  const formation = await startFormation(config, { logger: warnings(options) });
   try {
     const complete = await formation.completed(timeoutMs, options.waitFor);
     console.log(describeStatus(formation.status()));
+    if (!complete && options.waitFor !== undefined)
+      console.error(
+        `isthmus: ${formation.peers} of ${options.waitFor} nodes are connected after ${timeoutMs / 1000} s.`,
+      );
     return complete ? EXIT.OK : EXIT.FAILED;
   } finally {
     await formation.stop();
