@@ -63,11 +63,13 @@ export class YamlSource {
 
   /** @param withoutSecrets whether variables of secrets need not be set */
   constructor(
-    text: string,
+    given: string,
     env: Readonly<Record<string, string | undefined>>,
     isShown: IsShown,
     withoutSecrets = false,
   ) {
+    // a CR by itself ends a line of YAML, too; the parser would take the whole file for one
+    const text = given.replace(/\r(?!\n)/g, "\n");
     this.#text = text;
     this.#isShown = isShown;
     const hidden = mistakenIn(text);

@@ -30,6 +30,7 @@ describe("a configuration file", () => {
   it("is UTF-8, as editors of Windows save it, too", async () => {
     const { routes } = await load(Buffer.from(`\ufeff${TEXT.replaceAll("\n", "\r\n")}`));
     expect(routes[0]!.name).toBe("café");
+    expect((await parse(TEXT.replaceAll("\n", "\r"))).routes).toEqual(routes);
   });
 
   it("is refused in another encoding, which would change names silently", async () => {
