@@ -166,9 +166,10 @@ export const ownCertificates = new WeakMap<object, Pem>();
 /** The cause of `error`: our own certificate, if the peer has ended the connection and the certificate is out of date. */
 export function explainRefusal(error: unknown, certificate: Pem | undefined): unknown {
   if (certificate === undefined || !REFUSALS.includes((error as IsthmusError).code)) return error;
-  const [own] = validitiesIn(certificate);
-  const problem = own && dateProblem(own, Date.now());
-  if (problem === undefined) return error;
+  const problems = validitiesIn(certificate).map((link) => dateProblem(link, Date.now()));
+  const at = problems.findIndex((one) => one !== undefined);
+  if (at < 0) return error;
+  const problem = `${at > 0 ? "has an authority in its chain that " : ""}${problems[at]}`;
   return handshakeError(
     "TLS_CERT_EXPIRED",
     `The peer ended the connection, and our own certificate ${problem}. Renew it, and check the clock of this host.`,

@@ -15,6 +15,8 @@ import {
 } from "@isthmus/dist-handshake";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { handshakeError } from "../src/errors.ts";
+import { explainRefusal } from "../src/tls-errors.ts";
 import { type Certificate, Certificates } from "./support/certificates.ts";
 import { node } from "./support/nodes.ts";
 
@@ -143,6 +145,10 @@ describe("TLS between two of our nodes", () => {
       message: expect.stringContaining("our own certificate expired on"),
     };
     expect((await join(good, expired)).accepted).toMatchObject(said);
+    const refusal = handshakeError("TLS_NEGOTIATION_FAILED", "refused");
+    expect(String(explainRefusal(refusal, `${ca.cert}${old.cert}`))).toContain(
+      "in its chain that expired on",
+    );
     // with TLS 1.3 the client has finished its handshake when the server refuses it
     const { dialled, accepted } = await join(expired, good);
     expect(accepted).toMatchObject({ message: expect.stringContaining("The peer's certificate is expired") });
