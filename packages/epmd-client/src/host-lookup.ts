@@ -7,6 +7,8 @@ import { epmdError } from "./errors.ts";
 
 /** Milliseconds for an answer of one name server, and how often it is asked. */
 const PATIENCE = { timeout: 500, tries: 2 };
+/** The same for name servers that were silent, and may be slow. */
+const LONG_PATIENCE = { timeout: 5000, tries: 4 };
 /** Time limit of a lookup for its caller: below the limits of requests, so that the error names the cause. */
 const LIMIT_MS = 4000;
 
@@ -19,6 +21,8 @@ type Addresses = readonly LookupAddress[];
 export interface HostSources {
   readonly hostsFile: string;
   readonly resolvConf: string;
+  /** Lists where the system looks for hosts. Default: it may look anywhere. */
+  readonly nsswitchConf?: string;
   /** Name servers instead of those of the machine. */
   readonly servers?: readonly string[];
   /** The system's own lookup, `getaddrinfo`. */
@@ -30,6 +34,7 @@ const isReadable = process.platform === "linux";
 const MACHINE: HostSources = {
   hostsFile: "/etc/hosts",
   resolvConf: "/etc/resolv.conf",
+  nsswitchConf: "/etc/nsswitch.conf",
   system: (host) => promises.lookup(host, { all: true }),
 };
 
@@ -39,27 +44,29 @@ const MACHINE: HostSources = {
  *
  * Here each name has one lookup, for all who ask. It reads the hosts file and asks the name servers as the system does, but without a
  * thread. What these do not have, the system may know from elsewhere (mDNS, LDAP): it is asked, too. While the name servers are silent
- * it is asked for one name at a time.
+ * it is asked for one name at a time, and only if it has such sources: a process cannot end while the system looks.
  */
 export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
   const ask = oneForEach((host) => askHere(host, sources));
   const askSystem = oneForEach(sources.system);
   let previous: Promise<unknown> = Promise.resolve();
   const late = new Map<string, Addresses>();
-  const askSystemInTurn = oneForEach((host) => {
-    const answer = previous.then(async () => {
-      const found = await askSystem(host);
-      late.set(host, found);
-      setTimeout(() => late.delete(host), KEEP_MS).unref();
-      return found;
-    });
+  const askSystemInTurn = (host: string): Promise<Addresses> => {
+    const answer = previous.then(() => askSystem(host));
     previous = answer.catch(() => undefined);
     return answer;
+  };
+  const askAgain = oneForEach(async (host) => {
+    const found = await (knowsMore(sources) ? askSystemInTurn(host) : askHere(host, sources, LONG_PATIENCE));
+    if (found === "silence" || found.length === 0) throw notFound(host, "4 or 6");
+    late.set(host, found);
+    setTimeout(() => late.delete(host), KEEP_MS).unref();
+    return found;
   });
   const find = async (host: string): Promise<Addresses> => {
     const found = late.get(host) ?? (await ask(host));
     if (found === "silence")
-      return await askSystemInTurn(host).catch((cause) => Promise.reject(noAnswer(host, cause)));
+      return await askAgain(host).catch((cause) => Promise.reject(noAnswer(host, cause)));
     return found.length > 0 ? found : await askSystem(host);
   };
   return (host, { all, family = 0 }, callback) => {
@@ -97,12 +104,16 @@ function oneForEach<T>(run: (host: string) => Promise<T>): (host: string) => Pro
 }
 
 /** The addresses in the hosts file, else in DNS; none when both do not have the name. */
-async function askHere(host: string, sources: HostSources): Promise<Addresses | "silence"> {
+async function askHere(
+  host: string,
+  sources: HostSources,
+  patience = PATIENCE,
+): Promise<Addresses | "silence"> {
   if (!isReadable) return [];
   const inFile = hostsEntries(read(sources.hostsFile), host);
   if (inFile.length > 0) return inFile;
   // a new resolver uses the present name servers
-  const resolver = new promises.Resolver(PATIENCE);
+  const resolver = new promises.Resolver(patience);
   if (sources.servers !== undefined) resolver.setServers(sources.servers);
   for (const name of searchNames(host, readSearchList(read(sources.resolvConf)))) {
     const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
@@ -111,6 +122,13 @@ async function askHere(host: string, sources: HostSources): Promise<Addresses | 
     if (answers.some((answer) => answer.status === "rejected" && isSilence(answer.reason))) return "silence";
   }
   return [];
+}
+
+/** Whether the system looks elsewhere than in the hosts file and in DNS. */
+function knowsMore({ nsswitchConf }: HostSources): boolean {
+  if (nsswitchConf === undefined) return true;
+  const [, listed = ""] = /^\s*hosts:([^#\n]*)/m.exec(read(nsswitchConf)) ?? [];
+  return listed.replace(/\[.*?\]|\b(files|dns)\b/g, "").trim() !== "";
 }
 
 function isSilence({ code }: NodeJS.ErrnoException): boolean {

@@ -35,7 +35,7 @@ class Machine {
   readonly #waiting: ((error?: Error) => void)[] = [];
   readonly #lookup: ReturnType<typeof hostLookup>;
 
-  constructor(port = server.address.port) {
+  constructor(port = server.address.port, more: Partial<HostSources> = {}) {
     const system: HostSources["system"] = (host) => {
       this.asked.push(host);
       return new Promise((resolve, reject) => {
@@ -44,7 +44,7 @@ class Machine {
         );
       });
     };
-    this.#lookup = hostLookup({ hostsFile, resolvConf, servers: [`127.0.0.1:${port}`], system });
+    this.#lookup = hostLookup({ hostsFile, resolvConf, servers: [`127.0.0.1:${port}`], system, ...more });
   }
 
   find(host: string, options: LookupOptions = { all: true }): Promise<string | LookupAddress[]> {
@@ -77,6 +77,19 @@ describe.runIf(process.platform === "linux")("a lookup of a host name", () => {
     machine.answer();
     machine.answer();
     expect(await Promise.all(found)).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.1"]);
+  });
+
+  it("takes no thread for a name without an answer, if the system has no other sources", async () => {
+    const nsswitchConf = join(folder, "nsswitch.conf");
+    writeFileSync(nsswitchConf, "passwd: ldap\nhosts: files [NOTFOUND=continue] dns # mdns\n");
+    const machine = new Machine(await freePort(), { nsswitchConf });
+    await expect(machine.find("old.shop")).rejects.toMatchObject({ code: "HOST_LOOKUP_FAILED" });
+    expect(machine.asked).toEqual([]);
+    writeFileSync(nsswitchConf, "hosts: files mdns4_minimal dns\n");
+    const found = machine.find("printer.local", {});
+    await expect.poll(() => machine.asked).toEqual(["printer.local"]);
+    machine.answer();
+    expect(await found).toBe("10.0.0.1");
   });
 
   it("asks the system for one name at a time while the name servers are silent, and says so", async () => {
