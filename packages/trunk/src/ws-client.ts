@@ -95,7 +95,7 @@ function open(
       reject(
         trunkError(
           "TRUNK_UNREACHABLE",
-          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message}.${ownProblem(tls)}`,
+          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message.replace(/\.$/, "")}.${ownProblem(tls)}`,
           { cause: error, context: { host: url.host } },
         ),
       );
