@@ -153,7 +153,7 @@ topologies:
   dns: { strategy: dns_poll, config: { query: app.example, node_basename: app, polling_interval: 5000 } }
 watch_config: true
 log: { level: info, format: auto }
-shutdown: { drain_seconds: 5 }
+shutdown: { drain_seconds: 5, leave: false }
 `;
 
 /** The group ffdhe2048 of RFC 7919. */
