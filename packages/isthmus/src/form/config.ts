@@ -172,8 +172,10 @@ function environmentConfig(topology: TopologySpecification, env: Environment): P
     ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
     : !RELEASE_COOKIE &&
       "RELEASE_COOKIE must be the cookie of the local node, which a release has in releases/COOKIE.";
-  if (problem)
-    throw isthmusError("CONFIG_INVALID", `Without ${DEFAULT_FILE}, the environment variable ${problem}`);
+  if (problem) {
+    const message = `Without ${DEFAULT_FILE}, the environment variable ${problem}`;
+    throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
+  }
   const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
   // all JSON is YAML, and variables in it are expanded; those of the topology are not
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
