@@ -146,7 +146,7 @@ export class PubSubs {
   }
 
   /**
-   * Reports a gap when a node sends its events here again. If it is lost before, the gap goes on.
+   * Reports a gap when a node sends its events here again. If it is lost before, the gap continues.
    * @param isStarting whether to wait for its PubSub server, too, so that a program that reads again finds the application
    */
   async #rejoin(

@@ -77,7 +77,7 @@ describe("a new value takes the type that is there, never a value:", () => {
       'address: %Address{street: "New 2", line2: nil}',
     ],
     [
-      "a struct that is made anew",
+      "a struct that `struct` has made",
       ({ lines }) => void lines.push(struct("Line", { ...lines[0], id: 9 })),
       '%Line{id: 9, item: "book", kind: :new, weight: 1.0}',
     ],

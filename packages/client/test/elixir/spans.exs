@@ -36,7 +36,7 @@ defmodule Spans do
   def handle_call(:parent, _from, cast), do: {:reply, parent(), cast}
   def handle_call(:cast, _from, cast), do: {:reply, cast, cast}
   def handle_call(:token, _from, cast), do: {:reply, :seq_trace.get_token(), cast}
-  # the token goes on with the call, but nobody has said that it belongs to it
+  # the call has the token, although this process has not set it
   def handle_call({:pass, to}, _from, cast), do: {:reply, GenServer.call(to, :parent), cast}
 
   def handle_call({:restore, to}, from, cast) do

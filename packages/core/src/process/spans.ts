@@ -78,7 +78,7 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 /**
  * A token stays in a process, and wanders on with messages that have nothing to do with it. So its span is that of the sender only if
  * the sender has set the label, and not received it: then the serial is 1, and none precedes it. A process that saves and restores a
- * received token repeats the 0, but not the 1. Whoever starts a token for a server must write these two numbers.
+ * received token repeats the 0, but not the 1.
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];
