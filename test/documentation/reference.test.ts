@@ -7,6 +7,7 @@ import { wholeSchema as formSchema } from "../../packages/isthmus/src/form/confi
 import { errorFacts } from "../../packages/isthmus/src/reference/errors.ts";
 import { type KeyFact, keyFacts } from "../../packages/isthmus/src/reference/keys.ts";
 import { LOG_MESSAGES } from "../../packages/isthmus/src/reference/log-messages.ts";
+import { strategiesPage } from "../../packages/isthmus/src/reference/strategies.ts";
 import { RUNNING } from "../../packages/isthmus/test/admin/sample.ts";
 import { loggedBy } from "./log-messages.ts";
 
@@ -155,7 +156,7 @@ function configuration(): string {
   return `# Keys of the configuration
 
 \`isthmus explain KEY\` prints an entry. \`NAME\` stands for a name of your choice. Where a list is expected, one value can stand without it. A
-secret has [several forms](../tls.md#where-secrets-go). Unknown keys are errors.
+secret has [several forms](../tls.md#where-secrets-go). Unknown keys are errors. The [options of strategies](strategies.md) have a page of their own.
 
 The file is UTF-8, and relative paths start from its folder, \`~/\` from the home folder. Any value can contain a variable of the environment: \`\${NAME}\`, or
 \`\${NAME:-default}\` for one that may be missing or empty; inside \`{ }\` and \`[ ]\` YAML needs quotes around it. \`$\${\` stands for \`\${\`.
@@ -172,6 +173,7 @@ describe("the reference is current; npm run docs writes", () => {
     ["log.md", log],
     ["metrics.md", metrics],
     ["configuration.md", configuration],
+    ["strategies.md", strategiesPage],
   ])("%s", async (name, text) => {
     await expect(await text()).toMatchFileSnapshot(`../../docs/reference/${name}`);
   });
@@ -194,6 +196,16 @@ it("isthmus explain has the meaning and the cure of each code and message, which
       expect(text).toContain(meaning);
       expect(text).toContain(cure);
     }
+  } finally {
+    printed.mockRestore();
+  }
+});
+
+it("isthmus explain has the options of strategies", () => {
+  const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
+  try {
+    explainTopic(["strategy.dns-poll"]);
+    expect(String(printed.mock.lastCall)).toMatch(/^strategy\.dns-poll\.query\n {2}Required\./m);
   } finally {
     printed.mockRestore();
   }

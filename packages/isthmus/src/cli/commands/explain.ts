@@ -6,6 +6,7 @@ import { errorFacts } from "../../reference/errors.ts";
 import { type KeyFact, keyFacts } from "../../reference/keys.ts";
 import { LOG_MESSAGES } from "../../reference/log-messages.ts";
 import { REASONS } from "../../reference/reasons.ts";
+import { strategyKeys } from "../../reference/strategies.ts";
 import { EXIT } from "../exit-status.ts";
 
 /** Width of a terminal. */
@@ -32,7 +33,7 @@ function namedTopics(): ReadonlyMap<string, string> {
 /** The key at a place such as `clusters.shop.node` with those within it; otherwise all keys with this name. */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
-  const keys = [wholeSchema, formSchema].flatMap((schema) => keyFacts(schema));
+  const keys = [...keyFacts(wholeSchema), ...keyFacts(formSchema), ...strategyKeys()];
   const known = keys.filter(({ path }, i) => keys.findIndex((one) => one.path === path) === i);
   const place = known.find(({ path }) =>
     new RegExp(
