@@ -15,6 +15,7 @@ import type { RouteNameStatus } from "./router/route-names.ts";
 import type { Router } from "./router/router.ts";
 import type { Sites } from "./sites/sites.ts";
 import type { StateFile } from "./state-file.ts";
+import type { Tracer, TracingStatus } from "./tracing/tracer.ts";
 import { type AdvisedDenial, advise } from "./traffic/advise.ts";
 import type { DenialCount } from "./traffic/denials.ts";
 import { DURATION_BOUNDS, type TrafficStatus } from "./traffic/traffic.ts";
@@ -75,6 +76,8 @@ export interface BridgeStatus {
   readonly traffic: readonly TrafficStatus[];
   /** The upper bounds of `durations` in `traffic`, in milliseconds. */
   readonly durationBounds: readonly number[];
+  /** Undefined without `tracing`. */
+  readonly tracing?: TracingStatus | undefined;
   /** Links and monitors between clusters, and requests to run functions without an answer yet. */
   readonly relations: number;
   /** Why the state file cannot be saved; undefined while it can. */
@@ -94,6 +97,7 @@ export interface BridgeParts {
   readonly mirrors: Mirrors;
   readonly isolation: IsolationWatch;
   readonly state: Pick<StateFile, "problem">;
+  readonly tracer: Tracer;
 }
 
 export function bridgeStatus(parts: BridgeParts): BridgeStatus {
@@ -125,6 +129,7 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
     }),
     traffic: traffic.status(),
     durationBounds: DURATION_BOUNDS,
+    tracing: parts.tracer.status(),
     relations,
     stateProblem: parts.state.problem,
   };

@@ -38,6 +38,8 @@ import { type JoinedClusters, joinedClusters } from "./sites/joined-clusters.ts"
 import { RemoteCluster, startRemoteCluster } from "./sites/remote-cluster.ts";
 import { Sites } from "./sites/sites.ts";
 import { StateFile } from "./state-file.ts";
+import { Calls } from "./tracing/calls.ts";
+import { Tracer } from "./tracing/tracer.ts";
 import { AuditLog } from "./traffic/audit.ts";
 import { TrafficMeter } from "./traffic/meter.ts";
 import type { TapOptions } from "./traffic/tap.ts";
@@ -78,6 +80,8 @@ export class Bridge implements AsyncDisposable {
   readonly #groups: GroupFederation;
   readonly #mirrors: Mirrors;
   readonly #isolation: IsolationWatch;
+  readonly #tracer: Tracer;
+  readonly #calls: Calls;
   #closing = false;
 
   /** Use {@link startBridge}. */
@@ -86,9 +90,12 @@ export class Bridge implements AsyncDisposable {
     this.#logger = logger;
     this.#clock = clock;
     const router = (id: string): Router => this.router(id);
+    this.#tracer = new Tracer(logger, clock);
+    this.#calls = new Calls(() => this.#context, this.#tracer);
     this.#context = {
       audit: new AuditLog(logger, clock),
       traffic: new TrafficMeter(clock),
+      calls: this.#calls,
       policy: this.#policy(this.#options),
       cluster: router,
       states: new Map(),
@@ -148,6 +155,7 @@ export class Bridge implements AsyncDisposable {
       mirrors: this.#mirrors,
       isolation: this.#isolation,
       state: this.#state,
+      tracer: this.#tracer,
     });
   }
 
@@ -210,7 +218,8 @@ export class Bridge implements AsyncDisposable {
     const mirrors = this.#mirrors.close();
     const members = Array.from(this.#members.values(), (member) => member.close());
     await Promise.all([mirrors, ...members, this.#sites?.close()]);
-    await this.#state.close();
+    this.#calls.close();
+    await Promise.all([this.#state.close(), this.#tracer.close()]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -277,7 +286,8 @@ export class Bridge implements AsyncDisposable {
   /** Applies routes, rules and limits, between two signals. */
   #configure(): void {
     const context = this.#context;
-    const { limits, policyMode, routes, stateFile } = this.#options;
+    const { limits, policyMode, routes, stateFile, tracing } = this.#options;
+    this.#tracer.configure(tracing);
     this.#state.path = stateFile;
     context.limits = { ...DEFAULT_BRIDGE_LIMITS, ...limits };
     context.policy = this.#policy(this.#options);

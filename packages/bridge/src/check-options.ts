@@ -25,6 +25,7 @@ import {
 import { functionPattern } from "./policy/mfa.ts";
 import { RESERVED_NAMES } from "./policy/reserved-names.ts";
 import { joinedClusters, joinedWith, linkName } from "./sites/joined-clusters.ts";
+import { checkTracing } from "./tracing/options.ts";
 
 /** One thing that is wrong with the options of a bridge. */
 export interface OptionProblem {
@@ -113,6 +114,7 @@ class Checker {
     for (const [i, group] of groups.entries()) this.#group(group, ["groups", i]);
     for (const [i, pair] of pairs.entries()) this.#pair(pair, ["pairs", i, "clusters"]);
     for (const [i, rule] of policy.entries()) this.#rule(rule, i, ids);
+    checkTracing(this.#options.tracing ?? {}, this.#report);
   }
 
   /** The bridge's nodes must not have one name in one epmd. */

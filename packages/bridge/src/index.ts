@@ -40,6 +40,11 @@ export {
 export type { RuleCount } from "./policy/policy.ts";
 export type { RouteNameStatus } from "./router/route-names.ts";
 export type { SiteOptions, TrunkOptions } from "./sites/options.ts";
+export type { OtlpOptions, TracingOptions } from "./tracing/options.ts";
+export type { ExportStatus } from "./tracing/otlp.ts";
+export type { CallPart, SlowCall } from "./tracing/slowest.ts";
+export type { CallFacts, Outcome } from "./tracing/span.ts";
+export type { TracingStatus } from "./tracing/tracer.ts";
 export type { AdvisedDenial } from "./traffic/advise.ts";
 export type { AuditRecord, Denial, DenialCount } from "./traffic/denials.ts";
 export type { TapOptions, TappedMessage } from "./traffic/tap.ts";

@@ -77,6 +77,14 @@ export const BRIDGE_LOG = {
       "The policy denies the signal, but `policy_mode: log`, or `mode: log` of the rule, has forwarded it.",
     cure: "Add a rule that allows it before you enforce the policy or the rule.",
   },
+  "spans exported again": {
+    meaning: "The collector takes spans again.",
+  },
+  "spans lost": {
+    meaning:
+      "Spans do not reach the collector, or it refuses them. They are counted, and no call waits for it.",
+    cure: "Check `tracing.otlp` and `tracing.headers`. The port for HTTP is usually 4318; 4317 is for gRPC.",
+  },
   "state file not saved": {
     meaning: "Proxy pids would be dead after a restart. The old file is whole, and saving is tried again.",
     cure: "Mend what `reason` names.",

@@ -4,6 +4,7 @@ import type { TopologySpecification } from "@isthmus/strategies";
 import type { Clock, Logger } from "@isthmus/wire";
 import type { Operation } from "./policy/operation.ts";
 import type { TrunkOptions } from "./sites/options.ts";
+import type { TracingOptions } from "./tracing/options.ts";
 
 /** The bridge's node in one cluster. */
 export interface OwnClusterOptions {
@@ -200,7 +201,7 @@ export interface PolicyRule {
   readonly rate?: { readonly perSecond: number; readonly burst: number };
   /** Also log the signals that this rule allows. @default false */
   readonly audit?: boolean;
-  /** Let tokens of `seq_trace` cross with allowed signals. @default false */
+  /** Let tokens of `seq_trace` cross with allowed signals, and the labels of sampled calls. @default false */
   readonly trace?: boolean;
 }
 
@@ -252,6 +253,8 @@ export interface BridgeOptions {
   /** `log`: signals that the rules deny are forwarded and logged. @default "enforce" */
   readonly policyMode?: PolicyMode;
   readonly limits?: Partial<BridgeLimits>;
+  /** Makes spans of calls. @default none */
+  readonly tracing?: TracingOptions;
   readonly logger?: Logger;
   readonly clock?: Clock;
   /**
@@ -278,5 +281,7 @@ export interface TakeoverOptions {
 
 /** Options of {@link Bridge.reload}. Routes and rules that are missing are removed; all else stays as it is. */
 export type ReloadOptions = Pick<BridgeOptions, "routes" | "mirrors" | "groups" | "policy" | "policyMode"> & {
-  readonly [Key in "clusters" | "pairs" | "trunk" | "limits" | "stateFile"]?: BridgeOptions[Key] | undefined;
+  readonly [Key in "clusters" | "pairs" | "trunk" | "limits" | "stateFile" | "tracing"]?:
+    | BridgeOptions[Key]
+    | undefined;
 };

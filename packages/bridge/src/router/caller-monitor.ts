@@ -39,7 +39,7 @@ export function leaderOfLog(signal: Signal): Pid | undefined {
 }
 
 /** Reads a message that is a tuple, after its header; undefined for any other. */
-function readTuple<T>(
+export function readTuple<T>(
   { bytes, bodyStart, bodyEnd, atomRefs }: Signal,
   limits: ConstructorParameters<typeof TermReader>[0],
   read: (reader: TermReader, size: number) => T | undefined,
@@ -58,7 +58,7 @@ function readTuple<T>(
 }
 
 /** The reference in the tag of a call: `Ref` or `[alias|Ref]`. */
-function referenceOf(tag: Term | undefined): Reference | undefined {
+export function referenceOf(tag: Term | undefined): Reference | undefined {
   if (tag instanceof Reference) return tag;
   return tag instanceof ImproperList && tag.tail instanceof Reference ? tag.tail : undefined;
 }

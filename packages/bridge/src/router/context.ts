@@ -1,19 +1,35 @@
 import type { Connection } from "@isthmus/core";
+import type { Signal, TokenSource } from "@isthmus/core/channel";
 import type { TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
 import { type BridgeLimits, NODE_SHARE, OWN_SHARE } from "../options.ts";
 import type { Policy } from "../policy/policy.ts";
+import type { Outcome } from "../tracing/span.ts";
 import type { AuditLog } from "../traffic/audit.ts";
 import type { TrafficMeter } from "../traffic/meter.ts";
 import type { Cluster, Direction } from "./cluster.ts";
-import type { ConnectionState } from "./connection-state.ts";
+import type { ClusterMonitor, ConnectionState } from "./connection-state.ts";
 import { ANY_TARGET } from "./copied-term.ts";
+import type { Delivery } from "./delivery.ts";
+
+/** All that routers know of tracing. */
+export interface CallObserver {
+  /** The `seq_trace` token for an allowed message or spawn request, which is sent next. */
+  token(delivery: Delivery, target: Connection): TokenSource;
+  /** A signal is not forwarded. @param mfa its function, if the delivery does not have it */
+  failed(delivery: Delivery, outcome: Outcome, mfa?: string): void;
+  /** A monitor or spawn request ends without a word from its process. */
+  ended(relation: Pick<ClusterMonitor, "direction" | "ref">, outcome: Outcome): void;
+  /** A monitored process has ended, which is the answer of `erpc`. @param isMissing whether there was none */
+  down(monitor: ClusterMonitor, signal: Signal, isMissing: boolean): void;
+}
 
 /** State that all routers of a bridge share. */
 export interface RouterContext {
   readonly audit: AuditLog;
   readonly traffic: TrafficMeter;
+  readonly calls: CallObserver;
   policy: Policy;
   readonly cluster: (id: string) => Cluster;
   readonly states: Map<Connection, ConnectionState>;

@@ -50,6 +50,8 @@ export class Delivery {
   /** Whether the trace token is forwarded. */
   trace = false;
 
+  /** When a signal came that has waited for its node. */
+  since: number | undefined;
   /** The exit of a process whose link still waits for the other node. */
   exit: Signal | undefined;
 

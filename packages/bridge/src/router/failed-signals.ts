@@ -4,6 +4,7 @@ import { Pid, Reference } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
+import type { Outcome } from "../tracing/span.ts";
 import { callerMonitor } from "./caller-monitor.ts";
 import type { Cluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
@@ -23,14 +24,22 @@ export class FailedSignals {
     this.#monitors = monitors;
   }
 
-  /** Answers as a node does when the receiver does not exist. For a lost request or reply it ends the monitor of the waiting caller. */
-  answer(delivery: Delivery, reason: Reason): void {
+  /**
+   * Answers as a node does when the receiver does not exist. For a lost request or reply it ends the monitor of the waiting caller.
+   * @param outcome for the span of a call
+   */
+  answer(
+    delivery: Delivery,
+    reason: Reason,
+    outcome: Outcome = reason === NOPROC ? "denied" : reason.outcome,
+  ): void {
     const { source, signal, operation, to, isOneOfMany, isRpc } = delivery;
     if (reason === NOCONNECTION) {
       this.#cluster.counters.undeliverable++;
       this.#context.traffic.unreachable(delivery);
     }
     if (isOneOfMany) return;
+    this.#context.calls.failed(delivery, outcome);
     if (signal.kind !== SIGNAL.SEND) {
       answer(source, signal, reason);
       return;

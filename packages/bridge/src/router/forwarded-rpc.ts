@@ -6,6 +6,8 @@ import type { PolicyRule } from "../options.ts";
 import { type FunctionCall, rexCall, spawnedCall } from "../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
+import { outcomeOf } from "../tracing/call-signals.ts";
+import { spawnWithToken } from "../tracing/token.ts";
 import { callerMonitor } from "./caller-monitor.ts";
 import type { Cluster, Direction } from "./cluster.ts";
 import { type ConnectionState, endAll, type PendingSpawn } from "./connection-state.ts";
@@ -75,8 +77,10 @@ export class ForwardedRpc {
     delivery.direction = cluster.direction(context.cluster(rule.to![0]!));
     // such requests have no monitor that binds them to a node
     delivery.node = this.#choice(rule, delivery.direction.to).pick();
-    if (delivery.node === undefined) failed.answer(delivery, NOCONNECTION);
-    return delivery.node !== undefined;
+    if (delivery.node !== undefined) return true;
+    delivery.mfa = call!.mfa;
+    failed.answer(delivery, NOCONNECTION);
+    return false;
   }
 
   /** Whether a rule allows the function. The request must be copied for its node. */
@@ -84,16 +88,18 @@ export class ForwardedRpc {
     const { context, failed } = this.#parts;
     const { source, mirrored, body, direction, node } = delivery;
     const { policy } = direction;
+    delivery.trace = policy.trusted;
     if (mirrored !== undefined && policy.trusted) return true;
     const call = readCall(delivery);
     const decision = call && policy.rpc(call.mfa, source.peer.text, node!.text, call.operation);
     if (decision === undefined) return this.deny(delivery, call);
     delivery.operation = call!.operation;
     delivery.mfa = call!.mfa;
+    delivery.trace = decision.trace;
     const verdict = context.audit.apply(decision, body.out.length, body.found, delivery);
     if (verdict === VERDICT.ALLOWED) return true;
     if (isOverLimit(verdict)) failed.answer(delivery, SYSTEM_LIMIT);
-    else this.#parts.answer(delivery);
+    else this.#refuse(delivery, call);
     return false;
   }
 
@@ -112,8 +118,13 @@ export class ForwardedRpc {
       const record = { cluster: cluster.id, node: source.peer.text, operation, target };
       context.audit.deny({ ...record, ...context.policy.countDenied(record) }, "(rpc)");
     }
-    this.#parts.answer(delivery);
+    this.#refuse(delivery, call);
     return false;
+  }
+
+  #refuse(delivery: Delivery, call: FunctionCall | undefined): void {
+    this.#parts.context.calls.failed(delivery, "denied", call?.mfa);
+    this.#parts.answer(delivery);
   }
 
   /** Sends a request to the node that runs the function. */
@@ -139,6 +150,12 @@ export class ForwardedRpc {
     const flags = signal.flags & request.relations;
     const isLinked = (flags & LINKED) !== 0;
     const isMonitored = (flags & MONITORED) !== 0;
+    // without a monitor no answer comes
+    if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
+      context.calls.ended(
+        request,
+        started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
+      );
     if (requester.closeReason !== undefined) {
       // the caller's node is lost: the new process ends as if this had happened after the reply
       if (!belongsTo<Pid>(source, started)) return true;
@@ -157,6 +174,7 @@ export class ForwardedRpc {
         result = started;
       }
     } catch (error) {
+      context.calls.ended(request, "system_limit");
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
@@ -177,6 +195,7 @@ export class ForwardedRpc {
     const nodeOf = ({ source }: PendingSpawn) => source;
     endAll(spawns.values(), nodeOf, (request) => {
       this.#forget(request);
+      this.#parts.context.calls.ended(request, "noconnection");
       const { source, watcher, ref } = request;
       if (source.closeReason === undefined) source.signals.spawnReply(ref, watcher, 0, NOCONNECTION.atom);
     });
@@ -186,7 +205,8 @@ export class ForwardedRpc {
     countRelation(this.#parts.context, direction.from, source, -1);
   }
 
-  #spawn({ source, signal, direction, body, mirrored }: Delivery, target: Connection): void {
+  #spawn(delivery: Delivery, target: Connection): void {
+    const { source, signal, direction, body, mirrored } = delivery;
     const { context } = this.#parts;
     const { translator, policy } = direction;
     const ref = signal.ref!;
@@ -206,7 +226,10 @@ export class ForwardedRpc {
       : new TermBody().of(asked.filter((option) => option === LINK || option === MONITOR));
     const called = { module, function: signal.function!, arity: signal.arity };
     const leader = this.#groupLeader(direction, target, signal.groupLeader);
-    target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body);
+    const token = context.calls.token(delivery, target);
+    if (token === undefined)
+      target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body);
+    else spawnWithToken(target.signals, token, refThere, watcherThere, leader, called, options, body);
     const relations = (hasOption(asked, LINK) ? LINKED : 0) | (hasOption(asked, MONITOR) ? MONITORED : 0);
     const key = referenceNumbers(refThere);
     const before = spawns.get(key);
@@ -224,7 +247,8 @@ export class ForwardedRpc {
     body.out.pid(leader);
     // the caller monitors `rex` of the bridge; the bridge monitors that of the node
     this.#parts.monitors.monitor(delivery, target, callerMonitor(signal, OPERATION.CALL));
-    target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body);
+    const token = this.#parts.context.calls.token(delivery, target);
+    target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
   }
 
   #choice(rule: PolicyRule, to: Cluster): NodeChoice {

@@ -1,5 +1,5 @@
 import type { Connection } from "@isthmus/core";
-import type { Signal, TermBody } from "@isthmus/core/channel";
+import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Direction } from "./cluster.ts";
@@ -59,8 +59,10 @@ export class ClusterMonitors {
     const state = this.#context.states.get(source);
     const key = referenceNumbers(ref);
     const monitor = state?.watching.get(key);
-    if (monitor !== undefined) this.end(monitor);
-    return monitor !== undefined || state?.waiting.delete(key) === true;
+    if (monitor === undefined) return state?.waiting.delete(key) === true;
+    this.#context.calls.ended(monitor, "timeout");
+    this.end(monitor);
+    return true;
   }
 
   /** Removes a monitor, also on the target's node. */
@@ -84,7 +86,7 @@ export class ClusterMonitors {
   }
 
   /** Sends DOWN to a caller whose reply, from the node of `target`, was not delivered. */
-  failAnswered(target: Connection, refThere: Reference, reason: TermBody): void {
+  failAnswered(target: Connection, refThere: Reference, reason: Reason): void {
     const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(refThere));
     if (monitor !== undefined) this.#fail(monitor, reason);
   }
@@ -93,7 +95,9 @@ export class ClusterMonitors {
   take(target: Connection, signal: Signal): ClusterMonitor | undefined {
     const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(signal.ref!));
     if (monitor === undefined) return undefined;
-    if (this.#context.traffic.down(monitor, signal)) {
+    const isMissing = this.#context.traffic.down(monitor, signal);
+    this.#context.calls.down(monitor, signal, isMissing);
+    if (isMissing) {
       monitor.direction.from.counters.undeliverable++;
       monitor.route?.registered?.missing(target);
     }
@@ -134,8 +138,9 @@ export class ClusterMonitors {
     );
   }
 
-  #fail(monitor: ClusterMonitor, reason: TermBody): void {
+  #fail(monitor: ClusterMonitor, reason: Reason): void {
     if (monitor.key === undefined || monitor.link !== undefined) return;
+    this.#context.calls.ended(monitor, reason.outcome);
     this.end(monitor);
     const { source, address, watcher, ref } = monitor;
     if (source.closeReason === undefined)

@@ -1,12 +1,16 @@
 import { TermBody } from "@isthmus/core/channel";
 import { type Atom, atom } from "@isthmus/etf";
+import type { Outcome } from "../tracing/span.ts";
 
 /** An exit reason that the bridge makes itself. */
 export class Reason extends TermBody {
   readonly atom: Atom;
+  /** Of a call that ends with it. */
+  readonly outcome: Outcome;
 
-  constructor(name: string) {
+  constructor(name: Outcome) {
     super();
+    this.outcome = name;
     this.atom = atom(name);
     this.of(this.atom);
   }

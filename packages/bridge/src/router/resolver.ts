@@ -74,7 +74,7 @@ export class Resolver {
     const there = delivery.direction.to;
     // processes of the bridge itself cannot be reached from another cluster
     if (own.node !== there.self && !there.mirrors.has(own.node)) return "found";
-    failed.answer(delivery, NOPROC);
+    failed.answer(delivery, NOPROC, "noproc");
     return "done";
   }
 

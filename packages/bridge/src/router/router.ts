@@ -33,6 +33,7 @@
 //
 // Mirrors (`../mirror`) are further nodes of the bridge: a signal to a mirror goes to the mirrored node. Groups (`../groups`)
 // intercept messages to some of our own processes, and forward them to many. A cluster of another site is a cluster like any other.
+// Tracing (`../tracing`) chooses the `seq_trace` token of what is forwarded, and learns how calls end.
 
 import type { Connection, SignalRouter } from "@isthmus/core";
 import { LONG_TERM_BYTES, SIGNAL, type Signal, type SignalKind } from "@isthmus/core/channel";
@@ -48,7 +49,6 @@ import { BARRIER } from "./barriers.ts";
 import { Cluster, type MirroredNode } from "./cluster.ts";
 import { ConnectionState, relationKey } from "./connection-state.ts";
 import { chargeNames, type RouterContext } from "./context.ts";
-import type { CopiedTerm } from "./copied-term.ts";
 import { belongsTo, Delivery, isLate } from "./delivery.ts";
 import type { ClusterRoute } from "./exports.ts";
 import { FailedSignals } from "./failed-signals.ts";
@@ -280,7 +280,7 @@ export class Router extends Cluster implements SignalRouter {
       ? kind === SIGNAL.SEND || sender.node.text === target.localName
       : from === undefined;
     if (!canSend || !(to instanceof Atom || target.hasCreation(to.creation))) {
-      this.#failed.answer(delivery, NOPROC);
+      this.#failed.answer(delivery, NOPROC, "noproc");
       return false;
     }
     if (to instanceof Atom) {
@@ -291,7 +291,7 @@ export class Router extends Cluster implements SignalRouter {
     if (priority && target.signals.priorities)
       target.signals.sendPriority(sender!, to, body, kind === SIGNAL.EXIT2);
     else if (kind === SIGNAL.SEND) {
-      const token = this.#token(delivery, target);
+      const token = this.#context.calls.token(delivery, target);
       if (to instanceof Pid) target.signals.send(sender ?? translator.unknownSender(source), to, body, token);
       else if (to instanceof Atom) target.signals.sendName(sender!, to, body, token);
       else target.signals.sendAlias(sender!, to, body, token);
@@ -312,6 +312,7 @@ export class Router extends Cluster implements SignalRouter {
   #wait(delivery: Delivery): void {
     this.#pending.check(delivery);
     const kept = delivery.keep();
+    kept.since ??= this.#context.clock.now();
     const { source, signal, route, node } = kept;
     const waiting = this.#context.states.get(source)?.waiting;
     const key = relationKey(kept);
@@ -347,14 +348,6 @@ export class Router extends Cluster implements SignalRouter {
     } catch (error) {
       this.#failed.denyAfter(error, delivery);
     }
-  }
-
-  /** The copied trace token, if a rule allows it. */
-  #token({ source, signal, direction, trace }: Delivery, target: Connection): CopiedTerm | undefined {
-    if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels))
-      return undefined;
-    const decodes = chargeNames(this.#context, direction, source, target);
-    return direction.token.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
   }
 
   /**

@@ -1,0 +1,99 @@
+// What the signals of a call say about it.
+
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
+import { Atom, atom, ImproperList, Pid, Reference, TermReader, Tuple } from "@isthmus/etf";
+import { writtenName } from "@isthmus/wire";
+import { TAG } from "../policy/canonical-term.ts";
+import { spawnedCall } from "../policy/classify.ts";
+import { OPERATION, OPERATIONS } from "../policy/operation.ts";
+import { readTuple, referenceOf } from "../router/caller-monitor.ts";
+import { belongsTo, type Delivery } from "../router/delivery.ts";
+import { UNNAMED } from "../traffic/traffic.ts";
+import type { CallFacts, Outcome } from "./span.ts";
+import { unlessMalformed } from "./token.ts";
+
+const GEN_CALL = atom("$gen_call");
+const SYSTEM = atom("system");
+const ALIAS = atom("alias");
+const ERPC = atom("erpc");
+const EXECUTE_CALL = atom("execute_call");
+const HEAD = { maxElements: 16, maxDepth: 4 };
+/** Exit reasons that say why there was no answer. All others belong to the application, and no span shows them. */
+const REASONS: readonly string[] = ["noproc", "noconnection", "system_limit", "refused"];
+const EXCEPTIONS: readonly string[] = ["error", "throw", "exit"];
+const reader = new TermReader(HEAD);
+
+/** Whether a signal may be a request, without a look at its body: with full trust the operation is not known. */
+export function mayBeRequest({ operation, to }: Delivery): boolean {
+  if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
+    return false;
+  return !(to instanceof Reference);
+}
+
+/** The reference by which the answer to a call of `gen` or `erpc` comes; undefined for any other signal. */
+export function requestReference({ source, signal }: Delivery): Reference | undefined {
+  if (!belongsTo<Pid>(source, signal.from)) return undefined;
+  const isErpc = signal.module === ERPC && signal.function === EXECUTE_CALL && signal.arity === 4;
+  const ref = signal.kind === SIGNAL.SPAWN_REQUEST ? (isErpc ? signal.ref : undefined) : tagOf(signal);
+  return belongsTo(source, ref) ? ref : undefined;
+}
+
+/** `{'$gen_call', {Pid, Tag}, Request}`; `sys` has `system` there, and `gen_event` a pid. */
+function tagOf(signal: Signal): Reference | undefined {
+  if (signal.kind !== SIGNAL.SEND) return undefined;
+  return readTuple(signal, HEAD, (terms, size) => {
+    const first = size === 3 ? terms.term() : undefined;
+    const from = first === GEN_CALL || first === SYSTEM || first instanceof Pid ? terms.term() : undefined;
+    return from instanceof Tuple ? referenceOf(from.elements[1]) : undefined;
+  });
+}
+
+/** Whether a message is `{[alias|Ref], Answer}`, which only `gen:reply` sends. */
+export function isGenAnswer(signal: Signal): boolean {
+  const tag = readTuple(signal, HEAD, (terms, size) => (size === 2 ? terms.term() : undefined));
+  return tag instanceof ImproperList && tag.elements[0] === ALIAS;
+}
+
+/** @param mfa the function of a request that is not forwarded, if it is known */
+export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts {
+  const { cluster, source, signal, resolved, to, node, operation } = delivery;
+  const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
+  // of a function at another site, or a name there, only its bridge knows the node
+  const toNode = to instanceof Pid ? (resolved?.to.nodeOf(to) ?? node) : node;
+  return {
+    from: cluster.id,
+    fromNode: (cluster.nodeOf(signal.from as Pid) ?? source.peer).text,
+    to: resolved?.to.id,
+    toNode: toNode?.text,
+    name: isRpc ? (mfa ?? UNNAMED.rpc) : to instanceof Atom ? writtenName(to.text) : UNNAMED.pid,
+    operation: isRpc ? "rpc" : (OPERATIONS[operation] ?? "call"),
+    bytes: sizeOf(signal) + signal.missingBytes,
+  };
+}
+
+/** The function of a request that is forwarded. With full trust no rule has read it. */
+export function functionOf({ signal, body, mfa }: Delivery): string | undefined {
+  if (mfa !== undefined || signal.kind !== SIGNAL.SPAWN_REQUEST) return mfa;
+  return spawnedCall(body.out, ERPC, EXECUTE_CALL, signal.arity)?.mfa;
+}
+
+export function sizeOf({ bodyStart, bodyEnd }: Signal): number {
+  return Math.max(0, bodyEnd - bodyStart);
+}
+
+/** The outcome of a call that ends with this reason. */
+export function outcomeOf(reason: Atom): Outcome {
+  return REASONS.includes(reason.text) ? (reason.text as Outcome) : "exit";
+}
+
+/** The outcome of a call that ends with DOWN. The process of `erpc` exits with `{Ref, return | error | throw | exit, ...}`. */
+export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, isSpawn: boolean): Outcome {
+  const outcome = unlessMalformed(() => {
+    reader.reset(bytes, bodyStart, bodyEnd, atomRefs);
+    if (!isSpawn || bytes[bodyStart] !== TAG.TUPLE) return outcomeOf(reader.atom());
+    if (reader.tupleHeader() < 3 || !(reader.term() instanceof Reference)) return undefined;
+    const { text } = reader.atom();
+    return text === "return" ? "ok" : EXCEPTIONS.includes(text) ? (text as Outcome) : undefined;
+  });
+  return outcome ?? "exit";
+}

@@ -1,0 +1,231 @@
+// The seam between the router and tracing.
+//
+// The router asks `token` for the token of each message and spawn request that it forwards, and reports how calls fail and how
+// monitors end. A call is remembered only if it is sampled or its caller has a token, by the reference that its answer has. For all
+// other signals each method ends after a few comparisons.
+
+import type { Connection } from "@isthmus/core";
+import { SIGNAL, type Signal, type TokenSource } from "@isthmus/core/channel";
+import { type Atom, Pid, Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
+import type { Timer } from "@isthmus/wire";
+import { OPERATION } from "../policy/operation.ts";
+import { callerMonitor } from "../router/caller-monitor.ts";
+import type { Cluster } from "../router/cluster.ts";
+import type { ClusterMonitor } from "../router/connection-state.ts";
+import type { CallObserver, RouterContext } from "../router/context.ts";
+import type { Delivery } from "../router/delivery.ts";
+import {
+  factsOf,
+  functionOf,
+  isGenAnswer,
+  mayBeRequest,
+  outcomeOfDown,
+  requestReference,
+  sizeOf,
+} from "./call-signals.ts";
+import type { Outcome, Span } from "./span.ts";
+import { copyToken, KeptToken, type Label, labelToken, readLabel } from "./token.ts";
+import type { Sender, Tracer } from "./tracer.ts";
+
+/** A call without an answer yet. */
+interface OpenCall {
+  /** The caller's cluster, the caller, and the reference there. */
+  readonly cluster: Cluster;
+  readonly caller: Pid;
+  readonly ref: Reference;
+  readonly isSpawn: boolean;
+  readonly span: Span | undefined;
+  /** The caller's own token, and whether the receiver got it. */
+  readonly token: KeptToken | undefined;
+  readonly hasCrossed: boolean;
+  /** Set for a caller without a monitor, whose end the bridge would not notice. */
+  timer: Timer | undefined;
+}
+
+/**
+ * A bridge that samples says so to the next one with this label, on an unsampled call when it has sent no label for
+ * {@link SAY_MS}. A label on every call would cost more than sampling does; without any, both bridges would sample.
+ */
+const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
+const SAY_MS = 1000;
+const HEARD_MS = 5000;
+const UNMONITORED_MS = 30_000;
+const SLOTS = 4096;
+
+/** Follows calls to their ends: for their spans, and to give callers their tokens back. */
+export class Calls implements CallObserver {
+  readonly #context: () => RouterContext;
+  readonly #tracer: Tracer;
+  readonly #open = new Map<Cluster, Map<string, OpenCall>>();
+  #size = 0;
+  /** Numbers of open calls by a few bits of their references and callers: most answers need no key and no lookup. */
+  readonly #slots = new Uint32Array(SLOTS);
+  /** When the last label was sent to another bridge, and when one came from it. */
+  readonly #said = new WeakMap<Connection, number>();
+  readonly #heard = new WeakMap<Connection, number>();
+  /** The last monitor of a missing process: its DOWN may come before the request. */
+  #missing: Reference | undefined;
+
+  constructor(context: () => RouterContext, tracer: Tracer) {
+    this.#context = context;
+    this.#tracer = tracer;
+  }
+
+  token(delivery: Delivery, target: Connection): TokenSource {
+    const { signal, to, operation, isOneOfMany } = delivery;
+    const hasToken = signal.tokenEnd > 0;
+    if (!hasToken && this.#size === 0 && !this.#tracer.isOn) return undefined;
+    const answered = this.#size > 0 && !isOneOfMany ? this.#answered(delivery) : undefined;
+    const token = answered && this.#answer(answered, delivery, target);
+    const { otherWork } = this.#tracer;
+    if (answered !== undefined || to instanceof Reference || operation === OPERATION.REPLY) {
+      if (signal.from instanceof Pid) otherWork.answered(signal.from);
+    } else otherWork.received(to);
+    if (answered !== undefined) return token;
+    if (!isOneOfMany && mayBeRequest(delivery)) return this.#request(delivery, target);
+    // the answer to a caller that has sent no token
+    if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
+    return copyToken(this.#context(), delivery, target);
+  }
+
+  failed(delivery: Delivery, outcome: Outcome, mfa = delivery.mfa): void {
+    if ((this.#size === 0 && !this.#tracer.isOn) || !mayBeRequest(delivery)) return;
+    const ref = requestReference(delivery);
+    if (ref === undefined) return;
+    const open = this.#find(delivery.cluster, ref);
+    if (open !== undefined) this.#end(open, outcome);
+    if (open !== undefined || !this.#tracer.isOn) return;
+    const label = this.#counted(delivery, readLabel(delivery.signal));
+    if (this.#isSampled(delivery, label)) this.#tracer.end(this.#start(delivery, label, mfa), outcome);
+  }
+
+  ended({ direction, ref }: Pick<ClusterMonitor, "direction" | "ref">, outcome: Outcome): void {
+    const call = this.#find(direction.from, ref);
+    if (call !== undefined) this.#end(call, outcome);
+  }
+
+  down({ direction, ref, to }: ClusterMonitor, signal: Signal, isMissing: boolean): void {
+    if (isMissing) this.#missing = ref;
+    const call = this.#find(direction.from, ref);
+    if (call === undefined) return;
+    const outcome = outcomeOfDown(signal, call.isSpawn);
+    if (call.isSpawn) this.#end(call, outcome, sizeOf(signal), { cluster: direction.to, pid: to as Pid });
+    else this.#end(call, outcome);
+  }
+
+  /** Ends the calls that are left when the bridge stops. */
+  close(): void {
+    for (const calls of this.#open.values())
+      for (const call of calls.values()) this.#end(call, "noconnection");
+  }
+
+  #request(delivery: Delivery, target: Connection): TokenSource {
+    const { signal, direction, trace } = delivery;
+    const { isOn } = this.#tracer;
+    const context = this.#context();
+    const hasToken = signal.tokenEnd > 0;
+    const isDrawn = !hasToken && isOn && this.#isSampled(delivery, undefined);
+    const toBridge = isOn && direction.to.isRemote;
+    const isDue = toBridge && context.clock.now() - (this.#said.get(target) ?? -SAY_MS) >= SAY_MS;
+    if (!hasToken && !isDrawn && !isDue) return undefined;
+    const ref = requestReference(delivery);
+    const found = readLabel(signal);
+    const isWord = found?.spanId === SAMPLED_HERE.spanId;
+    const copy = isWord ? undefined : copyToken(context, delivery, target);
+    if (ref === undefined || !this.#hasRoom(delivery.cluster, ref)) return copy;
+    const label = isOn ? this.#counted(delivery, found) : undefined;
+    const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
+    // the token of an application is never replaced
+    const mayLabel = isOn && (copy === undefined || found !== undefined) && target.signals.traceLabels;
+    const server = signal.kind === SIGNAL.SEND ? (delivery.to as Atom | Pid) : undefined;
+    const span = isSampled ? this.#start(delivery, label, functionOf(delivery), server) : undefined;
+    const token = isWord ? undefined : KeptToken.of(signal);
+    if (span !== undefined || token !== undefined)
+      this.#add(delivery, { ref, span, token, hasCrossed: copy !== undefined && !mayLabel });
+    if (!mayLabel) return copy;
+    if (!(trace || toBridge)) return undefined;
+    const next = span ?? (label?.isDeliberate && !isWord ? label : isDue ? SAMPLED_HERE : undefined);
+    if (next !== undefined && toBridge) this.#said.set(target, context.clock.now());
+    return next && labelToken(delivery, next, isSampled);
+  }
+
+  /** The label of a request, unless it comes from a node under a rule without `trace`. */
+  #counted({ cluster, source, trace }: Delivery, label: Label | undefined): Label | undefined {
+    if (!cluster.isRemote) return trace ? label : undefined;
+    if (label?.isDeliberate) this.#heard.set(source, this.#context().clock.now());
+    return label;
+  }
+
+  #isSampled({ cluster, source }: Delivery, label: Label | undefined): boolean {
+    if (label !== undefined && this.#tracer.follows(label)) return label.isSampled;
+    if (!this.#tracer.draws()) return false;
+    const heard = cluster.isRemote ? this.#heard.get(source) : undefined;
+    return heard === undefined || this.#context().clock.now() - heard > HEARD_MS;
+  }
+
+  #start(delivery: Delivery, label: Label | undefined, mfa: string | undefined, server?: Atom | Pid): Span {
+    const { cluster, signal, since = this.#context().clock.now() } = delivery;
+    return this.#tracer.start(
+      factsOf(delivery, mfa),
+      { cluster, pid: signal.from as Pid },
+      label,
+      since,
+      server,
+    );
+  }
+
+  /** The open call that a message answers: by its alias, or as `{Ref, Answer}` to the caller. */
+  #answered({ signal, direction, to, operation }: Delivery): OpenCall | undefined {
+    if (to instanceof Reference) return this.#find(direction.to, to);
+    if (!(to instanceof Pid) || this.#slots[to.id % SLOTS] === 0) return undefined;
+    const tag =
+      operation === OPERATION.REPLY || operation < 0 ? callerMonitor(signal, OPERATION.REPLY) : undefined;
+    return tag && this.#find(direction.to, direction.translator.reference(tag));
+  }
+
+  #answer(call: OpenCall, delivery: Delivery, target: Connection): TokenSource {
+    const { cluster, signal } = delivery;
+    // if the caller's token has come back, its serial has advanced
+    const copy = call.hasCrossed ? copyToken(this.#context(), delivery, target) : undefined;
+    const answerer = signal.from instanceof Pid ? { cluster, pid: signal.from } : undefined;
+    this.#end(call, "ok", sizeOf(signal), answerer);
+    return copy !== undefined && call.token?.isContinuedBy(copy) ? copy : call.token;
+  }
+
+  #hasRoom(cluster: Cluster, ref: Reference): boolean {
+    const size = this.#open.get(cluster)?.size ?? 0;
+    return size < this.#context().limits.maxRelations && this.#find(cluster, ref) === undefined;
+  }
+
+  #add(delivery: Delivery, known: Pick<OpenCall, "ref" | "span" | "token" | "hasCrossed">): void {
+    const { cluster, source, signal } = delivery;
+    const { states, clock } = this.#context();
+    const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;
+    const call: OpenCall = { ...known, cluster, caller: signal.from as Pid, isSpawn, timer: undefined };
+    const key = referenceNumbers(call.ref);
+    this.#open.set(cluster, (this.#open.get(cluster) ?? new Map()).set(key, call));
+    this.#count(call, 1);
+    if (isSpawn || states.get(source)?.watching.has(key)) return;
+    if (this.#missing && referenceNumbers(this.#missing) === key) this.#end(call, "noproc");
+    else call.timer = clock.after(UNMONITORED_MS, () => this.#end(call, "unanswered"));
+  }
+
+  #find(cluster: Cluster, ref: Reference): OpenCall | undefined {
+    if (this.#size === 0 || this.#slots[ref.words[0]! % SLOTS] === 0) return undefined;
+    return this.#open.get(cluster)?.get(referenceNumbers(ref));
+  }
+
+  #end(call: OpenCall, outcome: Outcome, answerBytes?: number, answerer?: Sender): void {
+    this.#open.get(call.cluster)!.delete(referenceNumbers(call.ref));
+    this.#count(call, -1);
+    call.timer?.cancel();
+    if (call.span !== undefined) this.#tracer.end(call.span, outcome, answerBytes, answerer);
+  }
+
+  #count({ ref, caller }: OpenCall, change: 1 | -1): void {
+    this.#size += change;
+    this.#slots[(ref.words[0] ?? 0) % SLOTS]! += change;
+    this.#slots[caller.id % SLOTS]! += change;
+  }
+}

@@ -1,0 +1,71 @@
+import type { CallFacts, Outcome, Span } from "./span.ts";
+
+/** One call of a {@link SlowCall}. */
+export interface CallPart extends CallFacts {
+  /** 0 for the call itself, 1 for the calls that its server made, and so on. */
+  readonly depth: number;
+  /** Milliseconds from the start of the first part to that of this one. */
+  readonly afterMs: number;
+  readonly ms: number;
+  readonly outcome: Outcome;
+}
+
+/** A sampled call that took long. */
+export interface SlowCall {
+  readonly traceId: string;
+  /** Its start, in milliseconds since 1970. */
+  readonly time: number;
+  /** The call, then the calls under it that crossed this bridge, each before its own parts. */
+  readonly parts: readonly CallPart[];
+}
+
+const MINUTE_MS = 60_000;
+const MINUTES = 5;
+const MAX_CALLS = 10;
+/** Of one call. */
+export const MAX_PARTS = 24;
+
+/** The slowest calls of the last five minutes. */
+export class Slowest {
+  /** By the minute of their end, the slowest first. */
+  readonly #byMinute = new Map<number, Span[]>();
+
+  add(span: Span, now: number): void {
+    const minute = Math.floor(now / MINUTE_MS);
+    let spans = this.#byMinute.get(minute);
+    if (spans === undefined) {
+      this.#expire(now);
+      spans = [];
+      this.#byMinute.set(minute, spans);
+    }
+    if (spans.length === MAX_CALLS && span.ms <= spans.at(-1)!.ms) return;
+    spans.push(span);
+    spans.sort(slowestFirst).splice(MAX_CALLS);
+  }
+
+  status(now: number): SlowCall[] {
+    this.#expire(now);
+    const spans = [...this.#byMinute.values()].flat().sort(slowestFirst).slice(0, MAX_CALLS);
+    return spans.map((span) => ({ traceId: span.traceId, time: span.time, parts: partsOf(span) }));
+  }
+
+  #expire(now: number): void {
+    for (const minute of this.#byMinute.keys())
+      if (minute < Math.floor(now / MINUTE_MS) - MINUTES) this.#byMinute.delete(minute);
+  }
+}
+
+function slowestFirst(one: Span, other: Span): number {
+  return other.ms - one.ms;
+}
+
+function partsOf(root: Span): CallPart[] {
+  const found: CallPart[] = [];
+  const add = ({ call, since, ms, outcome, parts }: Span, depth: number): void => {
+    if (outcome === undefined || found.length === MAX_PARTS) return;
+    found.push({ ...call, depth, afterMs: since - root.since, ms, outcome });
+    for (const part of parts) add(part, depth + 1);
+  };
+  add(root, 0);
+  return found;
+}

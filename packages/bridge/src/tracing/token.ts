@@ -1,0 +1,151 @@
+// The `seq_trace` token of a signal is `{Flags, Label, Serial, From, PreviousSerial}`. A process takes over the token of each message
+// that it receives, and sends it with all that it sends next. Our label is `{isthmus, Traceparent}`.
+
+import type { Connection } from "@isthmus/core";
+import { type BodySource, OP, SIGNAL, type Signal, type SignalWriter, TermBody } from "@isthmus/core/channel";
+import { atom, type Pid, TermReader, tuple } from "@isthmus/etf";
+import { isIsthmusError } from "@isthmus/wire";
+import { TAG } from "../policy/canonical-term.ts";
+import { chargeNames, type RouterContext } from "../router/context.ts";
+import { ANY_TARGET, CopiedTerm } from "../router/copied-term.ts";
+import type { Delivery } from "../router/delivery.ts";
+import type { SpanContext } from "./span.ts";
+
+/** What a token with our label says. */
+export interface Label extends SpanContext {
+  readonly isSampled: boolean;
+  /**
+   * Whether the sender has set it for this signal: `Serial` is 1 and `PreviousSerial` 0. A process that has received or inherited a
+   * token sends it with a higher serial, also after it has saved and restored it.
+   */
+  readonly isDeliberate: boolean;
+  /** A BEAM multiplies them by 16 with each spawn, so they may be long or negative. */
+  readonly serial: number | bigint;
+  readonly previousSerial: number | bigint;
+}
+
+/** The serial of a deliberate token. */
+export const FIRST_SERIAL = 1;
+/** A longer token is not kept for the answer, and is not ours. */
+const MAX_TOKEN_BYTES = 1024;
+const ISTHMUS = atom("isthmus");
+/** Of W3C Trace Context: later versions may have more fields, and no id is 0. */
+const TRACEPARENT =
+  /^(?!ff|00.{53}.)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(?:-|$)/;
+
+const reader = new TermReader({ maxElements: MAX_TOKEN_BYTES });
+const unchanged = CopiedTerm.unchanged();
+
+/** The label of a signal; undefined without a token, and for that of an application. */
+export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signal): Label | undefined {
+  if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
+  return unlessMalformed(() => {
+    reader.reset(bytes, tokenStart, tokenEnd, atomRefs);
+    reader.tupleHeader();
+    reader.skip();
+    if (bytes[reader.offset] !== TAG.TUPLE || reader.tupleHeader() !== 2 || reader.term() !== ISTHMUS)
+      return undefined;
+    const text = reader.term();
+    const found = text instanceof Uint8Array && TRACEPARENT.exec(Buffer.from(text).toString("latin1"));
+    if (!found) return undefined;
+    const serial = reader.integer();
+    reader.skip();
+    const previousSerial = reader.integer();
+    const isSampled = (Number.parseInt(found[3]!, 16) & 1) === 1;
+    // a BEAM counts a spawn request twice
+    const isFirst = serial === FIRST_SERIAL || (serial === 2 && kind === SIGNAL.SPAWN_REQUEST);
+    const isDeliberate = isFirst && previousSerial === 0;
+    return { traceId: found[1]!, spanId: found[2]!, isSampled, isDeliberate, serial, previousSerial };
+  });
+}
+
+/** A deliberate token with our label, for the receiver of a call. Its flags are 0, so no tracer of `seq_trace` sees it. */
+export function labelToken(
+  { direction, signal }: Delivery,
+  span: SpanContext,
+  isSampled: boolean,
+): BodySource {
+  const label = tuple(ISTHMUS, Buffer.from(`00-${span.traceId}-${span.spanId}-0${Number(isSampled)}`));
+  return new TermBody().of(tuple(0, label, FIRST_SERIAL, direction.translator.pid(signal.from as Pid), 0));
+}
+
+/** The token of a signal for its receiver, if a rule allows it. */
+export function copyToken(
+  context: RouterContext,
+  delivery: Delivery,
+  target: Connection,
+): CopiedTerm | undefined {
+  const { source, signal, direction, trace } = delivery;
+  if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels)) return undefined;
+  const decodes = chargeNames(context, direction, source, target);
+  // the options of a spawn use the copy of the direction
+  const copy = signal.optionsEnd > 0 ? new CopiedTerm(direction.translator) : direction.token;
+  return copy.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
+}
+
+/** The token of a caller, as its own node knows it. */
+export class KeptToken implements BodySource {
+  readonly #bytes: Buffer;
+
+  private constructor(bytes: Buffer) {
+    this.#bytes = bytes;
+  }
+
+  /** @returns undefined without a token, and for one that is too long */
+  static of(signal: Signal): KeptToken | undefined {
+    const { tokenStart, tokenEnd } = signal;
+    if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
+    const copy = unlessMalformed(() => unchanged.copyInFull(signal, tokenStart, tokenEnd, ANY_TARGET));
+    // atoms of the cache are written out now
+    const bytes = copy && bytesOf(copy);
+    return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
+  }
+
+  /** Whether `copy` has the same flags and label. */
+  isContinuedBy(copy: CopiedTerm): boolean {
+    if (copy.out.length > 2 * MAX_TOKEN_BYTES) return false;
+    reader.reset(this.#bytes, 0, this.#bytes.length, undefined);
+    reader.tupleHeader();
+    reader.skip();
+    reader.skip();
+    return this.#bytes.subarray(0, reader.offset).equals(bytesOf(copy).subarray(0, reader.offset));
+  }
+
+  writeTo(out: Parameters<BodySource["writeTo"]>[0]): void {
+    out.copy(this.#bytes, 0, this.#bytes.length);
+  }
+}
+
+/** {@link SignalWriter.spawnRequest} with a token, which the new process gets. */
+export function spawnWithToken(
+  { frames }: SignalWriter,
+  token: BodySource,
+  ...[ref, from, groupLeader, mfa, options, args]: Parameters<SignalWriter["spawnRequest"]>
+): void {
+  const { out } = frames;
+  try {
+    frames.begin(OP.SPAWN_REQUEST_TT, 7, from, args);
+    for (const term of [ref, from, groupLeader, tuple(mfa.module, mfa.function, mfa.arity)]) out.term(term);
+    options.writeTo(out);
+    token.writeTo(out);
+    frames.body(args);
+  } catch (error) {
+    frames.abandon();
+    throw error;
+  }
+  frames.end();
+}
+
+function bytesOf({ out }: CopiedTerm): Buffer {
+  return out.bytes.subarray(out.indexOf(0), out.position);
+}
+
+/** What cannot be read is the application's own matter: it must not deny a signal. */
+export function unlessMalformed<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isIsthmusError(error)) return undefined;
+    throw error;
+  }
+}

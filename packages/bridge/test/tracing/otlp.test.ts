@@ -1,0 +1,93 @@
+import { silentLogger } from "@isthmus/wire";
+import { expect, it } from "vitest";
+import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { OtlpExporter } from "../../src/tracing/otlp.ts";
+import { startCollector } from "./collector.ts";
+
+const call = { from: "a", fromNode: "a@a", to: "b", toNode: "b@b", name: "n", operation: "call", bytes: 1 };
+const span = { traceId: "1".repeat(32), spanId: "2".repeat(16), call, time: 1.7e12, ms: 1, outcome: "ok" };
+
+function setUp(url: string) {
+  const clock = new FakeClock();
+  const log: unknown[] = [];
+  const record = (fields, message) => void log.push({ message, ...fields });
+  const exporter = new OtlpExporter({ ...silentLogger, info: record, warn: record }, clock);
+  exporter.configure({ url: `${url}?key=hush`, headers: { key: "hush" }, timeoutMs: 3_600_000 });
+  let added = 0;
+  const add = (count: number) => {
+    added += count;
+    for (let i = 0; i < count; i++) exporter.add(span as never);
+  };
+  const counted = (ms: number) => {
+    clock.advance(ms);
+    const { exported, lost } = exporter.status();
+    return exported + lost.queue_full + lost.unreachable + lost.refused;
+  };
+  /** Lets time pass until every span is counted. */
+  const settle = async (ms = 1000) => {
+    await expect.poll(() => counted(ms), { interval: 5 }).toBe(added);
+    return exporter.status();
+  };
+  return { exporter, clock, log, add, settle };
+}
+
+it("sends in batches, and counts what does not fit into its queue", async () => {
+  await using collector = await startCollector();
+  const { add, settle } = setUp(collector.url);
+  add(8200);
+  expect(await settle()).toMatchObject({ exported: 8192, lost: { queue_full: 8 } });
+  expect([collector.requests.length, collector.spans.length]).toEqual([16, 8192]);
+});
+
+it.each([
+  [503, "{}", 2, { unreachable: 3 }],
+  [401, "hush", 1, { refused: 3 }],
+  [307, "", 1, { refused: 3 }],
+  [200, '{"partialSuccess":{"rejectedSpans":"2","errorMessage":"hush"}}', 1, { refused: 2 }],
+])(
+  "counts the spans that are lost with status %i, and logs that once",
+  async (status, body, attempts, lost) => {
+    await using collector = await startCollector();
+    const { add, settle, log } = setUp(collector.url);
+    collector.intercept = (response) => response.writeHead(status, { location: collector.url }).end(body);
+    add(3);
+    expect(await settle()).toMatchObject({ lost, problem: expect.any(String) });
+    expect(collector.requests).toHaveLength(attempts);
+    add(3);
+    await settle();
+    collector.intercept = undefined;
+    add(1);
+    expect((await settle()).problem).toBeUndefined();
+    expect(log).toMatchObject([{ message: "spans lost" }, { message: "spans exported again" }]);
+    expect(JSON.stringify(log)).not.toContain("hush");
+  },
+);
+
+it("loses nothing when the collector asks for another attempt", async () => {
+  await using collector = await startCollector();
+  const { add, settle } = setUp(collector.url);
+  collector.intercept = (response) =>
+    collector.requests.length === 1 && response.writeHead(429, { "retry-after": "3" }).end();
+  add(3);
+  expect(await settle()).toMatchObject({ exported: 3, problem: undefined });
+});
+
+it("gives up on a collector that is away, or does not answer, also when it closes", async () => {
+  await using collector = await startCollector();
+  const { exporter, add, settle } = setUp(collector.url);
+  collector.intercept = () => true;
+  add(1);
+  expect((await settle(3_600_000)).problem).toContain("ETIMEDOUT");
+  add(2);
+  const closed = exporter.close();
+  expect((await settle()).lost.unreachable).toBe(3);
+  await closed;
+
+  await collector.close();
+  const away = setUp(collector.url);
+  away.add(1);
+  expect(await away.settle()).toMatchObject({
+    lost: { unreachable: 1 },
+    problem: expect.stringMatching(/ECONN/),
+  });
+});
