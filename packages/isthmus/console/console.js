@@ -7,6 +7,7 @@ const POLL_MS = 2000;
 /** Longer lists are cut. Nodes that are away or slow come first. */
 const MAX_NODES = 15;
 const MAX_LINES = 60;
+const MAX_SLOW_CALLS = 5;
 const SVG = "http://www.w3.org/2000/svg";
 
 const rates = new Rates();
@@ -78,6 +79,25 @@ function trafficRow({ from, to, name, place, history, messages, median, slowest,
     cell("data/s", size(bytes)),
     cell("failures/s", short(failures), failures > 0 ? "bad" : ""),
   );
+}
+
+/** A call and its parts, each with a bar on the time of the whole. */
+function slowCall({ traceId, time, parts }) {
+  const whole = Math.max(0.001, ...parts.map(({ afterMs, ms }) => afterMs + ms));
+  const rows = parts.map(
+    ({ depth, afterMs, ms, outcome, operation, name, from, fromNode, to = "?", toNode = "?" }) => {
+      const what = h("p", "", h("b", "", name), " ", h("small", "", `${operation} · ${from} → ${to}`));
+      what.title = legible(`${fromNode} → ${toNode}`);
+      what.style.paddingLeft = `${Math.min(depth, 8) * 16}px`;
+      const bar = h("span", "");
+      bar.style.marginLeft = `${(100 * afterMs) / whole}%`;
+      bar.style.width = `${(100 * ms) / whole}%`;
+      const result = h("p", "", outcome === "ok" ? "" : h("small", "bad", `${outcome} `), duration(ms));
+      return h("div", outcome === "ok" ? "part" : "part bad", what, h("div", "bar", bar), result);
+    },
+  );
+  const about = `${new Date(time).toLocaleTimeString()} · from ${parts[0].fromNode} · trace ${traceId}`;
+  return h("li", "", h("article", "", ...rows, h("p", "quiet", about)));
 }
 
 function missing(target) {
@@ -160,6 +180,7 @@ function show(status, readiness) {
   const clusters = (bridge?.clusters ?? []).map((cluster) => ({ ...cluster, nodes: nodesOf(cluster) }));
   drawMap(byId("map"), clusters, traffic);
   list(byId("traffic"), traffic, trafficRow);
+  list(byId("slowest"), (bridge?.tracing?.slowest ?? []).slice(0, MAX_SLOW_CALLS), slowCall);
   list(byId("refusals"), merged(bridge?.denials ?? []).slice(0, 12), refusalCard);
   const cards = clusters.map(({ id, node, nodes, limits, overLimit }) => ({
     ...{ id, node, nodes: nodes.slice(0, MAX_NODES), more: nodes.length - MAX_NODES },

@@ -73,7 +73,9 @@ function countsOf({ routes, mirrors, groups, policy }: BridgeConfig): Readonly<R
 function bridgeOptions(config: BridgeConfig) {
   const { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile } = config;
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
-  return all satisfies { readonly [Key in keyof BridgeOptions]: BridgeOptions[Key] | undefined };
+  return { ...all, tracing: config.tracing } satisfies {
+    readonly [Key in keyof BridgeOptions]: BridgeOptions[Key] | undefined;
+  };
 }
 
 class RunningDaemon implements Daemon {

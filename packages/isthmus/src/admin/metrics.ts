@@ -31,6 +31,9 @@ export const METRICS = {
   isthmus_messages_total: "Messages that were forwarded.",
   isthmus_message_bytes_total: "Bytes of these messages, and of the answers to calls.",
   isthmus_call_failures_total: "Calls that ended without an answer.",
+  isthmus_spans_exported_total: "Spans that the collector has taken.",
+  isthmus_spans_lost_total:
+    "Spans that found the queue full, did not reach the collector, or that it refused.",
   isthmus_mirrors: "Running mirrors.",
   isthmus_mirrors_failed: "Mirrors that did not start, or lack a connection.",
   isthmus_direct_connections:
@@ -126,6 +129,9 @@ export class Metrics {
     for (const { count, ...labels } of bridge.deniedBy) this.#add("isthmus_denied_total", count, labels);
     this.#add("isthmus_would_be_denied_total", bridge.wouldBeDenied);
     this.#add("isthmus_relations", bridge.relations);
+    if (bridge.tracing !== undefined) this.#add("isthmus_spans_exported_total", bridge.tracing.exported);
+    for (const [reason, spans] of Object.entries(bridge.tracing?.lost ?? {}))
+      this.#add("isthmus_spans_lost_total", spans, { reason });
     this.#add("isthmus_state_saved", Number(bridge.stateProblem === undefined));
     for (const { from, to, name, nodes, unknown } of bridge.names) {
       this.#add("isthmus_name_nodes", nodes.length, { from, to, name, state: "registered" });

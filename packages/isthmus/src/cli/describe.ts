@@ -9,6 +9,7 @@ import {
   type RemoteClusterOptions,
   withImplied,
 } from "@isthmus/bridge";
+import { DEFAULT_SAMPLE } from "@isthmus/bridge/internal";
 import { deniedRoutes } from "@isthmus/bridge/policy";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 import { registeredName } from "@isthmus/wire";
@@ -183,7 +184,14 @@ function calls(exported: string, node: string): string[] {
 }
 
 /** The trunk, and the settings of the process. */
-function describeOperation({ trunk, addresses, availability, admin, stateFile }: BridgeConfig): string[] {
+function describeOperation({
+  trunk,
+  addresses,
+  availability,
+  admin,
+  stateFile,
+  tracing,
+}: BridgeConfig): string[] {
   const lines: string[] = [];
   if (trunk !== undefined) {
     const { listen } = trunk;
@@ -204,6 +212,8 @@ function describeOperation({ trunk, addresses, availability, admin, stateFile }:
   const process = [
     availability && `  is active    while it holds the lease ${availability.name} (${availability.lease})`,
     admin && `  serves       its state at http://${admin.host}:${admin.port}`,
+    tracing &&
+      `  traces       ${Number(((tracing.sample ?? DEFAULT_SAMPLE) * 100).toPrecision(6))} % of the calls, ${tracing.otlp ? `to ${new URL(tracing.otlp.url).origin}` : "for the console only"}`,
     stateFile && `  state file   ${stateFile}`,
   ].filter((line) => line !== undefined);
   return [

@@ -12,6 +12,7 @@ import {
   type PolicyMode,
   type PolicyRule,
   type RouteOptions,
+  type TracingOptions,
   type TrunkOptions,
 } from "@isthmus/bridge";
 import type { OptionPath } from "@isthmus/wire";
@@ -25,6 +26,7 @@ import { type ConfigReader, type OwnCertificate, type ReadConfigOptions, readCon
 import { groupOptions, mirrorOptions, routeOptions, ruleOptions } from "./routing.ts";
 import { wholeSchema } from "./schema.ts";
 import { camelCased, isRecord, withoutUndefined } from "./schema-types.ts";
+import { readTracing } from "./tracing.ts";
 import { readTrunk } from "./trunk.ts";
 
 /** A checked configuration, ready to run. */
@@ -56,6 +58,7 @@ export interface BridgeConfig {
   readonly policy: readonly PolicyRule[];
   readonly policyMode: PolicyMode;
   readonly limits: Partial<BridgeLimits>;
+  readonly tracing?: TracingOptions | undefined;
   /** Whether a change of the file reloads it. */
   readonly watch: boolean;
   /** Absolute path of the state file. */
@@ -109,7 +112,7 @@ export async function parseConfig(text: string, options: ParseConfigOptions): Pr
         ? `This is a file for \`isthmus form\`. To check it, run: isthmus form --dry-run ${options.file}`
         : undefined,
     read: async (reader, given) => {
-      const config = await readBridge(reader, given, options.file);
+      const config = await readBridge(reader, given, options);
       const { yaml } = reader;
       const secret = options.isPublic === true ? yaml.writtenSecret() : undefined;
       if (secret !== undefined)
@@ -135,7 +138,7 @@ type File = v.InferOutput<typeof wholeSchema>;
 async function readBridge(
   reader: ConfigReader,
   file: File,
-  path: string,
+  { file: path, env = process.env }: ReadConfigOptions,
 ): Promise<Omit<BridgeConfig, "warnings" | "digest">> {
   const clusters = await readClusters(reader, file.clusters);
   const trunk = file.trunk && readTrunk(reader, file.trunk);
@@ -155,6 +158,7 @@ async function readBridge(
     file: resolve(path),
     strategies: new Map(Array.from(clusters, ([id, { strategies }]) => [id, strategies])),
     limits: camelCased(file.limits ?? {}),
+    tracing: file.tracing && readTracing(reader, file.tracing, env),
     trunk: trunk?.options,
     addresses: trunk?.addresses ?? new Map(),
     availability: high_availability && readAvailability(reader, high_availability),

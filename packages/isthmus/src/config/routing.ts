@@ -200,7 +200,7 @@ export const ruleSchema = map({
   ),
   audit: about("`true`: log what the rule allows, too. Default: `false`.", v.optional(flag)),
   trace: about(
-    "`true`: forward trace tokens of `seq_trace` with what the rule allows. Default: `false`.",
+    "`true`: forward trace tokens of `seq_trace` with what the rule allows. With `tracing`, calls that a server makes then appear under the call that it answers. Default: `false`.",
     v.optional(flag),
   ),
 });

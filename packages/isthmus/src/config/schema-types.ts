@@ -210,11 +210,11 @@ export interface Shape {
 }
 
 /** Keys that hold secrets which any text could be. */
-const TEXTS: readonly string[] = ["cookie", "secret", "token", "password", "passphrase"];
+const TEXTS: readonly string[] = ["cookie", "secret", "token", "password", "passphrase", "headers"];
 /** Options of strategies that hold secrets. */
 const SECRET_OPTION = /cookie|secret|token|pass(word|phrase)|credential|(access|api|private)_?key/i;
 /** Keys that hold secrets, or addresses that may have one in them. */
-const SECRETS = [...TEXTS, "connect", "proxy", "servers", "url"];
+const SECRETS = [...TEXTS, "connect", "proxy", "servers", "url", "otlp"];
 
 /** Stands for a secret that is not there, where only the rest of a file is checked. The same reference has the same substitute. */
 export function absent(reference: unknown): string {
@@ -242,7 +242,7 @@ export function isShown(schema: v.GenericSchema, path: OptionPath): boolean | un
   const shapes = shapesAt(schema, path);
   const key = path.findLast((one) => typeof one === "string");
   if (shapes.length === 0) return undefined;
-  if (SECRETS.includes(key ?? "")) return false;
+  if (SECRETS.includes(key ?? "") || path.at(-2) === "headers") return false;
   return shapes.some(({ entries, value, type }) => !entries && !value && type !== "custom");
 }
 

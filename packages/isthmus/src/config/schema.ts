@@ -16,6 +16,7 @@ import {
   shutdown,
   text,
 } from "./schema-types.ts";
+import { tracingSchema } from "./tracing.ts";
 import { trunkSchema } from "./trunk.ts";
 
 // Each message is the rest of a sentence that starts with the key. valibot's own messages are for programmers.
@@ -87,6 +88,10 @@ export const wholeSchema = map({
         ),
       }),
     ),
+  ),
+  tracing: about(
+    "Makes spans of calls, for OpenTelemetry and the console. What is missing here is taken from the `OTEL_*` variables. Default: none.",
+    v.optional(tracingSchema),
   ),
   limits: about(
     "Limits for each cluster.",

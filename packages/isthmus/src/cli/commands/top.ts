@@ -1,3 +1,4 @@
+import type { SlowCall } from "@isthmus/bridge";
 import { isIsthmusError } from "@isthmus/wire";
 import { counted, duration, merged, type Rate, Rates, short, size } from "../../../console/rates.js";
 import type { Readiness } from "../../admin/readiness.ts";
@@ -15,6 +16,8 @@ export interface TopOptions {
 
 const POLL_MS = 2000;
 const MAX_DENIALS = 5;
+const MAX_SLOW_CALLS = 3;
+const MAX_PARTS = 6;
 
 /** `isthmus top`: shows what crosses now, until Ctrl+C. When its output is not a terminal, it prints once. */
 export async function top({ url }: TopOptions): Promise<number> {
@@ -86,7 +89,23 @@ export function describeTop(
     ...["", line(heads), ...rows.map(line), "", ...clusters, ...sites],
     ...(bridge === undefined ? [] : describeShared(bridge).map((one) => one.trim())),
     ...["", ...denials],
+    ...describeSlowest(bridge?.tracing?.slowest ?? []),
   ]
     .map(printable)
     .join("\n");
+}
+
+function describeSlowest(calls: readonly SlowCall[]): string[] {
+  const lines = calls.slice(0, MAX_SLOW_CALLS).flatMap(({ traceId, parts }) => [
+    ...parts.slice(0, MAX_PARTS).map(({ depth, ms, from, to = "?", operation, name, outcome }) => {
+      const notes = [...(outcome === "ok" ? [] : [outcome]), ...(depth === 0 ? [`trace ${traceId}`] : [])];
+      return [
+        duration(ms).padStart(9),
+        `${"  ".repeat(depth)}${from} -> ${to} ${operation} ${name}`,
+        ...notes,
+      ].join("  ");
+    }),
+    ...(parts.length > MAX_PARTS ? [`${"".padEnd(13)}and more`] : []),
+  ]);
+  return lines.length === 0 ? [] : ["slowest sampled calls of the last 5 minutes", ...lines];
 }

@@ -1,0 +1,92 @@
+import { readFileSync } from "node:fs";
+import { expect, it } from "vitest";
+import { describeConfig } from "../src/cli/describe.ts";
+import { parseConfig } from "../src/config/config.ts";
+
+const CLUSTERS = `clusters:
+  shop: { node: a@127.0.0.1, cookie: "\${SHOP}" }
+  billing: { node: b@127.0.0.1, cookie: "\${BILLING}" }
+`;
+const COOKIES = { SHOP: "the_cookie_of_the_shop", BILLING: "the_cookie_of_billing" };
+
+const parse = (text: string, env = {}, more = {}) =>
+  parseConfig(CLUSTERS + text, { file: "/etc/isthmus.yaml", env: { ...COOKIES, ...env }, ...more });
+const tracing = async (text: string, env = {}, more = {}) =>
+  (await parse(`tracing: ${text}`, env, more)).tracing!;
+
+it("reads the example of the manual", async () => {
+  const page = readFileSync(new URL("../../../docs/tracing.md", import.meta.url), "utf8");
+  const config = await parse(/```yaml\n(.*?)```/s.exec(page)![1]!, { COLLECTOR_KEY: "hush" });
+  expect(config.tracing).toMatchObject({
+    sample: 0.01,
+    otlp: { url: "http://collector:4318/v1/traces", headers: { authorization: "Bearer hush" } },
+  });
+  expect(describeConfig(config)).toContain("traces       1 % of the calls, to http://collector:4318\n");
+});
+
+it.each([
+  ["1%", 0.01],
+  ["0.5 %", 0.005],
+  ["100%", 1],
+  ["0", 0],
+  ["0.25", 0.25],
+  ['"0.25"', 0.25],
+  ["1e-7", 1e-7],
+])("reads the sample %s", async (written, sample) =>
+  expect(await tracing(`{ sample: ${written} }`)).toEqual({ sample }),
+);
+
+it("takes what the file does not say from the variables of OpenTelemetry", async () => {
+  const env = {
+    OTEL_EXPORTER_OTLP_ENDPOINT: "https://collector/otlp/",
+    OTEL_EXPORTER_OTLP_HEADERS: "Authorization=Basic%20YQ==, team = a,",
+    OTEL_EXPORTER_OTLP_TRACES_HEADERS: "",
+    OTEL_EXPORTER_OTLP_COMPRESSION: "gzip",
+    OTEL_EXPORTER_OTLP_TRACES_TIMEOUT: "500",
+    OTEL_RESOURCE_ATTRIBUTES: "service.name=other,zone=a%2Cb",
+    OTEL_SERVICE_NAME: "edge",
+    OTEL_TRACES_SAMPLER: "parentbased_traceidratio",
+    OTEL_TRACES_SAMPLER_ARG: "0.5",
+  };
+  expect((await parse("", env)).tracing).toBeUndefined();
+  expect(await tracing("{}", env)).toMatchObject({
+    sample: 0.5,
+    otlp: {
+      ...{ url: "https://collector/otlp/v1/traces", gzip: true, timeoutMs: 500 },
+      headers: { authorization: "Basic YQ==", team: "a" },
+      resource: { "service.name": "edge", zone: "a,b" },
+    },
+  });
+  const own =
+    '{ otlp: "http://own/v1/traces", sample: 2%, service_name: own, headers: { Team: { file: key } } }';
+  expect(await tracing(own, env, { readFile: () => Buffer.from("b\r\n") })).toMatchObject({
+    sample: 0.02,
+    otlp: { url: "http://own/v1/traces", headers: { team: "b" }, resource: { "service.name": "own" } },
+  });
+  const whole = { ...env, OTEL_EXPORTER_OTLP_TRACES_ENDPOINT: "http://other/spans" };
+  expect((await tracing("{}", whole)).otlp!.url).toBe("http://other/spans");
+  expect((await tracing("{}", { ...env, OTEL_TRACES_EXPORTER: "none" })).otlp).toBeUndefined();
+  expect(await tracing("{}", { ...env, OTEL_SDK_DISABLED: "TRUE" })).toBeUndefined();
+});
+
+it.each([
+  ["{ sample: 5 }", {}, "tracing.sample must be a percentage"],
+  ["{ sample: -1% }", {}, "tracing.sample must be a percentage"],
+  ['{ otlp: "user:hush@collector:4318" }', {}, "tracing.otlp must be an address with http://"],
+  ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a header"],
+  ['{ otlp: "http://c?hush", headers: "key=hush" }', {}, "tracing.headers must be a map"],
+  ["{}", { OTEL_EXPORTER_OTLP_ENDPOINT: "hush" }, "OTEL_EXPORTER_OTLP_ENDPOINT, which must be an address"],
+  ['{ otlp: "http://c" }', { OTEL_EXPORTER_OTLP_HEADERS: "hush" }, "HEADERS, which must be name=value"],
+  ['{ otlp: "http://c" }', { OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" }, "/no/such.pem cannot be read"],
+  ["{}", { OTEL_TRACES_SAMPLER: "xray" }, "OTEL_TRACES_SAMPLER, which must be always_on"],
+])("refuses %s with %o, and shows no secret", async (text, env, message) => {
+  const error = await tracing(text, env).catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: "CONFIG_INVALID", message: expect.stringContaining(message) });
+  expect(error.message).not.toContain("hush");
+});
+
+it("warns of the port of gRPC, and checks a file without the secret of a header", async () => {
+  const text = `tracing: { otlp: "http://c:4317", headers: { key: "\${KEY}" } }`;
+  const { warnings } = await parse(text, {}, { withoutSecrets: true });
+  expect(warnings.map(({ message }) => message).join()).toContain("its usual port is 4318");
+});
