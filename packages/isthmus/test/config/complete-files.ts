@@ -108,6 +108,11 @@ trunk:
 high_availability: \${LEASE}
 admin: { listen: { host: 127.0.0.1, port: 4390 }, hosts: [bridge.example], socket: /run/isthmus.sock }
 limits: { max_identities: 65536, max_message_bytes: 1000000, max_relations: 65536, max_waiting_bytes: 1000000 }
+tracing:
+  otlp: https://collector.example:4318
+  sample: 5%
+  service_name: edge
+  headers: { team: payments, authorization: { file: passphrase, check_permissions: false } }
 watch_config: true
 state_file: /tmp/isthmus.state
 log: { level: info, format: json }

@@ -70,7 +70,11 @@ const reading = {
   file: "/etc/isthmus/isthmus.yaml",
   env: new Proxy({} as Record<string, string>, {
     get: (_, name) =>
-      /_NODE$/.test(String(name)) ? "app@10.0.0.5" : /_PORT$|^HOST$/.test(String(name)) ? undefined : SECRET,
+      /_NODE$/.test(String(name))
+        ? "app@10.0.0.5"
+        : /_PORT$|^HOST$|^OTEL_/.test(String(name))
+          ? undefined
+          : SECRET,
   }),
   readCookieFile: (path: string) => Cookie.of(content(path).trim()),
   readFile: (path: string) => Buffer.from(content(path)),

@@ -1,0 +1,44 @@
+// With full trust nothing is classified, and calls go to mirrors. The nodes have the newest release.
+import { startBridge } from "@isthmus/bridge";
+import { afterAll, expect, it } from "vitest";
+import { startCollector } from "../../packages/bridge/test/tracing/collector.ts";
+import { Ends, startCluster, until } from "../trunk/two-bridges.ts";
+
+const ends = new Ends();
+afterAll(() => ends.run());
+
+it("carries labels and the tokens of applications between clusters with full trust", async () => {
+  const [a, b] = await Promise.all(["a", "b"].map((name) => startCluster(ends, name, { otp: 29 })));
+  const collector = ends.add(await startCollector(), (one) => one.close());
+  const bridge = await startBridge({
+    ...{ clusters: { a: a!.options, b: b!.options }, routes: [] },
+    pairs: [{ clusters: ["a", "b"], trust: "full" }],
+    tracing: { sample: 1, otlp: { url: collector.url } },
+  });
+  ends.add(bridge, (one) => one.close());
+  const [here, there] = [a!.beam, b!.beam].map(({ node }) => `'${node}'`);
+  for (const [{ beam }, other] of [
+    [a!, there],
+    [b!, here],
+  ] as const)
+    await until(
+      async () => (await beam.eval(`lists:member(${other}, nodes(hidden))`)) === "true",
+      "mirrors are there",
+    );
+  const echo = (node) => `gen_server, call, [{orders, ${node}}, {echo, 1}]`;
+  const load = "code:ensure_loaded(erpc), code:ensure_loaded(seq_trace)";
+  await b!.beam.eval(load);
+  expect(await a!.beam.eval(`${load}, {erpc:call(${there}, ${echo(here)}), seq_trace:get_token()}`)).toBe(
+    "{1,[]}",
+  );
+  expect(
+    await a!.beam.eval(`seq_trace:set_token(label, own), There = erpc:call(${there}, seq_trace, get_token, [label]),
+      apply(${echo(there)}), Here = seq_trace:get_token(label), seq_trace:set_token([]), {There, Here}`),
+  ).toBe("{{label,own},{label,own}}");
+  await bridge.close();
+  const named = (name: string) => collector.spans.filter((span) => span.name === name);
+  expect(named("call orders").map(({ parentSpanId }) => parentSpanId)).toEqual([
+    named("rpc gen_server:call/2")[0].spanId,
+    undefined,
+  ]);
+});
