@@ -11,6 +11,7 @@ const SMALL_TUPLE = 104;
 const NIL = 106;
 const NEW_PID = 88;
 const PID = 103;
+const ATOM_CACHE_REF = 82;
 /**
  * Elements of a term that is skipped: trace labels, options of spawn requests, and what has no meaning. Real ones have few, but any
  * term can be a label, and skipping as many takes two milliseconds. An exit reason may have any number, and is read as a body.
@@ -61,7 +62,7 @@ export class SignalReader {
         this.#expect(op, arity, op === OP.SEND ? 3 : 4);
         signal.kind = SIGNAL.SEND;
         signal.from = undefined;
-        reader.skip();
+        this.#unused();
         signal.to = reader.pid();
         if (op === OP.SEND_TT) this.#token();
         body = true;
@@ -80,7 +81,7 @@ export class SignalReader {
         this.#expect(op, arity, op === OP.REG_SEND ? 4 : 5);
         signal.kind = SIGNAL.SEND;
         signal.from = reader.pid();
-        reader.skip();
+        this.#unused();
         signal.to = reader.atom();
         if (op === OP.REG_SEND_TT) this.#token();
         body = true;
@@ -317,6 +318,13 @@ export class SignalReader {
       rest--;
     }
     for (; rest > 0; rest--) reader.skip();
+  }
+
+  /** Once the cookie, now any term. An atom that the header lacks shows that the peer's atom cache is broken. */
+  #unused(): void {
+    const reader = this.#reader;
+    if (reader.bytes[reader.offset] === ATOM_CACHE_REF) reader.atom();
+    else reader.skip();
   }
 }
 
