@@ -40,6 +40,8 @@ export class SignalWriter {
    * after its timeout, fragments leak memory in OTP 25 up to 25.3.2.7, and can end OTP 26.0 and 26.1.
    */
   fragmentsAliases: boolean;
+  /** The same for priority messages. Their fragments can end OTP 28, and OTP 29 up to 29.0.5. */
+  fragmentsPriorities = false;
   /** Called for the first long message that was not fragmented, although the peer may have a later release. */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
@@ -114,8 +116,7 @@ export class SignalWriter {
   }
 
   /**
-   * A message to a priority alias, or an exit signal to its process. It is received before ordinary signals (OTP 28+). It is never
-   * fragmented: that can end OTP 28 up to 28.5 and OTP 29.0.
+   * A message to a priority alias, or an exit signal to its process. It is received before ordinary signals (OTP 28+).
    */
   sendPriority(from: Pid, alias: Reference, body: BodySource, isExit: boolean): void {
     this.#sendAlias(ALTACT.ALIAS | ALTACT.PRIO | (isExit ? ALTACT.EXIT : 0), from, alias, body, undefined);
@@ -256,7 +257,8 @@ export class SignalWriter {
         this.frames.begin(OP.ALTACT_SIG_SEND, token ? 5 : 4, from, body);
         out.integer(token ? flags | ALTACT.TOKEN : flags);
       }
-      if (!this.fragmentsAliases || (flags > 0 && (flags & ALTACT.PRIO) !== 0)) this.frames.keepWhole();
+      const isPriority = flags > 0 && (flags & ALTACT.PRIO) !== 0;
+      if (!(isPriority ? this.fragmentsPriorities : this.fragmentsAliases)) this.frames.keepWhole();
       out.pid(from);
       out.reference(alias);
       token?.writeTo(out);

@@ -1,7 +1,7 @@
 import { atom } from "@isthmus/etf";
 import { expect, it, onTestFinished } from "vitest";
 import type { RemoteCalls } from "../../src/calls/erpc.ts";
-import { isMended, learnRelease } from "../../src/calls/release.ts";
+import { isMended, learnRelease, PRIORITIES } from "../../src/calls/release.ts";
 import type { Connection } from "../../src/net/connection.ts";
 
 it.each([
@@ -16,6 +16,27 @@ it.each([
   ["15.0", true],
 ])("erts %s", (version, mended) => {
   expect(isMended(version)).toBe(mended);
+});
+
+it("priority messages need a later one", () => {
+  const versions = ["16.4", "17.0", "17.0.5", "17.0.6", "17.1", "18.0"];
+  expect(versions.filter((version) => isMended(version, PRIORITIES))).toEqual(["17.0.6", "17.1", "18.0"]);
+});
+
+it.each([
+  ["16.4", false],
+  ["17.1", true],
+])("erts %s is asked after the first long priority message", async (version, mended) => {
+  const signals = {
+    fragmentsAliases: true,
+    fragmentsPriorities: false,
+    onWholeMessage: (): void => undefined,
+  };
+  const calls = { call: async () => [...Buffer.from(version)] };
+  learnRelease({ isBeam: true, signals } as unknown as Connection, calls as unknown as RemoteCalls);
+  signals.onWholeMessage();
+  await new Promise(setImmediate);
+  expect(signals).toMatchObject({ fragmentsAliases: true, fragmentsPriorities: mended });
 });
 
 it("a peer that answers something else than a version does no harm", async () => {

@@ -386,6 +386,15 @@ describe("long messages", () => {
       (signals) => signals.sendPriority(pid(1), ref, LONG, false),
       false,
     ],
+    [
+      "the same, when the release is known to be mended",
+      FLAG.ALTACT_SIG,
+      (signals) => {
+        signals.fragmentsPriorities = true;
+        signals.sendPriority(pid(1), ref, LONG, false);
+      },
+      true,
+    ],
     ["a message to a pid", FLAG.ALIAS, (signals) => signals.send(pid(1), to, LONG), true],
   ])("%s comes in one frame or in fragments", (_name, flag, send, isFragmented) => {
     // alone, and behind another long message of the same process
