@@ -1,4 +1,5 @@
-import { Atom, BitString, Float, ImproperList, type Term } from "@isthmus/etf";
+import { isUtf8 } from "node:buffer";
+import { Atom, atom, BitString, Float, ImproperList, type Term } from "@isthmus/etf";
 
 import { flatText, prettyText } from "./pretty-print.ts";
 
@@ -6,9 +7,8 @@ import { flatText, prettyText } from "./pretty-print.ts";
 
 /** Limit of width and precision, which a peer chooses. */
 const MAX_FIELD = 100_000;
-const MAX_DEPTH = 1000;
 
-const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([\s\S])/gu;
+const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([\s\S]?)/gu;
 
 /**
  * The text of `io_lib:format(Format, Args)`.
@@ -43,6 +43,7 @@ export function formatText(format: Term, args: Term): string {
       pad: pad === "*" ? codePoint(next()) : (pad ?? " "),
       unicode: modifiers.includes("t"),
       strings: !modifiers.includes("l"),
+      order: modifiers.includes("K") ? orderOf(next()) : Number(modifiers.includes("k")),
     };
     text += /[pP]/.test(control) ? pretty(control, field, next, text) : directive(control, field, next);
   }
@@ -59,16 +60,23 @@ interface Field {
   readonly unicode: boolean;
   /** Without modifier `l`. */
   readonly strings: boolean;
+  /** Modifiers `k` and `K`: see `PrintOptions.order`. */
+  readonly order: number;
+}
+
+/** A function cannot run here, so it orders as `k` does. */
+function orderOf(value: Term): number {
+  return value === atom("reversed") ? -1 : Number(value !== atom("undefined"));
 }
 
 /** `~p` and `~P`: the width is the length of a line, and the precision the column in which the term starts. */
 function pretty(control: string, field: Field, next: () => Term, before: string): string {
-  const { width = 80, precision = columnAfter(before) + 1, unicode, strings } = field;
+  const { width = 80, precision = columnAfter(before) + 1, unicode, strings, order } = field;
   if (width < 0) throw misfit("a line has a negative length");
   const term = next();
   return prettyText(
     term,
-    { depth: control === "P" ? depthOf(next()) : -1, strings, unicode },
+    { depth: control === "P" ? depthOf(next()) : -1, strings, unicode, order },
     width,
     precision,
   );
@@ -91,30 +99,28 @@ function directive(control: string, field: Field, next: () => Term): string {
   const { unicode } = field;
   switch (control) {
     case "~":
-      return "~";
+      return character("~", field);
     case "n":
       return "\n".repeat(Math.max(1, field.width ?? 1));
     case "i":
       next();
       return "";
-    case "c":
-      return character(codePoint(next()), field);
+    case "c": {
+      const value = next();
+      return character(codePoint(unicode || typeof value !== "number" ? value : value & 255), field);
+    }
     case "s": {
       const value = next();
-      return string(
-        value instanceof Atom
-          ? atomText(value, unicode)
-          : typeof value === "boolean"
-            ? String(value)
-            : charsText(value, !unicode),
-        field,
-      );
+      const text =
+        value instanceof Atom || typeof value === "boolean" ? textOf(value) : charsText(value, !unicode);
+      if (!unicode && /[^\0-\u00ff]/.test(text)) throw misfit("text for ~s is not Latin-1");
+      return string(text, field);
     }
     case "w":
     case "W": {
       const term = next();
       const depth = control === "W" ? depthOf(next()) : -1;
-      return written(flatText(term, { depth, strings: false, unicode }), field);
+      return written(flatText(term, { depth, strings: false, unicode, order: field.order }), field);
     }
     case "b":
     case "B":
@@ -133,7 +139,7 @@ function directive(control: string, field: Field, next: () => Term): string {
       );
     }
     case "f":
-      return adjusted(real(next()).toFixed(digits(field, 1)), field.width, field.pad);
+      return adjusted(fixed(real(next()), digits(field, 1)), field.width, field.pad);
     case "e":
       return adjusted(exponential(real(next()), digits(field, 2)), field.width, field.pad);
     case "g":
@@ -143,10 +149,8 @@ function directive(control: string, field: Field, next: () => Term): string {
   }
 }
 
-/** @throws Error for an atom that `~s` cannot print, but `~ts` can */
-function atomText({ text }: Atom, unicode: boolean): string {
-  if (!unicode && /[^\0-\u00ff]/.test(text)) throw misfit("an atom is not Latin-1");
-  return text;
+function textOf(value: Atom | boolean): string {
+  return value instanceof Atom ? value.text : String(value);
 }
 
 /**
@@ -156,21 +160,19 @@ function atomText({ text }: Atom, unicode: boolean): string {
  */
 export function charsText(chars: Term, latin1: boolean): string {
   const parts: string[] = [];
-  collect(chars, latin1, parts, 0);
+  // without recursion: each append to an iolist makes it deeper
+  const pending = [chars];
+  for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
+    if (typeof item === "number") parts.push(codePoint(item));
+    else if (typeof item === "string") parts.push(item);
+    else if (item instanceof Uint8Array)
+      parts.push(Buffer.from(item).toString(latin1 || !isUtf8(item) ? "latin1" : "utf8"));
+    else if (Array.isArray(item) || item instanceof ImproperList) {
+      const items = item instanceof ImproperList ? [...item.elements, item.tail] : (item as readonly Term[]);
+      for (let i = items.length - 1; i >= 0; i--) pending.push(items[i] as Term);
+    } else throw misfit(item instanceof BitString ? "a bit string is not text" : "a term is not text");
+  }
   return parts.join("");
-}
-
-function collect(chars: Term, latin1: boolean, parts: string[], depth: number): void {
-  if (depth > MAX_DEPTH) throw misfit("text is nested too deep");
-  if (typeof chars === "number") parts.push(codePoint(chars));
-  else if (typeof chars === "string") parts.push(chars);
-  else if (chars instanceof Uint8Array) parts.push(Buffer.from(chars).toString(latin1 ? "latin1" : "utf8"));
-  else if (Array.isArray(chars))
-    for (const item of chars as readonly Term[]) collect(item, latin1, parts, depth + 1);
-  else if (chars instanceof ImproperList) {
-    for (const item of chars.elements) collect(item, latin1, parts, depth + 1);
-    collect(chars.tail, latin1, parts, depth + 1);
-  } else throw misfit(chars instanceof BitString ? "a bit string is not text" : "a term is not text");
 }
 
 function codePoint(value: Term): string {
@@ -195,8 +197,26 @@ function real(value: Term): number {
   throw misfit("expected a float");
 }
 
+/** OTP rounds from so many significant digits, and writes zeros behind them. */
+const SIGNIFICANT = 21;
+
+function signOf(value: number): string {
+  return value < 0 || Object.is(value, -0) ? "-" : "";
+}
+
+function fixed(value: number, decimals: number): string {
+  const [mantissa = "", exponent] = Math.abs(value)
+    .toExponential(SIGNIFICANT - 1)
+    .split("e");
+  const shift = Number(exponent) - (SIGNIFICANT - 1) + decimals;
+  const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.abs(shift))];
+  const text = String(shift < 0 ? (all + scale / 2n) / scale : all * scale).padStart(decimals + 1, "0");
+  return `${signOf(value)}${text.slice(0, -decimals)}.${text.slice(-decimals)}`;
+}
+
 function exponential(value: number, count: number): string {
-  return value.toExponential(count - 1);
+  const text = Math.abs(value).toExponential(Math.min(count, SIGNIFICANT) - 1);
+  return signOf(value) + text.replace("e", `${"0".repeat(Math.max(0, count - SIGNIFICANT))}e`);
 }
 
 /** `~g`: `count` significant digits, in fixed notation from 0.1 to 10000 if they are enough for it. */
@@ -204,14 +224,13 @@ function general(value: number, count: number): string {
   const size = Math.abs(value);
   const whole = size < 1 ? 0 : String(Math.trunc(size)).length;
   if (size >= 0.1 && size < 10_000 && (count > whole || whole === 0))
-    return value.toFixed(Math.max(1, count - whole));
+    return fixed(value, Math.max(1, count - whole));
   return exponential(value, Math.max(2, count));
 }
 
-/** Digits of a float: at most 100, which JavaScript supports. */
 function digits({ precision = 6 }: Field, least: number): number {
   if (precision < least) throw misfit(`a float has at least ${least} digits`);
-  return Math.min(100, precision);
+  return precision;
 }
 
 /** `~c`: repeated as often as the precision, or else the width, says. */

@@ -1,5 +1,16 @@
 import { isUtf8 } from "node:buffer";
-import { Atom, BitString, ImproperList, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
+import {
+  Atom,
+  BitString,
+  compareTermsExact,
+  Float,
+  ImproperList,
+  inspectTerm,
+  isCharlist,
+  type Term,
+  TermMap,
+  Tuple,
+} from "@isthmus/etf";
 
 // Terms as `~p`, `~w`, `~P` and `~W` print them (stdlib `io_lib_pretty`, `io_lib:write`).
 
@@ -11,6 +22,8 @@ export interface PrintOptions {
   readonly strings: boolean;
   /** Whether characters beyond Latin-1 are printed. */
   readonly unicode: boolean;
+  /** The keys of maps: 1 ascending, -1 descending. @default as they were received */
+  readonly order?: number;
 }
 
 /** A printed term. What has no `parts` is never broken into lines. */
@@ -249,6 +262,8 @@ function print(term: Term, depth: number, options: PrintOptions): Printed {
   if (term instanceof TermMap) return printMap(term, depth, options);
   if (term instanceof Uint8Array) return printBinary(term, undefined, depth, options);
   if (term instanceof BitString) return printBinary(term.bytes, term.bits, depth, options);
+  if (term instanceof Float) return text(floatText(term.value));
+  if (typeof term === "number" && !Number.isInteger(term)) return text(floatText(term));
   const plain = inspectTerm(term, { compact: true, numeric: !options.strings });
   if (options.unicode || LATIN1.test(plain)) return text(plain);
   return text(
@@ -257,6 +272,17 @@ function print(term: Term, depth: number, options: PrintOptions): Printed {
       (char) => `\\x{${(char.codePointAt(0) as number).toString(16).toUpperCase()}}`,
     ),
   );
+}
+
+/** The shorter of both notations; from 2^53 on always that with an exponent. */
+function floatText(value: number): string {
+  if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
+  const withPoint = (digits: string): string => (digits.includes(".") ? digits : `${digits}.0`);
+  const [mantissa = "", exponent] = value.toExponential().split("e");
+  const scientific = `${withPoint(mantissa)}e${Number(exponent)}`;
+  const plain = withPoint(String(value));
+  const isShort = Math.abs(value) < 2 ** 53 && !plain.includes("e") && plain.length <= scientific.length;
+  return isShort ? plain : scientific;
 }
 
 /** The first elements, as far as the depth allows: each costs one level for those behind it, too. */
@@ -279,10 +305,8 @@ function printList(
   options: PrintOptions,
 ): Printed {
   if (list.length === 0) return text("[]");
-  if (options.strings && depth !== 1 && tail === undefined) {
-    const shown = inspectTerm(list, { compact: true });
-    if (shown.startsWith('"')) return text(shown);
-  }
+  if (options.strings && depth !== 1 && tail === undefined && isCharlist(list))
+    return text(inspectTerm(list, { compact: true }));
   const { items, rest } = elements(list, depth, options);
   const left = depth < 0 ? depth : depth - list.length;
   const end =
@@ -297,7 +321,8 @@ function printList(
 function printMap(map: TermMap, depth: number, options: PrintOptions): Printed {
   if (map.size === 0) return text("#{}");
   if (depth === 1) return text(options.strings ? "#{...}" : "#{}");
-  const pairs = [...map];
+  const { order } = options;
+  const pairs = order ? [...map].sort(([a], [b]) => order * compareTermsExact(a, b)) : [...map];
   const count = depth < 0 ? pairs.length : Math.min(pairs.length, depth - 1);
   // `io_lib:write` does not look whether there are more
   const hasMore = count < pairs.length || (!options.strings && count === depth - 1);

@@ -6,11 +6,29 @@ import { BEAM, type BeamPair, startBeamPair } from "./beam-pair.ts";
 
 const chars = (text: string): number[] => Array.from(text, (char) => char.codePointAt(0) as number);
 
+const nested = (depth: number): Term =>
+  Array.from({ length: depth }).reduce<Term>((inner) => [inner, 120], []);
+const DEEP = nested(1500);
+const KEYS = new TermMap(Array.from({ length: 40 }, (_, n) => [n, n]));
+const ORDERED: [string, Term[]][] = [
+  ["~kp", [KEYS]],
+  ["~Kw", [atom("reversed"), KEYS]],
+];
+
+it("prints a list of 100 000 appends", () => {
+  expect(formatText("~s", [nested(100_000)])).toBe("x".repeat(100_000));
+  expect(formatText("~p", [nested(100_000)])).toHaveLength(600_002);
+});
+
 /** Random terms and formats, the same in each run. */
 class Random {
   #seed: number;
 
-  constructor(seed: number) {
+  /** Since OTP 26. */
+  readonly hasOrder: boolean;
+
+  constructor(seed: number, hasOrder: boolean) {
+    this.hasOrder = hasOrder;
     this.#seed = seed;
   }
 
@@ -33,11 +51,18 @@ class Random {
     return atom(this.one(["a", "ok", "undefined", "some_longer_atom_name", "x y", "Ünï", "жук"]));
   }
 
+  float(): Float {
+    return new Float(
+      Number(`${this.one(["", "-"])}${this.below(10 ** this.below(7))}e${this.below(45) - 20}`),
+    );
+  }
+
   term(depth: number): Term {
     const inner = (): Term => this.term(depth - 1);
     const leaves: readonly (() => Term)[] = [
       () => this.atom(),
       () => this.below(2e9) - 1e9,
+      () => this.float(),
       () => Buffer.from(this.one(["", "hello world", "Zoë", "tab\there"])),
       () => chars("some text é").slice(0, this.below(12)),
       // never text: what is printable beyond Latin-1 depends on the option `+pc` of the BEAM
@@ -57,7 +82,14 @@ class Random {
   /** A format and its arguments. */
   call(): [string, Term[]] {
     const term = this.term(this.below(5));
-    switch (this.below(4)) {
+    switch (this.below(5)) {
+      case 2:
+        return this.one<[string, Term[]]>([
+          [this.one(["~f", "~.2f", "~.30f", "~e", "~.25e", "~g"]), [this.float()]],
+          [this.one(["~3~~c", "~tc", "~c~"]), [1078]],
+          [this.one(["~s", "~ts"]), [this.one([[1078], Buffer.of(233), DEEP])]],
+          ...(this.hasOrder ? ORDERED : []),
+        ]);
       case 0:
         return [this.one(["~P", "~W", "~tP", "~0P", "~30P", "~tW"]), [term, this.below(12)]];
       case 1: {
@@ -82,7 +114,7 @@ class Random {
   }
 }
 
-eachOtp("io:format at our group leader", ({ otp }) => {
+eachOtp("io:format at our group leader", ({ otp, release }) => {
   let pair: BeamPair;
   beforeAll(async () => {
     pair = await startBeamPair(otp);
@@ -91,7 +123,7 @@ eachOtp("io:format at our group leader", ({ otp }) => {
 
   it("prints what io_lib:format makes of the same format and terms", async () => {
     const { erpc } = pair.node.processes;
-    const random = new Random(7);
+    const random = new Random(7, release > 25);
     for (let i = 0; i < 500; i++) {
       const [format, args] = random.call();
       // the BEAM returns maps in its own order
