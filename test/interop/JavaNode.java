@@ -4,8 +4,7 @@ import java.util.List;
 
 /**
  * A Java node. Its process "echo" answers a gen_server:call with the request, but for a few that it carries out:
- * {call, Name, Node, Request} calls another process, spawn starts a process like itself, {link, Pid} links,
- * exits returns the reasons of linked processes that have exited, {stop, Reason} exits.
+ * {call, Name, Node, Request} calls another process, and those of `isthmus conform` for which JInterface has a function.
  * usage: JavaNode NAME COOKIE
  */
 class JavaNode {
@@ -48,13 +47,27 @@ class JavaNode {
       new Thread(() -> serve(started)).start();
       return started.self();
     }
-    if (isTuple(request, "link")) self.link((OtpErlangPid) ((OtpErlangTuple) request).elementAt(1));
-    if (!isTuple(request, "call")) return request;
-    OtpErlangObject[] call = ((OtpErlangTuple) request).elements();
+    if (request.equals(new OtpErlangAtom("self"))) return self.self();
+    if (!(request instanceof OtpErlangTuple tuple)) return request;
+    OtpErlangObject[] args = tuple.elements();
+    if (isTuple(request, "call")) return call(args);
+    if (isTuple(request, "link")) self.link((OtpErlangPid) args[1]);
+    else if (isTuple(request, "unlink")) self.unlink((OtpErlangPid) args[1]);
+    // it waits for the connection
+    else if (isTuple(request, "send")) new Thread(() -> node.createMbox().send(text(args[1]), text(args[2]), args[3])).start();
+    else if (!isTuple(request, "stop")) return request;
+    return new OtpErlangAtom("ok");
+  }
+
+  static OtpErlangObject call(OtpErlangObject[] call) throws OtpErlangExit, OtpErlangDecodeException {
     OtpMbox caller = node.createMbox();
     OtpErlangTuple from = tuple(caller.self(), node.createRef());
-    caller.send(((OtpErlangAtom) call[1]).atomValue(), ((OtpErlangAtom) call[2]).atomValue(), tuple(CALL, from, call[3]));
+    caller.send(text(call[1]), text(call[2]), tuple(CALL, from, call[3]));
     return ((OtpErlangTuple) caller.receive()).elementAt(1);
+  }
+
+  static String text(OtpErlangObject atom) {
+    return ((OtpErlangAtom) atom).atomValue();
   }
 
   static boolean isTuple(OtpErlangObject term, String label) {

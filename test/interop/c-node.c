@@ -1,11 +1,15 @@
-// A C node. Its process `echo` answers a gen_server:call with the request, but for two: `self` returns its pid, and
-// {call, Name, Node, Request} calls a process of the node that asks. Calls to other names get no answer.
+// A C node. Its process `echo` answers a gen_server:call with the request, but for three: `self` returns its pid,
+// {call, Name, Node, Request} calls a process of the node that asks, and {send, Name, Node, Message} connects to a node for one
+// message. Calls to other names get no answer.
 // usage: c-node NAME HOST COOKIE, with ERL_EPMD_PORT in the environment
 
 #include <arpa/inet.h>
 #include <ei.h>
 #include <poll.h>
+#include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -47,6 +51,26 @@ static int call(int fd, const char *name, const char *request, int length) {
   return at;
 }
 
+// A thread, because it waits for the connection. `request` has Name, Node and Message.
+static void *send_once(void *request) {
+  char name[MAXATOMLEN_UTF8], peer[MAXATOMLEN_UTF8];
+  int at = 0, end, fd;
+  ei_x_buff message;
+  ei_decode_atom(request, &at, name);
+  ei_decode_atom(request, &at, peer);
+  end = at;
+  ei_skip_term(request, &end);
+  ei_x_new_with_version(&message);
+  ei_x_append_buf(&message, (char *)request + at, end - at);
+  if ((fd = ei_connect_tmo(&node, peer, 60000)) >= 0) {
+    ei_reg_send(&node, fd, name, message.buff, message.index);
+    close(fd);
+  }
+  ei_x_free(&message);
+  free(request);
+  return NULL;
+}
+
 static void answer(int fd) {
   erlang_pid from;
   char label[MAXATOMLEN_UTF8] = "", name[MAXATOMLEN_UTF8], tag[1024];
@@ -59,19 +83,29 @@ static void answer(int fd) {
     int end = at;
     ei_skip_term(in.buff, &end);
     request = call(fd, name, in.buff + at, end - at);
+  } else if (strcmp(label, "send") == 0) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, send_once, memcpy(malloc(in.index - at), in.buff + at, in.index - at));
+    pthread_detach(thread);
   } else {
     at = request;
     ei_decode_atom(in.buff, &at, label);
   }
   at = request;
-  ei_skip_term(in.buff, &at);
+  if (ei_skip_term(in.buff, &at) < 0 || at > in.index) return;
   out.index = 0;
   ei_x_encode_version(&out);
   ei_x_encode_tuple_header(&out, 2);
   ei_x_append_buf(&out, tag, length);
   if (strcmp(label, "self") == 0) ei_x_encode_pid(&out, ei_self(&node));
+  else if (strcmp(label, "send") == 0) ei_x_encode_atom(&out, "ok");
   else ei_x_append_buf(&out, in.buff + request, at - request);
   ei_send(fd, &from, out.buff, out.index);
+}
+
+static int is_for_echo(erlang_msg *message) {
+  if (message->msgtype == ERL_SEND) return ei_cmp_pids(&message->to, ei_self(&node)) == 0;
+  return message->msgtype == ERL_REG_SEND && strcmp(message->toname, "echo") == 0;
 }
 
 int main(int argc, char **argv) {
@@ -81,6 +115,7 @@ int main(int argc, char **argv) {
   int count = 1, port = 0;
   if (argc != 4) return 2;
   snprintf(full, sizeof full, "%s@%s", argv[1], argv[2]);
+  signal(SIGPIPE, SIG_IGN);
   ei_init();
   if (ei_connect_xinit(&node, argv[2], argv[1], full, &loopback, argv[3], (short)getpid()) < 0) return 1;
   open[0] = (struct pollfd){.fd = ei_xlisten(&node, &loopback, &port, 5), .events = POLLIN};
@@ -97,7 +132,7 @@ int main(int argc, char **argv) {
       if (got == ERL_ERROR) {
         close(open[i].fd);
         open[i] = open[--count];
-      } else if (got == ERL_MSG && message.msgtype == ERL_REG_SEND && strcmp(message.toname, "echo") == 0) {
+      } else if (got == ERL_MSG && is_for_echo(&message)) {
         answer(open[i].fd);
       }
     }

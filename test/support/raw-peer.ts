@@ -1,9 +1,14 @@
-// A peer that speaks the distribution protocol by itself, so that a test can send any bytes. It uses none of our
-// packages: a mistake that those share with the bridge would hide an attack.
+// A peer that speaks the distribution protocol by itself, so that a test can send any bytes. It is made of the parts of the
+// conformance kit that use none of our packages: a mistake that those share with the bridge would hide an attack.
 // Terms are their bytes in the external format, without the leading 131. `elements` takes them apart again.
-import { createHash, randomInt } from "node:crypto";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
+import { initiate } from "../../packages/isthmus/src/conform/handshake.ts";
+import { pid, u16 } from "../../packages/isthmus/src/conform/terms.ts";
+import { Wire } from "../../packages/isthmus/src/conform/wire.ts";
+
+export * from "../../packages/isthmus/src/conform/terms.ts";
 
 /** What a hidden OTP 25 or 27 offers, without the distribution header: frames start with 112. */
 export const PASS_THROUGH = 0xd_075f_5fbcn;
@@ -51,14 +56,15 @@ export interface RawPeer {
 export async function connectRaw(options: RawPeerOptions): Promise<RawPeer> {
   const { name, cookie, creation = 77, flags = PASS_THROUGH } = options;
   const port = options.port ?? (await lookUp(options.epmdPort!, options.peer));
-  const socket = await open(port);
-  const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
-  const reader = new Reader(socket);
+  const wire = new Wire(await open(port));
+  const digest = (challenge: number) =>
+    createHash("md5").update(cookie, "latin1").update(String(challenge)).digest();
   try {
-    const peer = await handshake(socket, reader, { name, cookie, creation, flags, peer: options.peer });
-    return new Connection({ name, creation, socket, closed, peer }, reader, flags & peer.flags);
+    const peer = await initiate(wire, { name, creation, flags, digest });
+    if (peer.name !== options.peer) throw new Error(`connected to "${peer.name}"`);
+    return new Connection({ name, creation, peer }, wire, flags & peer.flags);
   } catch (error) {
-    socket.destroy();
+    wire.socket.destroy();
     throw error;
   }
 }
@@ -83,73 +89,6 @@ export async function lookUp(epmdPort: number, node: string): Promise<number> {
   return answer.readUInt16BE(2);
 }
 
-async function handshake(
-  socket: Socket,
-  reader: Reader,
-  local: { name: string; cookie: string; creation: number; flags: bigint; peer: string },
-): Promise<RawPeer["peer"]> {
-  const say = (...parts: Buffer[]): void => {
-    const message = Buffer.concat(parts);
-    socket.write(Buffer.concat([u16(message.length), message]));
-  };
-  const name = Buffer.from(local.name, "latin1");
-  say(Buffer.from("N"), u64(local.flags), u32(local.creation), u16(name.length), name);
-  const status = (await reader.message(2)).toString();
-  if (status === "salive") say(Buffer.from("strue"));
-  else if (status !== "sok" && status !== "sok_simultaneous") throw new Error(`denied: ${status}`);
-
-  const challenge = await reader.message(2);
-  const peerName = challenge.toString("latin1", 19, 19 + challenge.readUInt16BE(17));
-  if (challenge[0] !== 78 || peerName !== local.peer) throw new Error(`connected to "${peerName}"`);
-  const ours = randomInt(2 ** 32);
-  say(Buffer.from("r"), u32(ours), digest(local.cookie, challenge.readUInt32BE(9)));
-  const ack = await reader.message(2);
-  if (!ack.equals(Buffer.concat([Buffer.from("a"), digest(local.cookie, ours)])))
-    throw new Error("wrong cookie");
-  return { flags: challenge.readBigUInt64BE(1), creation: challenge.readUInt32BE(13) };
-}
-
-function digest(cookie: string, challenge: number): Buffer {
-  return createHash("md5").update(cookie, "latin1").update(String(challenge)).digest();
-}
-
-/** Splits what a socket receives into messages that start with their length. */
-class Reader {
-  readonly #socket: Socket;
-  #chunks: Buffer[] = [];
-  #size = 0;
-  #wake = (): void => undefined;
-
-  constructor(socket: Socket) {
-    this.#socket = socket;
-    socket.on("data", (chunk: Buffer) => {
-      this.#chunks.push(chunk);
-      this.#size += chunk.length;
-      this.#wake();
-    });
-    socket.on("close", () => this.#wake());
-  }
-
-  /** @throws when the connection closes before the message has come */
-  async message(lengthBytes: 2 | 4): Promise<Buffer> {
-    const length = (await this.#bytes(lengthBytes)).readUIntBE(0, lengthBytes);
-    return this.#bytes(length);
-  }
-
-  async #bytes(count: number): Promise<Buffer> {
-    while (this.#size < count) {
-      if (this.#socket.destroyed) throw new Error("the node closed the connection");
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
-    const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
-    this.#chunks = [all.subarray(count)];
-    this.#size -= count;
-    return all.subarray(0, count);
-  }
-}
-
 class Connection implements RawPeer {
   readonly name: string;
   readonly creation: number;
@@ -157,25 +96,23 @@ class Connection implements RawPeer {
   readonly socket: Socket;
   readonly closed: Promise<void>;
   readonly received: Buffer[] = [];
+  readonly #wire: Wire;
   readonly #withHeader: boolean;
   #arrived: () => void = () => undefined;
 
-  constructor(
-    parts: Pick<RawPeer, "name" | "creation" | "socket" | "closed" | "peer">,
-    reader: Reader,
-    negotiated: bigint,
-  ) {
+  constructor(parts: Pick<RawPeer, "name" | "creation" | "peer">, wire: Wire, negotiated: bigint) {
     this.name = parts.name;
     this.creation = parts.creation;
     this.peer = parts.peer;
-    this.socket = parts.socket;
-    this.closed = parts.closed;
+    this.socket = wire.socket;
+    this.closed = wire.closed;
+    this.#wire = wire;
     this.#withHeader = (negotiated & HEADER_FLAGS) !== 0n;
-    void this.#read(reader).catch(() => this.#arrived());
+    void this.#read().catch(() => this.#arrived());
   }
 
   get open(): boolean {
-    return !this.socket.destroyed && this.socket.writable;
+    return this.#wire.open;
   }
 
   pid(id: number, serial = 0): Buffer {
@@ -190,11 +127,7 @@ class Connection implements RawPeer {
   }
 
   frame(...parts: readonly Buffer[]): void {
-    if (!this.open) return;
-    this.socket.cork();
-    this.socket.write(u32(parts.reduce((sum, part) => sum + part.length, 0)));
-    for (const part of parts) this.socket.write(part);
-    this.socket.uncork();
+    this.#wire.frame(...parts);
   }
 
   async take(matches: (frame: Buffer) => boolean = () => true, timeoutMs = 30_000): Promise<Buffer> {
@@ -218,92 +151,14 @@ class Connection implements RawPeer {
     await this.closed;
   }
 
-  async #read(reader: Reader): Promise<void> {
+  async #read(): Promise<void> {
     for (;;) {
-      const frame = await reader.message(4);
+      const frame = await this.#wire.next();
       if (frame.length === 0) this.frame();
       else this.received.push(frame);
       this.#arrived();
     }
   }
-}
-
-// Terms: every function returns the bytes of one term.
-
-export function atom(name: string): Buffer {
-  const text = Buffer.from(name);
-  return text.length < 256
-    ? Buffer.concat([Buffer.from([119, text.length]), text])
-    : Buffer.concat([Buffer.from([118]), u16(text.length), text]);
-}
-
-export function int(value: number | bigint): Buffer {
-  if (value >= 0 && value < 256) return Buffer.from([97, Number(value)]);
-  if (value >= -(2 ** 31) && value < 2 ** 31) return Buffer.concat([Buffer.from([98]), u32(Number(value))]);
-  const bytes: number[] = [];
-  for (let rest = BigInt(value) < 0n ? -BigInt(value) : BigInt(value); rest > 0n; rest >>= 8n)
-    bytes.push(Number(rest & 0xffn));
-  const sign = value < 0 ? 1 : 0;
-  return bytes.length < 256
-    ? Buffer.from([110, bytes.length, sign, ...bytes])
-    : Buffer.concat([Buffer.from([111]), u32(bytes.length), Buffer.from([sign, ...bytes])]);
-}
-
-export function binary(bytes: Uint8Array | string): Buffer {
-  const data = Buffer.from(bytes as string);
-  return Buffer.concat([Buffer.from([109]), u32(data.length), data]);
-}
-
-export function tuple(...terms: readonly Buffer[]): Buffer {
-  const head = terms.length < 256 ? Buffer.from([104, terms.length]) : tagged(105, terms.length);
-  return Buffer.concat([head, ...terms]);
-}
-
-export const NIL: Buffer = Buffer.from([106]);
-
-export function list(terms: readonly Buffer[], tail = NIL): Buffer {
-  return terms.length === 0 ? tail : Buffer.concat([tagged(108, terms.length), ...terms, tail]);
-}
-
-/** A string of Erlang: a list of characters. */
-export function chars(text: string): Buffer {
-  return list([...text].map((character) => int(character.codePointAt(0)!)));
-}
-
-export function map(pairs: readonly (readonly [Buffer, Buffer])[]): Buffer {
-  return Buffer.concat([tagged(116, pairs.length), ...pairs.flat()]);
-}
-
-export function pid(node: string, id: number, serial: number, creation: number): Buffer {
-  return Buffer.concat([Buffer.from([88]), atom(node), u32(id), u32(serial), u32(creation)]);
-}
-
-export function port(node: string, id: bigint, creation: number): Buffer {
-  return Buffer.concat([Buffer.from([120]), atom(node), u64(id), u32(creation)]);
-}
-
-export function ref(node: string, creation: number, words: readonly number[]): Buffer {
-  return Buffer.concat([Buffer.from([90]), u16(words.length), atom(node), u32(creation), ...words.map(u32)]);
-}
-
-function tagged(tag: number, count: number): Buffer {
-  return Buffer.concat([Buffer.from([tag]), u32(count)]);
-}
-
-export function u16(value: number): Buffer {
-  return Buffer.from([value >>> 8, value & 255]);
-}
-
-export function u32(value: number): Buffer {
-  const bytes = Buffer.alloc(4);
-  bytes.writeUInt32BE(value >>> 0);
-  return bytes;
-}
-
-export function u64(value: bigint): Buffer {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigUInt64BE(value);
-  return bytes;
 }
 
 /** Control message and body of a frame without a distribution header. */

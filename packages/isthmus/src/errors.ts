@@ -84,6 +84,11 @@ export const ISTHMUS_ERRORS = {
     meaning: "`isthmus init`: the given nodes are of one cluster.",
     cure: "Give nodes of two, as `CLUSTER=NODE` if their names are alike.",
   },
+  CONFORM_UNREACHABLE: {
+    meaning:
+      "`isthmus conform`: the first connection to the node failed, or its echo process does not answer.",
+    cure: "Check what the message names; the bytes of the attempt are printed before it.",
+  },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;
 

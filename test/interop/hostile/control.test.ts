@@ -89,29 +89,6 @@ const GOOD: readonly Good[] = [
 ];
 
 describe("control messages", () => {
-  it("are accepted when they are valid", async () => {
-    await send(GOOD[0]!.control());
-    for (const { control, body } of GOOD) await attacker.frame(HEADER, bare(control()), ...body.map(bare));
-    // what comes back for the last one shows that all were read
-    const answer = new Promise((resolve) => attacker.socket.once("data", resolve));
-    await attacker.frame(HEADER, bare(tuple(19, own, atom("missing"), ref)));
-    await answer;
-    expect(attacker.open).toBe(true);
-    await victim.unharmed();
-    attacker.end();
-    await thrownOut("CONNECTION_CLOSED");
-    for (let n = watcher.mailboxSize; n > 0; n--) await watcher.receive();
-  });
-
-  it.each(GOOD)("$name with an element too few or too many", async ({ name, control, body }) => {
-    await send(tuple(...control().elements.slice(0, -1)), ...body);
-    await thrownOut("CONTROL_MALFORMED");
-    // the newest one may have more than we know of
-    if (name === "ALTACT_SIG_SEND") return;
-    await send(tuple(...control().elements, 1), ...body);
-    await thrownOut("CONTROL_MALFORMED");
-  });
-
   it.each(GOOD.filter(({ body }) => body.length > 0))(
     "$name without what belongs to it",
     async ({ control }) => {
@@ -130,32 +107,7 @@ describe("control messages", () => {
     }
   });
 
-  it.each<[string, Term]>([
-    ["0", tuple(0, own, inbox)],
-    ["5", tuple(5, own, inbox)],
-    ["9, 10, 11", tuple(9, own, inbox)],
-    ["14", tuple(14, own, inbox)],
-    ["15", tuple(15, own, inbox)],
-    ["17", tuple(17, own, inbox)],
-    ["38", tuple(38, own, inbox)],
-    ["255", tuple(255, own, inbox)],
-    ["-1", tuple(-1, own, inbox)],
-    ["2^80", tuple(2n ** 80n, own, inbox)],
-    ["an atom", tuple(atom("send"), own, inbox)],
-    ["none", tuple()],
-    ["no tuple", [1, own, inbox]],
-    ["a number", 1],
-  ])("operation %s", async (_name, control) => {
-    await send(control, 1);
-    await thrownOut(/^(CONTROL_MALFORMED|ETF_)/);
-  });
-
   it.each<[string, () => Term, ...Term[]]>([
-    ["an unlink with id 0", () => tuple(35, 0, own, watcher.pid)],
-    ["an unlink with id -1", () => tuple(35, -1, own, watcher.pid)],
-    ["an unlink with id 2^64", () => tuple(35, 2n ** 64n, own, watcher.pid)],
-    ["a signal to an alias and a name at once", () => tuple(37, 12, own, inbox), 1],
-    ["a signal with negative flags", () => tuple(37, -1, own, inbox), 1],
     ["a spawn with 256 arguments", () => tuple(29, ref, own, own, tuple(atom("m"), atom("f"), 256), []), []],
     [
       "a spawn with other arguments than announced",
@@ -182,41 +134,18 @@ it.each<[string, Term]>([
   await thrownOut(/^(CONTROL_MALFORMED|ETF_)/);
 });
 
-describe("in the name of the well-behaved node's process", () => {
-  it.each<[string, () => Term, ...Term[]]>([
-    ["LINK", () => tuple(1, worker, watcher.pid)],
-    ["EXIT", () => tuple(3, worker, watcher.pid, 1)],
-    ["UNLINK", () => tuple(4, worker, watcher.pid)],
-    ["EXIT2", () => tuple(8, worker, watcher.pid, 1)],
-    ["EXIT_TT", () => tuple(13, worker, watcher.pid, 1, 1)],
-    ["EXIT2_TT", () => tuple(18, worker, watcher.pid, 1, 1)],
-    ["MONITOR_P", () => tuple(19, worker, watcher.pid, ref)],
-    ["DEMONITOR_P", () => tuple(20, worker, watcher.pid, ref)],
-    ["PAYLOAD_EXIT", () => tuple(24, worker, watcher.pid), 1],
-    ["PAYLOAD_EXIT_TT", () => tuple(25, worker, watcher.pid, 1), 1],
-    ["PAYLOAD_EXIT2", () => tuple(26, worker, watcher.pid), 1],
-    ["PAYLOAD_EXIT2_TT", () => tuple(27, worker, watcher.pid, 1), 1],
-    ["UNLINK_ID", () => tuple(35, 1, worker, watcher.pid)],
-    ["UNLINK_ID_ACK", () => tuple(36, 1, worker, watcher.pid)],
-  ])("%s", async (_name, control, ...body) => {
-    await send(control(), ...body);
-    await thrownOut("CONTROL_NOT_OWN");
-    expect([watcher.alive, watcher.mailboxSize]).toEqual([true, 0]);
-  });
-
-  it("links and monitors of other processes stay", async () => {
-    watcher.send(worker, tuple(atom("stop"), atom("true_reason")));
-    const got = [await watcher.receive(), await watcher.receive()] as Tuple[];
-    expect(got.map((tuple_) => tuple_.elements.at(-1))).toEqual([atom("true_reason"), atom("true_reason")]);
-    await until(() => watcher.mailboxSize === 0);
-  });
+it("no link or monitor of another node's process is ended in its name", async () => {
+  await send(tuple(24, worker, watcher.pid), 1);
+  await thrownOut("CONTROL_NOT_OWN");
+  watcher.send(worker, tuple(atom("stop"), atom("true_reason")));
+  const got = [await watcher.receive(), await watcher.receive()] as Tuple[];
+  expect(got.map((tuple_) => tuple_.elements.at(-1))).toEqual([atom("true_reason"), atom("true_reason")]);
+  await until(() => watcher.mailboxSize === 0);
 });
 
 describe("for processes of other nodes", () => {
   it.each<[string, () => Term, ...Term[]]>([
-    ["LINK", () => tuple(1, own, worker)],
     ["EXIT", () => tuple(3, own, worker, 1)],
-    ["MONITOR_P", () => tuple(19, own, worker, ref)],
     ["PAYLOAD_MONITOR_P_EXIT", () => tuple(28, own, worker, ref), 1],
     ["SPAWN_REPLY", () => tuple(31, ref, worker, 0, own)],
     ["UNLINK_ID", () => tuple(35, 1, own, worker)],

@@ -42,21 +42,6 @@ describe("before the handshake is over", () => {
     await victim.unharmed();
   });
 
-  it("no peer replaces a connected node without the cookie", async () => {
-    const name = victim.beam.node;
-    const impostor = attack({ port: victim.port, name, victim: victim.node.name, cookie: "wrong" });
-    await expect(impostor).rejects.toMatchObject({ code: expect.stringMatching(/^HANDSHAKE_/) });
-    expect(await victim.refused()).toBe("HANDSHAKE_COOKIE_REJECTED");
-    // nor with half a handshake
-    const socket = await rawSocket(victim.port);
-    socket.write(hello(name));
-    await new Promise((resolve) => socket.once("data", resolve));
-    await victim.unharmed();
-    socket.destroy();
-    expect(await victim.refused()).toBe("HANDSHAKE_CLOSED");
-    await victim.unharmed();
-  });
-
   it.each([
     ["then silence", 5],
     ["without end", Number.POSITIVE_INFINITY],
@@ -78,9 +63,7 @@ describe("before the handshake is over", () => {
     ["a web browser", Buffer.from("GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"), "HANDSHAKE_TOO_LARGE"],
     ["the longest message", Buffer.alloc(70_000, 0xff), "HANDSHAKE_TOO_LARGE"],
     ["a TLS client", Buffer.from("160301020001000001fc0303", "hex"), "HANDSHAKE_PEER_SPEAKS_TLS"],
-    ["an empty message", Buffer.from([0, 0]), "HANDSHAKE_MALFORMED"],
     ["the first message twice", Buffer.concat([hello("a@b"), hello("a@b")]), "HANDSHAKE_MALFORMED"],
-    ["a name without host", hello("missing"), "HANDSHAKE_MALFORMED"],
     ["a name with line breaks", hello("a\r\n@b"), "HANDSHAKE_MALFORMED"],
     ["our own name", hello("victim@127.0.0.1"), "HANDSHAKE_NOT_ALLOWED"],
   ])("%s is refused", async (_name, bytes, code) => {

@@ -25,6 +25,8 @@ Examples:
                                  print a first configuration
   isthmus call shop1@10.0.0.11 MyApp.Orders '{:get, 1}'
                                  call a GenServer, and print its answer
+  isthmus conform cnode@10.0.2.7 --process echo
+                                 ask a node whether it speaks the protocol as OTP does
   isthmus explain EPMD_UNREACHABLE
                                  print what an error means, and what to do
   isthmus names 10.0.0.11        list the nodes that are registered with epmd on a host
@@ -108,7 +110,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .command("names")
     .description("list the nodes that are registered with epmd")
     .argument("[host]", "host of epmd", "127.0.0.1")
-    .option("--epmd-port <port>", "port of epmd (default: ERL_EPMD_PORT, or 4369)", upTo(65_535, "a port"))
+    .addOption(epmdPort())
     .action(runs(async () => (await import("./commands/names.ts")).names));
   program
     .command("form")
@@ -174,6 +176,37 @@ export async function main(args: readonly string[]): Promise<number> {
     .option("--cookie-file <file>", COOKIE)
     .action(runs(async () => (await import("./commands/call.ts")).call));
   program
+    .command("conform")
+    .description("ask a node of any kind whether it speaks the distribution protocol as OTP does")
+    .argument("[nodes...]", "node names")
+    .option("--cookie-file <file>", COOKIE)
+    .option("--process <name>", "registered echo process of a node that is no BEAM")
+    .option("--list", "list the cases, and ask no node")
+    .option("--only <cases>", "only these cases or sections: 1.4,7,fragments", collect)
+    .option("--skip <cases>", "not these cases or sections", collect)
+    .option("--slow", "also the cases that wait for timers of the node")
+    .option("--dangerous", "also the cases that are known to end some nodes")
+    .option("--bytes", "print the bytes of all cases, not only of failed ones")
+    .option("--json", "print a line of JSON for each node")
+    .addOption(
+      new Option("--markdown", "print a table with a column for each node").conflicts(["json", "list"]),
+    )
+    .option("--host <host>", "address of the node (default: the host in its name)")
+    .option("--port <port>", "port of the node (default: ask epmd)", upTo(65_535, "a port"))
+    .addOption(epmdPort())
+    .option("--tls-ca <file>", "use TLS, and trust the authorities in this PEM file")
+    .option("--tls-cert <file>", "our certificate")
+    .option("--tls-key <file>", "its private key (default: the one in --tls-cert)")
+    .option("--tls-server-name <name>", "name in the node's certificate (default: the host in its name)")
+    .option(
+      "--tick-time <seconds>",
+      "net_ticktime of a node that is no BEAM",
+      upTo(3600, "a number of seconds"),
+      60,
+    )
+    .option("--timeout <seconds>", "how long an answer may take", upTo(3600, "a number of seconds"), 5)
+    .action(runs(async () => (await import("./commands/conform.ts")).conform));
+  program
     .command("explain")
     .description("explain an error code, a key of a configuration, a log message, or an exit reason")
     .argument("<topic...>", "EPMD_UNREACHABLE, routes, signal denied, or noproc")
@@ -216,6 +249,11 @@ function adminUrl(): Option {
     .default("http://127.0.0.1:4390");
 }
 
+function epmdPort(): Option {
+  const meaning = "port of epmd (default: ERL_EPMD_PORT, or 4369)";
+  return new Option("--epmd-port <port>", meaning).argParser(upTo(65_535, "a port"));
+}
+
 function logLevel(): Option {
   const levels = ["debug", "info", "warn", "error", "silent"];
   return new Option("--log-level <level>", "overrides log.level").choices(levels);
@@ -252,7 +290,7 @@ function topicsOf({ code, context }: IsthmusError): readonly string[] {
   return (context["problems"] as readonly ConfigProblem[]).map(({ key }) => key);
 }
 
-function collect(value: string, others: readonly string[]): readonly string[] {
+function collect(value: string, others: readonly string[] = []): readonly string[] {
   return [...others, value];
 }
 

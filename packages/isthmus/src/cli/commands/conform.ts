@@ -1,0 +1,147 @@
+import { readFileSync } from "node:fs";
+import type { TlsSide } from "@isthmus/dist-handshake";
+import { epmdEnvironment, epmdResolver } from "@isthmus/epmd-client";
+import { IsthmusError, isIsthmusError, parseNodeName } from "@isthmus/wire";
+import type { Section } from "../../conform/case.ts";
+import {
+  describeBytes,
+  describeCase,
+  describeNode,
+  describeResult,
+  heading,
+  summary,
+  table,
+} from "../../conform/report.ts";
+import { type Report, type RunOptions, runCases } from "../../conform/run.ts";
+import { numbersOf, SECTIONS } from "../../conform/sections.ts";
+import type { Line } from "../../conform/transcript.ts";
+import { printable } from "../../log.ts";
+import { userCookie } from "../../running-node.ts";
+import { EXIT } from "../exit-status.ts";
+
+/** Options of the command line. */
+export interface ConformOptions {
+  readonly cookieFile?: string;
+  readonly process?: string;
+  readonly only?: readonly string[];
+  readonly skip?: readonly string[];
+  readonly list?: boolean;
+  readonly slow?: boolean;
+  readonly dangerous?: boolean;
+  readonly bytes?: boolean;
+  readonly json?: boolean;
+  readonly markdown?: boolean;
+  readonly host?: string;
+  readonly port?: number;
+  readonly epmdPort?: number;
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsServerName?: string;
+  readonly tickTime: number;
+  readonly timeout: number;
+}
+
+/**
+ * `isthmus conform`: asks nodes of any kind whether they speak the protocol as OTP does.
+ * @throws IsthmusError `CONFORM_UNREACHABLE`, and the codes of cookies, epmd and TLS
+ */
+export async function conform(nodes: readonly string[], options: ConformOptions): Promise<number> {
+  const [only, skip] = [options.only, options.skip].map((words) => words?.flatMap((word) => word.split(",")));
+  const unknown = [...(only ?? []), ...(skip ?? [])].find((word) => numbersOf(word).length === 0);
+  if (unknown !== undefined) return usage(`there is no case or section "${unknown}": --list shows them`);
+  const sections = pick(only?.flatMap(numbersOf), skip?.flatMap(numbersOf));
+  if (sections.length === 0) return usage("--only and --skip leave no case");
+  if (options.list) return list(sections, options);
+  if (nodes.length === 0) return usage("give a node, or --list");
+  if (
+    options.tlsCa === undefined &&
+    (options.tlsCert ?? options.tlsKey ?? options.tlsServerName) !== undefined
+  )
+    return usage("TLS needs --tls-ca");
+
+  const reports: Report[] = [];
+  for (const node of nodes) reports.push(await ask(node, sections, options));
+  if (options.markdown) console.log(table(sections, reports));
+  return reports.every(isGood) ? EXIT.OK : EXIT.FAILED;
+}
+
+/** A run in which nothing was asked proves nothing. */
+function isGood({ results, endedBy }: Report): boolean {
+  const outcomes = results.map(({ outcome }) => outcome).filter((outcome) => outcome !== "not asked");
+  return endedBy === undefined && outcomes.length > 0 && !outcomes.includes("failed");
+}
+
+function usage(problem: string): number {
+  console.error(`error: ${printable(problem)}`);
+  return EXIT.USAGE;
+}
+
+function pick(only: readonly string[] | undefined, skip: readonly string[] = []): Section[] {
+  return SECTIONS.map((section) => ({
+    ...section,
+    cases: section.cases.filter(({ number }) => (only?.includes(number) ?? true) && !skip.includes(number)),
+  })).filter(({ cases }) => cases.length > 0);
+}
+
+function list(sections: readonly Section[], { json }: ConformOptions): number {
+  const lines = sections.flatMap((section) => [title(section), ...section.cases.map(describeCase)]);
+  console.log(json ? JSON.stringify(sections) : lines.join("\n").trimStart());
+  return EXIT.OK;
+}
+
+function title(section: Section): string {
+  return `\n${heading(section)}: ${section.title}`;
+}
+
+async function ask(node: string, sections: readonly Section[], options: ConformOptions): Promise<Report> {
+  const name = parseNodeName(node);
+  const { host = name.host, epmdPort = epmdEnvironment().port, slow = false, dangerous = false } = options;
+  const [cookie, tls, timeoutMs] = [userCookie(options.cookieFile), tlsOf(options), options.timeout * 1000];
+  const port = options.port ?? (await epmdResolver({ host, port: epmdPort })(name, { timeoutMs })).port;
+  const isText = !options.json && !options.markdown;
+  const progress: Pick<RunOptions, "onStart" | "onResult"> = {
+    onStart: (facts) => console.log(describeNode(facts)),
+    onResult: (result) => {
+      const section = sections.find(({ cases }) => cases[0]!.number === result.number);
+      if (section !== undefined) console.log(title(section));
+      console.log(describeResult(result, options.bytes === true));
+    },
+  };
+  const report = await runCases({
+    ...{ node, host, port, epmdPort, cookie, tls, timeoutMs, slow, dangerous },
+    cases: sections.flatMap(({ cases }) => cases),
+    process: options.process,
+    tickSeconds: options.tickTime,
+    ...(isText && progress),
+  }).catch((error: unknown) => {
+    const bytes = isIsthmusError(error) ? (error.context["bytes"] as readonly Line[] | undefined) : undefined;
+    if (bytes?.length) console.error(describeBytes(bytes));
+    throw error;
+  });
+  if (isText) console.log(`\n${summary(report)}`);
+  if (options.json) console.log(printable(JSON.stringify(report)));
+  return report;
+}
+
+function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: ConformOptions): TlsSide | undefined {
+  if (tlsCa === undefined) return undefined;
+  return {
+    ca: readPem("--tls-ca", tlsCa),
+    ...(tlsCert !== undefined && { cert: readPem("--tls-cert", tlsCert) }),
+    ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey) }),
+    ...(tlsServerName !== undefined && { serverName: tlsServerName }),
+    // when the node connects to us, the cookie is enough
+    failIfNoPeerCert: false,
+  };
+}
+
+function readPem(option: string, path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    throw new IsthmusError("TLS_OPTIONS_INVALID", `The file of ${option} cannot be read. Correct its path.`, {
+      cause,
+    });
+  }
+}

@@ -1,0 +1,192 @@
+import { expandFlags, FLAG, flagNames, MANDATORY_25, MANDATORY_26 } from "@isthmus/dist-handshake";
+import { ALWAYS, define, type Section } from "../case.ts";
+import {
+  expectStatus,
+  initiate,
+  type Local,
+  nameMessage,
+  prove,
+  readAcknowledgement,
+  readChallenge,
+  readStatus,
+} from "../handshake.ts";
+import { Peer } from "../peer.ts";
+import { raw, u16, u32 } from "../terms.ts";
+import { PLAIN_FLAGS, type Trial } from "../trial.ts";
+import { Deviation, type Wire } from "../wire.ts";
+
+/** `net_setuptime`. */
+const SETUP_SECONDS = 7;
+
+/** A new connection on which the node has answered a name with `status`. */
+export async function greeted(trial: Trial, local: Local, status = "ok"): Promise<Wire> {
+  const wire = await trial.open();
+  wire.frame(nameMessage(local));
+  await expectStatus(wire, status);
+  return wire;
+}
+
+/** The node refuses this first message. */
+export async function refusesFirst(trial: Trial, message: Buffer): Promise<void> {
+  const wire = await trial.open();
+  wire.frame(message);
+  await trial.refuses(wire);
+}
+
+const offers = (required: bigint) => async (trial: Trial) => {
+  const missing = flagNames(required & ~expandFlags((await trial.connect()).node.flags));
+  if (missing.length > 0) throw new Deviation(`The node does not offer ${missing.join(", ")}.`);
+};
+
+/** A connection that the node has taken into use. */
+async function established(trial: Trial): Promise<{ readonly old: Peer; readonly local: Local }> {
+  const old = await trial.connect();
+  await trial.answers(old);
+  return { old, local: trial.local(old.local) };
+}
+
+export const HANDSHAKE: Section = {
+  name: "handshake",
+  title: "the node accepts a connection",
+  cases: [
+    define(
+      "1.1",
+      "23",
+      'Answers a name with the status "ok", and a challenge with its own name.',
+      async (trial) => {
+        const { name } = await readChallenge(await greeted(trial, trial.local()));
+        if (name !== trial.subject.node) throw new Deviation(`The name in the challenge is ${name}.`);
+      },
+    ),
+    define("1.2", ALWAYS, "Makes its digest of the challenge as an unsigned decimal number.", (trial) =>
+      trial.each({ 0: 0, "2^31": 2 ** 31, "2^32-1": 2 ** 32 - 1 }, async (challenge) => {
+        const local = trial.local();
+        const wire = await greeted(trial, local);
+        await prove(wire, local, challenge);
+        wire.socket.destroy();
+      }),
+    ),
+    define("1.3", ALWAYS, "Has another challenge for each connection.", async (trial) => {
+      const seen = new Set<number>();
+      for (let n = 1; n <= 4; n++) {
+        const wire = await greeted(trial, trial.local());
+        seen.add((await readChallenge(wire)).challenge);
+        wire.socket.destroy();
+        if (seen.size < n) throw new Deviation("The node sent a challenge twice.");
+      }
+    }),
+    define("1.4", ALWAYS, "Closes the connection on a wrong digest, and does not send its own.", (trial) =>
+      trial.each({ "a wrong first byte": 0, "a wrong last byte": 15 }, async (at) => {
+        const local = trial.local();
+        const wire = await greeted(trial, local);
+        const digest = local.digest((await readChallenge(wire)).challenge);
+        digest[at]! ^= 1;
+        wire.frame(raw("r", u32(1), digest));
+        await trial.refuses(wire);
+      }),
+    ),
+    define("1.5", ALWAYS, "Closes the connection on a reply without a digest.", async (trial) => {
+      const wire = await greeted(trial, trial.local());
+      await readChallenge(wire);
+      wire.frame(raw("r", u32(1)));
+      await trial.refuses(wire);
+    }),
+    define("1.6", "23", "Offers the flags that OTP 25 requires.", offers(MANDATORY_25)),
+    define("1.7", "24", "Offers the flags that OTP 26 requires: V4_NC and UNLINK_ID.", offers(MANDATORY_26)),
+    define("1.8", "25", "Refuses a node that lacks a mandatory flag.", (trial) =>
+      trial.each({ "no UTF8_ATOMS": FLAG.UTF8_ATOMS, "no BIG_CREATION": FLAG.BIG_CREATION }, (flag) => {
+        const flags = PLAIN_FLAGS & ~FLAG.MANDATORY_25_DIGEST & ~flag;
+        return refusesFirst(trial, nameMessage(trial.local({ flags })));
+      }),
+    ),
+    define("1.9", "25", "Takes MANDATORY_25_DIGEST for the flags that it stands for.", (trial) =>
+      trial.connect({ flags: (PLAIN_FLAGS & ~MANDATORY_25) | FLAG.HANDSHAKE_23 }),
+    ),
+    define("1.10", "23", "Ignores flags that it does not know.", (trial) =>
+      trial.connect({ flags: PLAIN_FLAGS | (0xffn << 48n) }),
+    ),
+    define("1.11", "23", "Ignores bytes behind the name, which a later release may send.", async (trial) => {
+      const [wire, local] = [await trial.open(), trial.local()];
+      wire.frame(nameMessage(local), raw("more"));
+      await expectStatus(wire, "ok");
+      await prove(wire, local);
+    }),
+    define("1.12", ALWAYS, "Reads messages that arrive byte by byte.", async (trial) => {
+      const [wire, local] = [await trial.open(), trial.local()];
+      await wire.trickle(nameMessage(local));
+      await expectStatus(wire, "ok");
+      await wire.trickle(raw("r", u32(1), local.digest((await readChallenge(wire)).challenge)));
+      await readAcknowledgement(wire, local, 1);
+    }),
+    define(
+      "1.13",
+      "23",
+      'Accepts the old name message "n" with HANDSHAKE_23, and then the complement "c".',
+      async (trial) => {
+        const [wire, local] = [await trial.open(), trial.local()];
+        wire.frame(raw("n", u16(5), u32(Number(local.flags & 0xffff_ffffn)), local.name));
+        await expectStatus(wire, "ok");
+        const { challenge } = await readChallenge(wire);
+        wire.frame(raw("c", u32(Number(local.flags >> 32n)), u32(local.creation)));
+        wire.frame(raw("r", u32(1), local.digest(challenge)));
+        await readAcknowledgement(wire, local, 1);
+      },
+      { fault: { erts: [["13.0", "13.2"]], mended: "OTP 25.3 mends it." } },
+    ),
+    define("1.14", ALWAYS, "Closes the connection on a first message that is no name.", (trial) => {
+      const name = nameMessage(trial.local());
+      const variants = {
+        "an unknown tag": raw("X", name.subarray(1)),
+        "an empty message": raw(),
+        "a message that ends in the flags": name.subarray(0, 5),
+        "a name that is shorter than its length": name.subarray(0, -1),
+      };
+      return trial.each(variants, (message) => refusesFirst(trial, message));
+    }),
+    define(
+      "1.15",
+      ALWAYS,
+      `Closes a connection that stays silent in the handshake: by default after ${SETUP_SECONDS} s.`,
+      async (trial) => {
+        const ms = SETUP_SECONDS * 1000 + trial.subject.timeoutMs;
+        if (!(await (await greeted(trial, trial.local())).closesWithin(ms)))
+          throw new Deviation(`The connection is open after ${ms / 1000} s.`);
+      },
+      { onRequest: "slow" },
+    ),
+    define(
+      "1.16",
+      ALWAYS,
+      'Answers the name of a connected node with "alive"; after "false" it keeps the old connection.',
+      async (trial) => {
+        const { old, local } = await established(trial);
+        const wire = await greeted(trial, local, "alive");
+        wire.frame(raw("sfalse"));
+        await trial.refuses(wire);
+        await trial.answers(old);
+      },
+    ),
+    define("1.17", "25", "Replaces the old connection of a node that connects again.", async (trial) => {
+      const { old, local } = await established(trial);
+      const wire = await trial.open();
+      await trial.answers(new Peer(wire, local, await initiate(wire, local)));
+      if (!(await old.wire.closesWithin(trial.subject.timeoutMs)))
+        throw new Deviation("The old connection is still open.");
+    }),
+    define(
+      "1.18",
+      "25",
+      "Keeps a connection when another one has its name, but not the cookie.",
+      async (trial) => {
+        const { old, local } = await established(trial);
+        const wire = await trial.open();
+        wire.frame(nameMessage(local));
+        if ((await readStatus(wire)) === "alive") wire.frame(raw("strue"));
+        await readChallenge(wire);
+        wire.frame(raw("r", u32(1), Buffer.alloc(16)));
+        await trial.refuses(wire);
+        await trial.answers(old);
+      },
+    ),
+  ],
+};

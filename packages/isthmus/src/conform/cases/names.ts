@@ -1,0 +1,151 @@
+import { FLAG } from "@isthmus/dist-handshake";
+import type { Pid } from "@isthmus/etf";
+import { ALWAYS, define, type Section } from "../case.ts";
+import { type Identity, nameMessage, prove, readStatus } from "../handshake.ts";
+import { isAnswer, NotAsked, Peer, termOf } from "../peer.ts";
+import { pid, port, ref, tuple } from "../terms.ts";
+import { PLAIN_FLAGS, type Trial } from "../trial.ts";
+import { Deviation } from "../wire.ts";
+import { refusesFirst } from "./handshake.ts";
+
+/** A connection of a node that has asked for its name. */
+async function named(trial: Trial): Promise<Peer> {
+  const { name: host } = trial.subject.home;
+  const asking = trial.local({ name: host, creation: 0, flags: PLAIN_FLAGS | FLAG.NAME_ME });
+  const wire = await trial.open();
+  wire.frame(nameMessage(asking));
+  const status = Buffer.from(await readStatus(wire), "latin1");
+  const end = status.length < 12 ? 0 : 8 + status.readUInt16BE(6);
+  if (!status.toString().startsWith("named:") || status.length < end + 4)
+    throw new Deviation('The status is not "named:" with a name and a creation.');
+  const local = { ...asking, name: status.toString("utf8", 8, end), creation: status.readUInt32BE(end) };
+  if (!local.name.endsWith(`@${host}`) || local.creation === 0)
+    throw new Deviation(`The name is ${local.name}, with the creation ${local.creation}.`);
+  return new Peer(wire, local, await prove(wire, local));
+}
+
+/** For cases that build on 2.4. */
+function notNamed(error: unknown): never {
+  throw error instanceof Deviation ? new NotAsked("The node assigns no names.") : error;
+}
+
+export const NAMES: Section = {
+  name: "names",
+  title: "the names of other nodes",
+  cases: [
+    define("2.1", ALWAYS, "Refuses a name that is not a name, one @ and a host.", (trial) => {
+      const { home, prefix } = trial.subject;
+      const names = {
+        "nothing before the @": `@${home.name}`,
+        "nothing behind the @": `${prefix}@`,
+        "two @": `${prefix}@a@${home.name}`,
+      };
+      return trial.each(names, (name) => refusesFirst(trial, nameMessage(trial.local({ name }))));
+    }),
+    define("2.2", ALWAYS, "Accepts a name of 255 characters.", async (trial) => {
+      await trial.answers(await trial.connect({ name: trial.local().name.padStart(255, "x") }));
+    }),
+    define("2.3", ALWAYS, "Tells names apart that differ only in upper and lower case.", async (trial) => {
+      const lower = await trial.connect();
+      await trial.answers(await trial.connect({ name: lower.local.name.replace("c", "C") }));
+      await trial.answers(lower);
+    }),
+    define("2.4", "23", "Assigns a name and a creation to a node that sends NAME_ME and its host.", named),
+    define(
+      "2.5",
+      "23",
+      "Assigns different names to nodes that are connected at the same time.",
+      async (trial) => {
+        const first = await named(trial).catch(notNamed);
+        await trial.answers(first);
+        const { name } = (await named(trial)).local;
+        if (name === first.local.name) throw new Deviation(`Both got the name ${name}.`);
+      },
+    ),
+    define("2.6", "23", "Assigns a name again only with another creation.", async (trial) => {
+      const seen: Identity[] = [];
+      while (seen.length < 4) {
+        const peer = await named(trial).catch(notNamed);
+        const { name, creation } = peer.local;
+        if (seen.some((other) => other.name === name && other.creation === creation))
+          throw new Deviation(`Two nodes got the name ${name} with the creation ${creation}.`);
+        seen.push(peer.local);
+        await peer.close();
+      }
+    }),
+    // JInterface 1.13 accepts no connection after it
+    define(
+      "2.7",
+      ALWAYS,
+      "Refuses a name without @.",
+      (trial) => refusesFirst(trial, nameMessage(trial.local({ name: trial.subject.prefix }))),
+      { onRequest: "dangerous" },
+    ),
+  ],
+};
+
+/** The echo process, as a pid of an earlier start of its node. */
+async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
+  const { node, id, serial, creation } = termOf(await trial.echoPid(peer)) as Pid;
+  return pid(node.text, id, serial, creation === 5 ? 6 : 5);
+}
+
+export const CREATIONS: Section = {
+  name: "creations",
+  title: "one start of a node is told from another",
+  cases: [
+    define("3.1", "23", "Has a creation other than 0 in its challenge.", async (trial) => {
+      if ((await trial.connect()).node.creation === 0) throw new Deviation("Its creation is 0.");
+    }),
+    define("3.2", "23", "Its pids have the name and the creation of its challenge.", async (trial) => {
+      const peer = await trial.connect();
+      const { node, creation } = termOf(await trial.echoPid(peer)) as Pid;
+      if (node.text !== peer.node.name || creation !== peer.node.creation)
+        throw new Deviation(`Its pid has ${node.text} and ${creation}; its challenge ${peer.node.creation}.`);
+    }),
+    define("3.3", "23", "Keeps all 32 bits of the creation in pids, references and ports.", async (trial) => {
+      const peer = await trial.connect();
+      const all = (creation: number) =>
+        tuple(pid("a@b", 1, 2, creation), ref("a@b", creation, [1, 2, 3]), port("a@b", 1n, creation));
+      await trial.each({ 4: 4, "2^32-1": 2 ** 32 - 1 }, (creation) => trial.echoes(peer, all(creation)));
+    }),
+    define("3.4", ALWAYS, "Returns a pid of an earlier start of itself unchanged.", async (trial) => {
+      const peer = await trial.connect();
+      await trial.echoes(peer, await earlier(trial, peer));
+    }),
+    define("3.5", ALWAYS, "Delivers no message to a pid of an earlier start of itself.", async (trial) => {
+      const peer = await trial.connect();
+      peer.signal("SEND", { to: await earlier(trial, peer), body: peer.request("old", 1) });
+      await trial.answers(peer);
+      if (peer.got((signal) => isAnswer(signal, "old"))) throw new Deviation("The living process got it.");
+    }),
+    define(
+      "3.6",
+      ALWAYS,
+      "Answers a link to a pid of an earlier start of itself with noproc.",
+      async (trial) => {
+        const peer = await trial.connect();
+        const to = await earlier(trial, peer);
+        peer.signal("LINK", { to });
+        await peer.expect("exit", {}, { from: to, to: peer.self, body: "noproc" });
+      },
+    ),
+    define(
+      "3.7",
+      ALWAYS,
+      "Answers a monitor of a pid of an earlier start of itself with noproc.",
+      async (trial) => {
+        const peer = await trial.connect();
+        const monitor = peer.newRef();
+        peer.signal("MONITOR_P", { to: await earlier(trial, peer), ref: monitor });
+        await peer.expect("down", { ref: monitor }, { to: peer.self, body: "noproc" });
+      },
+    ),
+    define("3.8", ALWAYS, "Answers a node that has started again with another creation.", async (trial) => {
+      const before = await trial.connect();
+      await trial.echoes(before, 1);
+      await before.close();
+      await trial.echoes(await trial.connect({ name: before.local.name, creation: 1000 }), 2);
+    }),
+  ],
+};

@@ -1,0 +1,209 @@
+import { expandFlags, FLAG } from "@isthmus/dist-handshake";
+import { decode, encode, equals, Pid, type Term, Tuple } from "@isthmus/etf";
+import { CONTROLS, type ControlName, type Field, type FlagName, type Kind } from "./controls.ts";
+import type { Identity } from "./handshake.ts";
+import { HEADER_FLAGS, type Signal, SignalDecoder, shown } from "./signals.ts";
+import { bytesOf, NIL, type Part, pid, raw, ref, tuple } from "./terms.ts";
+import { Closed, Deviation, type Wire, wakeable } from "./wire.ts";
+
+export type Fields = Partial<Record<Field, Part>>;
+
+/** A case cannot be asked of this node. The message says why. */
+export class NotAsked extends Error {}
+
+/** A distribution header without atoms. */
+export const HEADER = raw(131, 68, 0);
+/** More signals than any case causes. */
+const MAX_WAITING = 10_000;
+
+export function termOf(part: Part): Term {
+  return decode(raw(131, bytesOf(part)));
+}
+
+/** Whether a term that was received is this one. */
+export function same(term: Term | undefined, part: Part): boolean {
+  return term !== undefined && equals(term, termOf(part));
+}
+
+/** @throws Deviation unless {@link same} */
+export function expectSame(what: string, term: Term | undefined, part: Part): void {
+  if (!same(term, part)) throw new Deviation(`${what} is ${shown(term)}, not ${shown(termOf(part))}.`);
+}
+
+/** A term that was received, to send it back. */
+export function bytesFrom(term: Term): Buffer {
+  return Buffer.from(encode(term).subarray(1));
+}
+
+/** @throws Deviation for another term than a pid */
+export function pidIn(what: string, term: Term | undefined): Buffer {
+  if (term instanceof Pid) return bytesFrom(term);
+  throw new Deviation(`${what} is ${shown(term)}, not a pid.`);
+}
+
+/** Our end of a connection after its handshake: a node with one process. */
+export class Peer {
+  readonly wire: Wire;
+  readonly local: Identity;
+  readonly node: Identity;
+  /** The flags that both have. */
+  readonly flags: bigint;
+  /** Our process. */
+  readonly self: Buffer;
+  answersTicks = true;
+  /** Ticks of the node so far. */
+  ticks = 0;
+  readonly #waiting: Signal[] = [];
+  #end: Deviation | undefined;
+  #references = 0;
+  #wake = (): void => undefined;
+
+  constructor(wire: Wire, local: Identity, node: Identity) {
+    this.wire = wire;
+    this.local = local;
+    this.node = node;
+    this.flags = expandFlags(local.flags) & expandFlags(node.flags);
+    this.self = this.pid(1);
+    this.#read().catch((error: Deviation) => {
+      this.#end = error;
+      this.#wake();
+    });
+  }
+
+  has(flag: FlagName | undefined): boolean {
+    return flag === undefined || (this.flags & FLAG[flag]) !== 0n;
+  }
+
+  /** @throws NotAsked when the node lacks one of the flags */
+  needs(...flags: readonly (FlagName | undefined)[]): void {
+    const missing = flags.find((flag) => !this.has(flag));
+    if (missing !== undefined) throw new NotAsked(`The node does not offer the flag ${missing}.`);
+  }
+
+  pid(id: number): Buffer {
+    return pid(this.local.name, id, 0, this.local.creation);
+  }
+
+  /** A pid of the node that no process has: the last one that OTP 25 accepts. */
+  get missing(): Buffer {
+    return pid(this.node.name, 0x7fff, 0x1fff, this.node.creation);
+  }
+
+  newRef(): Buffer {
+    return ref(this.local.name, this.local.creation, [++this.#references, 0, 0]);
+  }
+
+  /** The elements of a control message. Fields that are left out have a valid value. */
+  elements(name: ControlName, fields: Fields): Part[] {
+    const { self } = this;
+    const all: Record<Field, Part> = {
+      ...{ from: self, to: this.missing, ref: this.newRef(), id: 1, flags: 0, unused: "", body: NIL },
+      ...{ token: tuple(0, 1, 1, self, 0), leader: self, function: tuple("erlang", "node", 0) },
+      ...{ options: NIL, result: self },
+      ...fields,
+    };
+    return [CONTROLS[name].op, ...CONTROLS[name].fields.map((field) => all[field])];
+  }
+
+  /** Sends a valid control message. @throws NotAsked when the node lacks its flag */
+  signal(name: ControlName, fields: Fields): void {
+    const { flag, hasPayload } = CONTROLS[name];
+    this.needs(flag);
+    this.send(tuple(...this.elements(name, fields)), hasPayload ? bytesOf(fields.body ?? NIL) : undefined);
+  }
+
+  /** Sends any bytes as control message and payload. */
+  send(control: Buffer, payload?: Buffer): void {
+    this.wire.frame(this.frameOf(control, payload));
+  }
+
+  frameOf(control: Buffer, payload?: Buffer): Buffer {
+    if ((this.flags & HEADER_FLAGS) !== 0n) return raw(HEADER, control, payload ?? "");
+    return raw(112, 131, control, payload === undefined ? "" : raw(131, payload));
+  }
+
+  /** The control message for a message to a registered name or a pid. */
+  controlTo(to: string | Buffer): Buffer {
+    return tuple(...this.elements(typeof to === "string" ? "REG_SEND" : "SEND", { to }));
+  }
+
+  /** The message of `gen_server:call`. */
+  request(tag: Part, request: Part): Buffer {
+    return tuple("$gen_call", tuple(this.self, tag), request);
+  }
+
+  /** `gen_server:call`, without a monitor. */
+  call(to: string | Buffer, request: Part): Promise<Term> {
+    const tag = this.newRef();
+    this.send(this.controlTo(to), this.request(tag, request));
+    return this.answer(tag);
+  }
+
+  /** The answer to the call with this tag. */
+  async answer(tag: Part): Promise<Term> {
+    const { to, body } = await this.take("the answer to a call", (signal) => isAnswer(signal, tag));
+    expectSame("The receiver of the answer", to, this.self);
+    return (body as Tuple).elements[1]!;
+  }
+
+  /** The first signal of this kind with the fields `key`; its other fields must be as in `rest`. */
+  async expect(kind: Kind, key: Fields, rest: Fields = {}): Promise<Signal> {
+    const signal = await this.take(`the signal "${kind}"`, matching(kind, key));
+    for (const [field, part] of Object.entries(rest))
+      expectSame(`In ${signal.control.name}, "${field}"`, signal[field as Field], part);
+    return signal;
+  }
+
+  /** Whether such a signal has come, and was not taken. */
+  got(matches: (signal: Signal) => boolean): boolean {
+    return this.#waiting.some(matches);
+  }
+
+  /** @throws Deviation when the connection closes, or the time is over */
+  async take(awaited: string, matches: (signal: Signal) => boolean): Promise<Signal> {
+    const { timeoutMs } = this.wire;
+    for (const end = Date.now() + timeoutMs; ; ) {
+      const at = this.#waiting.findIndex(matches);
+      if (at >= 0) return this.#waiting.splice(at, 1)[0]!;
+      if (this.#end !== undefined) throw this.#end instanceof Closed ? new Closed(awaited) : this.#end;
+      if (Date.now() >= end)
+        throw new Deviation(`The node did not send ${awaited} in ${timeoutMs / 1000} s.`);
+      await wakeable(end, (wake) => {
+        this.#wake = wake;
+      });
+    }
+  }
+
+  /** Closes the connection, and lets the node notice it. */
+  async close(): Promise<void> {
+    this.wire.socket.end();
+    await this.wire.closesWithin(200);
+    this.wire.socket.destroy();
+  }
+
+  async #read(): Promise<void> {
+    const decoder = new SignalDecoder(this.flags);
+    while (this.#waiting.length < MAX_WAITING) {
+      const frame = await this.wire.next();
+      if (frame.length > 0) {
+        const signal = decoder.read(frame);
+        if (signal !== undefined) this.#waiting.push(signal);
+        this.#wake();
+      } else {
+        this.ticks++;
+        if (this.answersTicks) this.wire.frame();
+      }
+    }
+    throw new Deviation(`The node sent ${MAX_WAITING} signals that were not asked for.`);
+  }
+}
+
+export function matching(kind: Kind, fields: Fields): (signal: Signal) => boolean {
+  return (signal) =>
+    signal.control.kind === kind &&
+    Object.entries(fields).every(([field, part]) => same(signal[field as Field], part));
+}
+
+export function isAnswer({ control, body }: Signal, tag: Part): boolean {
+  return control.kind === "send" && body instanceof Tuple && body.size === 2 && same(body.elements[0], tag);
+}

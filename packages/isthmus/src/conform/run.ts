@@ -1,0 +1,196 @@
+import { flagNames } from "@isthmus/dist-handshake";
+import { isIsthmusError } from "@isthmus/wire";
+import { isthmusError } from "../errors.ts";
+import { printable } from "../log.ts";
+import { type Beam, startEcho } from "./beam.ts";
+import { type Case, hasFault } from "./case.ts";
+import { nameMessage, proceed, readStatus } from "./handshake.ts";
+import { NotAsked, Peer } from "./peer.ts";
+import { raw, tuple } from "./terms.ts";
+import type { Line } from "./transcript.ts";
+import { type Access, homeFor, openSocket, PATIENCE_MS, type Subject, Trial } from "./trial.ts";
+import { Deviation } from "./wire.ts";
+
+/** Options of {@link runCases}. */
+export interface RunOptions extends Access {
+  readonly cases: readonly Case[];
+  /** The echo process of a node that is no BEAM. */
+  readonly process: string | undefined;
+  /** `net_ticktime` of a node that is no BEAM. */
+  readonly tickSeconds: number;
+  readonly slow: boolean;
+  readonly dangerous: boolean;
+  readonly onStart?: (node: NodeFacts) => void;
+  readonly onResult?: (result: Result) => void;
+}
+
+/** What the kit knows of the node before the first case. */
+export interface NodeFacts {
+  readonly node: string;
+  readonly flags: readonly string[];
+  /** Of a BEAM: its release, and the version of erts. */
+  readonly otp?: string;
+  readonly erts?: string;
+  readonly process?: string;
+}
+
+/** `known`: a BEAM fails as its version is known to. */
+export type Outcome = "passed" | "failed" | "known" | "not asked";
+
+/** What came of one case. */
+export interface Result extends Pick<Case, "number" | "says" | "since"> {
+  readonly outcome: Outcome;
+  /** What the node did, or why it was not asked. */
+  readonly reason?: string;
+  readonly bytes: readonly Line[];
+}
+
+/** What came of a run. */
+export interface Report extends NodeFacts {
+  /** The case after which the node answered no more. */
+  readonly endedBy?: string;
+  readonly results: readonly Result[];
+}
+
+/** So many runs can ask one BEAM at the same time. */
+const SLOTS = 8;
+
+/**
+ * Asks a node one case after the other.
+ * @throws IsthmusError `CONFORM_UNREACHABLE`, whose `context.bytes` are those of the attempt; the codes of TLS
+ */
+export async function runCases(options: RunOptions): Promise<Report> {
+  const { subject, facts, beam, first } = await meet(options);
+  options.onStart?.(facts);
+  const results: Result[] = [];
+  let endedBy: string | undefined;
+  try {
+    for (const one of options.cases) {
+      const { number, says, since, onRequest, fault } = one;
+      const trial = new Trial(subject, number);
+      let verdict: Pick<Result, "outcome" | "reason">;
+      if (endedBy !== undefined) verdict = notAsked(`The node answers no more since ${endedBy}.`);
+      else if (onRequest === "slow" && !options.slow)
+        verdict = notAsked("It waits for a timer: give --slow.");
+      else if (onRequest === "dangerous" && !options.dangerous)
+        verdict = notAsked("It ends some nodes: give --dangerous.");
+      else {
+        verdict = await judge(trial, one.ask).finally(() => trial.end());
+        // a node that has crashed has closed the connection, too
+        const after = await tidyUp(subject, trial.workers);
+        if (after !== undefined) {
+          endedBy = number;
+          verdict = { outcome: "failed", reason: `After this case the node answers no more. ${after}` };
+        }
+        if (verdict.outcome === "failed" && fault && beam && hasFault(fault, beam.erts))
+          verdict = { outcome: "known", reason: `${verdict.reason} ${fault.mended}` };
+      }
+      const result = { number, says, since, ...verdict, bytes: trial.transcript.lines };
+      results.push(result);
+      options.onResult?.(result);
+    }
+  } finally {
+    await first.end();
+  }
+  return { ...facts, ...(endedBy !== undefined && { endedBy }), results };
+}
+
+function notAsked(reason: string): Pick<Result, "outcome" | "reason"> {
+  return { outcome: "not asked", reason };
+}
+
+async function judge(trial: Trial, ask: Case["ask"]): Promise<Pick<Result, "outcome" | "reason">> {
+  try {
+    await ask(trial);
+    return { outcome: "passed" };
+  } catch (error) {
+    if (error instanceof NotAsked) return notAsked(error.message);
+    if (error instanceof Deviation || isIsthmusError(error))
+      return { outcome: "failed", reason: error.message };
+    throw error;
+  }
+}
+
+/** Stops the processes of a case. @returns what is wrong, if the node answers no more */
+async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<string | undefined> {
+  const trial = new Trial({ ...subject, timeoutMs: Math.max(subject.timeoutMs, PATIENCE_MS) }, "after");
+  const attempt = () =>
+    judge(trial, async () => {
+      const peer = await trial.connect();
+      for (const worker of workers)
+        peer.send(peer.controlTo(worker), peer.request(peer.newRef(), tuple("stop", "normal")));
+      if (subject.process !== undefined) await trial.answers(peer);
+      await peer.close();
+    });
+  // once more, with another name: the node may be busy, or keep the last connection
+  const verdict = (await attempt()).outcome === "passed" ? undefined : await attempt();
+  await trial.end();
+  return verdict?.reason;
+}
+
+/** The first connection: finds out what the node is. On a BEAM it stays open, and the echo process lives as long. */
+async function meet(
+  options: RunOptions,
+): Promise<{ subject: Subject; facts: NodeFacts; beam: Beam | undefined; first: Trial }> {
+  let first: Trial | undefined;
+  let cure = "Check its address, and that it runs.";
+  try {
+    for (let slot = 1; ; slot++) {
+      const socket = await openSocket(options);
+      const base = {
+        ...options,
+        prefix: `conform${slot}`,
+        home: homeFor(options.node, socket),
+        answersPing: true,
+      };
+      first = new Trial(base, "first");
+      const [wire, local] = [first.adopt(socket), first.local()];
+      cure = "Check that it speaks the handshake of OTP 23, and whether it needs --tls-ca.";
+      wire.frame(nameMessage(local));
+      const status = await readStatus(wire);
+      if ((status === "alive" || status === "nok") && slot < SLOTS) {
+        if (status === "alive") wire.frame(raw("sfalse"));
+        await first.end();
+        continue;
+      }
+      cure = `Check the cookie, and that the node allows names such as ${local.name}.`;
+      const peer = new Peer(wire, local, await proceed(wire, local, status));
+      cure = "Give that name.";
+      if (peer.node.name !== options.node)
+        throw new Deviation(`The node at this address is ${peer.node.name}.`);
+
+      const name = `isthmus_${base.prefix}`;
+      const beam = await startEcho(peer, name);
+      const process = beam === undefined ? options.process : name;
+      let subject = { ...base, process, tickSeconds: beam?.tickSeconds ?? options.tickSeconds };
+      if (beam === undefined) {
+        // a simple node serves one connection at a time
+        await peer.close();
+        cure = `The process "${process}" must answer gen_server:call with the request.`;
+        first = new Trial(subject, "echo");
+        await first.answers(await first.connect()).catch((error: unknown) => {
+          if (process !== undefined) throw error;
+          subject = { ...subject, answersPing: false };
+        });
+        await first.end();
+      }
+      const facts = {
+        node: options.node,
+        flags: flagNames(peer.node.flags),
+        ...(beam && { otp: beam.release, erts: beam.erts }),
+        ...(process !== undefined && { process }),
+      };
+      return { subject, facts, beam, first };
+    }
+  } catch (error) {
+    await first?.end();
+    if (!(error instanceof Deviation)) throw error;
+    throw isthmusError(
+      "CONFORM_UNREACHABLE",
+      printable(`${options.node} cannot be asked. ${error.message} ${cure}`),
+      {
+        context: { node: options.node, bytes: first?.transcript.lines ?? [] },
+      },
+    );
+  }
+}

@@ -1,0 +1,25 @@
+import type { Section } from "./case.ts";
+import { ATOM_CACHE } from "./cases/atom-cache.ts";
+import { CONTROL } from "./cases/control.ts";
+import { DIALLING, SIMULTANEOUS } from "./cases/dialling.ts";
+import { DISCONNECTS, TICKS } from "./cases/ends.ts";
+import { FRAGMENTS } from "./cases/fragments.ts";
+import { HANDSHAKE } from "./cases/handshake.ts";
+import { INVALID } from "./cases/invalid.ts";
+import { CREATIONS, NAMES } from "./cases/names.ts";
+import { TERMS } from "./cases/terms.ts";
+
+/** All cases, in the order of their numbers. */
+export const SECTIONS: readonly Section[] = [
+  ...[HANDSHAKE, NAMES, CREATIONS, TERMS, ATOM_CACHE, FRAGMENTS],
+  ...[CONTROL, INVALID, TICKS, DISCONNECTS, DIALLING, SIMULTANEOUS],
+];
+
+/** The numbers of the cases that a word stands for: the number of a case, or the number or name of a section. */
+export function numbersOf(word: string): string[] {
+  return SECTIONS.flatMap(({ name, cases }) =>
+    cases
+      .map(({ number }) => number)
+      .filter((number) => word === name || word === number || number.startsWith(`${word}.`)),
+  );
+}

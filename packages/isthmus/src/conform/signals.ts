@@ -1,0 +1,122 @@
+import { FLAG } from "@isthmus/dist-handshake";
+import { type Atom, atom, inspectTerm, type Term, TermReader, Tuple } from "@isthmus/etf";
+import { CONTROLS, type Control, type Field } from "./controls.ts";
+import { Deviation } from "./wire.ts";
+
+/** A control message that was read, with its elements by name. */
+export interface Signal extends Partial<Record<Field, Term>> {
+  readonly control: Control;
+}
+
+/** With one of these flags, frames start with a distribution header. */
+export const HEADER_FLAGS = FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS;
+
+/** A message of which fragments are missing. */
+interface Sequence {
+  readonly atoms: readonly Atom[];
+  readonly parts: Buffer[];
+  left: bigint;
+}
+
+/** Reads the frames of one direction as strictly as OTP does. */
+export class SignalDecoder {
+  readonly #flags: bigint;
+  readonly #cache = new Map<number, Atom>();
+  readonly #sequences = new Map<bigint, Sequence>();
+
+  /** @param flags those that both nodes have */
+  constructor(flags: bigint) {
+    this.#flags = flags;
+  }
+
+  /**
+   * @returns undefined for a fragment that is not the last
+   * @throws Deviation
+   */
+  read(frame: Buffer): Signal | undefined {
+    try {
+      return this.#read(frame);
+    } catch (error) {
+      const why = error instanceof RangeError ? "It is cut off." : (error as Error).message;
+      throw new Deviation(`The node sent a frame that is not valid. ${why}`);
+    }
+  }
+
+  #read(frame: Buffer): Signal | undefined {
+    if ((this.#flags & HEADER_FLAGS) === 0n) {
+      if (frame[0] !== 112) throw new Error("Without a distribution header it must start with 112.");
+      return this.#signal(frame.subarray(1), undefined);
+    }
+    const tag = frame[0] === 131 ? frame[1] : undefined;
+    if (tag === 68) {
+      const { atoms, rest } = this.#header(frame.subarray(2));
+      return this.#signal(rest, atoms);
+    }
+    if ((tag !== 69 && tag !== 70) || (this.#flags & FLAG.FRAGMENTS) === 0n)
+      throw new Error("It must start with a distribution header that the flags allow.");
+    const [id, number] = [frame.readBigUInt64BE(2), frame.readBigUInt64BE(10)];
+    let sequence = this.#sequences.get(id);
+    if (tag === 69 && sequence === undefined && id !== 0n && number !== 0n) {
+      const { atoms, rest } = this.#header(frame.subarray(18));
+      sequence = { atoms, parts: [rest], left: number };
+      this.#sequences.set(id, sequence);
+    } else if (tag === 70 && sequence?.left === number) sequence.parts.push(frame.subarray(18));
+    else throw new Error(`Fragment ${number} of sequence ${id} is out of order.`);
+    if (--sequence.left > 0n) return undefined;
+    this.#sequences.delete(id);
+    return this.#signal(Buffer.concat(sequence.parts), sequence.atoms);
+  }
+
+  #header(bytes: Buffer): { readonly atoms: readonly Atom[]; readonly rest: Buffer } {
+    const count = bytes.readUInt8(0);
+    if (count > 0 && (this.#flags & FLAG.DIST_HDR_ATOM_CACHE) === 0n)
+      throw new Error("Its header has atoms, but there is no atom cache.");
+    const nibble = (index: number) => (bytes.readUInt8(1 + (index >> 1)) >> (4 * (index & 1))) & 15;
+    let at = count === 0 ? 1 : 2 + (count >> 1);
+    const atoms = Array.from({ length: count }, (_, index) => {
+      const slot = ((nibble(index) & 7) << 8) | bytes.readUInt8(at++);
+      if (nibble(index) & 8) {
+        const start = at + 1 + (nibble(count) & 1);
+        at = start + bytes.readUIntBE(at, start - at);
+        this.#cache.set(slot, atom(bytes.toString("utf8", start, at)));
+      }
+      const found = this.#cache.get(slot);
+      if (found === undefined) throw new Error(`Slot ${slot} of the atom cache is empty.`);
+      return found;
+    });
+    return { atoms, rest: bytes.subarray(at) };
+  }
+
+  /** @param atoms those of its header; without a header each term starts with 131 */
+  #signal(bytes: Buffer, atoms: readonly Atom[] | undefined): Signal {
+    const reader = new TermReader();
+    reader.reset(bytes, 0, bytes.length, atoms);
+    const term = (): Term => {
+      if (atoms === undefined && bytes[reader.offset++] !== 131)
+        throw new Error("A term must start with 131.");
+      if (bytes[reader.offset] === 80) throw new Error("OTP reads no compressed term here.");
+      return reader.term();
+    };
+    const message = term();
+    const [op, ...elements] = message instanceof Tuple ? message.elements : [];
+    const control = Object.values(CONTROLS).find((one) => one.op === op);
+    if (control === undefined) throw new Error(`${shown(message)} is no control message.`);
+    const { name, fields, flag, hasPayload } = control;
+    if (flag !== undefined && (this.#flags & FLAG[flag]) === 0n)
+      throw new Error(`${name} needs the flag ${flag} of both nodes.`);
+    if (name === "ALTACT_SIG_SEND" ? elements.length < fields.length : elements.length !== fields.length)
+      throw new Error(`${name} must have ${fields.length + 1} elements: ${shown(message)}`);
+    const named = Object.fromEntries(fields.map((field, index) => [field, elements[index]]));
+    return { control, ...named, ...(hasPayload && { body: term() }) };
+  }
+}
+
+/** A term for a line of the report. */
+export function shown(term: Term | undefined): string {
+  return term === undefined ? "nothing" : inspectTerm(term, { maxLength: 160 });
+}
+
+export function describeSignal({ control, ...fields }: Signal): string {
+  const parts = Object.entries(fields).filter(([field]) => field !== "unused");
+  return [control.name, ...parts.map(([field, term]) => `${field}=${shown(term)}`)].join(" ");
+}

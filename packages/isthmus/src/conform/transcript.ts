@@ -1,0 +1,68 @@
+import { flagNames } from "@isthmus/dist-handshake";
+import { describeSignal, SignalDecoder } from "./signals.ts";
+import type { WireOptions } from "./wire.ts";
+
+/** One message of a case. */
+export interface Line {
+  /** Which connection of the case, from 1. */
+  readonly connection: number;
+  readonly from: "kit" | "node";
+  /** What it means, as far as it is valid. */
+  readonly meaning: string;
+  readonly length: number;
+  /** Its first bytes, with the length in front. A digest is `xx`: with its challenge, the cookie could be found by trying. */
+  readonly hex: string;
+}
+
+const SHOWN_BYTES = 512;
+const MAX_LINES = 2000;
+
+/** The bytes of a case. */
+export class Transcript {
+  readonly lines: Line[] = [];
+  #connections = 0;
+
+  /** The recorder for one more connection. */
+  connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
+    const connection = ++this.#connections;
+    let flags = -1n;
+    const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
+    return (from, bytes, isHandshake) => {
+      let hex = bytes.toString("hex", 0, SHOWN_BYTES);
+      let meaning: string;
+      if (isHandshake) {
+        const message = bytes.subarray(lengthBytes);
+        const tag = message.toString("latin1", 0, 1);
+        if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
+        // a node with a fault may send a digest with another tag or length
+        const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
+        if (from === "node" || tag === "r" || tag === "a") hex = hex.slice(0, open).padEnd(hex.length, "x");
+        meaning = handshakeMeaning(tag, message);
+      } else {
+        decoders[from] ??= new SignalDecoder(flags);
+        meaning = frameMeaning(decoders[from], bytes.subarray(4));
+      }
+      if (this.lines.push({ connection, from, meaning, length: bytes.length, hex }) > MAX_LINES)
+        this.lines.shift();
+    };
+  }
+}
+
+function handshakeMeaning(tag: string, message: Buffer): string {
+  if (tag === "s") return `status ${message.toString("latin1", 1, 80).replace(/^(named):.*/s, "$1")}`;
+  if (tag === "N" && message.length >= 9) {
+    const flags = message.readBigUInt64BE(1);
+    return `name or challenge, ${flagNames(flags).length} flags: 0x${flags.toString(16)}`;
+  }
+  return { n: "old name", c: "complement", r: "reply", a: "acknowledgement" }[tag] ?? "not valid";
+}
+
+function frameMeaning(decoder: SignalDecoder, frame: Buffer): string {
+  if (frame.length === 0) return "tick";
+  try {
+    const signal = decoder.read(frame);
+    return signal === undefined ? "fragment" : describeSignal(signal);
+  } catch {
+    return "not valid";
+  }
+}

@@ -1,0 +1,263 @@
+import { on, once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { hostname } from "node:os";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  acceptTls,
+  type Cookie,
+  connectTls,
+  digest,
+  HIDDEN_FULL,
+  type TlsSide,
+} from "@isthmus/dist-handshake";
+import { register } from "@isthmus/epmd-client";
+import type { Term } from "@isthmus/etf";
+import { parseNodeName } from "@isthmus/wire";
+import { type Identity, initiate, type Local } from "./handshake.ts";
+import { expectSame, NotAsked, Peer, pidIn, same } from "./peer.ts";
+import { HEADER_FLAGS } from "./signals.ts";
+import { list, type Part, tuple } from "./terms.ts";
+import { Transcript } from "./transcript.ts";
+import { Closed, Deviation, Wire } from "./wire.ts";
+
+/** How to reach the node. */
+export interface Access {
+  readonly node: string;
+  readonly host: string;
+  readonly port: number;
+  readonly cookie: Cookie;
+  readonly tls: TlsSide | undefined;
+  /** The port at which the node looks for the epmd of our host. */
+  readonly epmdPort: number;
+  readonly timeoutMs: number;
+}
+
+/** The node that is asked. */
+export interface Subject extends Access {
+  /** Our nodes have the same names in each run, because a name stays an atom in a BEAM. They start with this. */
+  readonly prefix: string;
+  /** The host part of our names, and the address at which the node finds it. */
+  readonly home: { readonly name: string; readonly address: string };
+  /** The registered name of the echo process. */
+  readonly process: string | undefined;
+  /** Whether it answers `net_adm:ping/1`. Known only without an echo process. */
+  readonly answersPing: boolean;
+  readonly tickSeconds: number;
+}
+
+/** All flags but those for distribution headers, which cases ask for. */
+export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
+/** With the highest bit, which a signed integer would lose. */
+const CREATION = 0x8765_4321;
+/** No case makes a node send more. */
+const MAX_FRAME_BYTES = 16 * 1024 * 1024;
+/** How long a node may take to close a connection on which it has just answered. */
+const GRACE_MS = 250;
+
+/** The least time after which a node counts as gone, or unable to reach us. */
+export const PATIENCE_MS = 5000;
+
+/** The host for our names, by a connection to the node. */
+export function homeFor(node: string, { localAddress = "", remoteAddress = "" }: Socket): Subject["home"] {
+  const { host } = parseNodeName(node);
+  if (localAddress === remoteAddress || remoteAddress.startsWith("127."))
+    return { name: host, address: remoteAddress };
+  // a node with a short name connects to no host with a dot
+  return { name: /[.:]/.test(host) ? localAddress : hostname().split(".")[0]!, address: localAddress };
+}
+
+/** @throws Deviation when nothing listens; IsthmusError with the codes of TLS */
+export async function openSocket({ node, host, port, tls, timeoutMs }: Access): Promise<Socket> {
+  const socket = connect({ host, port, noDelay: true });
+  try {
+    await once(socket, "connect", { signal: AbortSignal.timeout(timeoutMs) });
+  } catch (error) {
+    socket.destroy();
+    const { name, code } = error as NodeJS.ErrnoException;
+    throw new Deviation(
+      `There is no connection to ${host}:${port}: ${name === "AbortError" ? "no answer" : code}.`,
+    );
+  }
+  return tls === undefined ? socket : connectTls(socket, tls, node, { timeoutMs });
+}
+
+/** What one case works with: its connections, and their bytes. */
+export class Trial {
+  readonly subject: Subject;
+  readonly transcript = new Transcript();
+  /** Processes that the node has started for this case. */
+  readonly workers: Buffer[] = [];
+  readonly #label: string;
+  readonly #cleanUps: (() => unknown)[] = [];
+  #names = 0;
+
+  /** @param label tells the names of its nodes from those of other cases */
+  constructor(subject: Subject, label: string) {
+    this.subject = subject;
+    this.#label = label.replaceAll(".", "_");
+  }
+
+  /** @throws NotAsked without an echo process */
+  get process(): string {
+    if (this.subject.process !== undefined) return this.subject.process;
+    throw new NotAsked("It needs an echo process: give --process.");
+  }
+
+  /** A node of ours with a new name. */
+  local(changes: Partial<Identity> = {}): Local {
+    const { prefix, home, cookie } = this.subject;
+    const name = `${prefix}_${this.#label}_${++this.#names}@${home.name}`;
+    return { name, flags: PLAIN_FLAGS, creation: CREATION, digest: (of) => digest(of, cookie), ...changes };
+  }
+
+  /** A connection before its handshake. */
+  async open(): Promise<Wire> {
+    return this.adopt(await openSocket(this.subject));
+  }
+
+  adopt(socket: Socket): Wire {
+    const { tls, timeoutMs } = this.subject;
+    const lengthBytes = tls === undefined ? 2 : 4;
+    this.#cleanUps.push(() => socket.destroy());
+    const record = this.transcript.connection(lengthBytes);
+    return new Wire(socket, { lengthBytes, timeoutMs, maxBytes: MAX_FRAME_BYTES, record });
+  }
+
+  /** A connection after its handshake. */
+  async connect(changes: Partial<Identity> = {}): Promise<Peer> {
+    const [wire, local] = [await this.open(), this.local(changes)];
+    return new Peer(wire, local, await initiate(wire, local));
+  }
+
+  /** Asks for each variant, until one fails. Variants that cannot be asked are left out. */
+  async each<T>(variants: Readonly<Record<string, T>>, ask: (variant: T) => Promise<void>): Promise<void> {
+    const leftOut: NotAsked[] = [];
+    for (const [name, variant] of Object.entries(variants)) {
+      await ask(variant).catch((error: unknown) => {
+        if (error instanceof NotAsked) return void leftOut.push(error);
+        throw error instanceof Deviation ? new Deviation(`With ${name}: ${error.message}`) : error;
+      });
+    }
+    if (leftOut.length === Object.keys(variants).length) throw leftOut[0];
+  }
+
+  /** The echo process returns `term`. @param expected its value, if the term is written in an unusual way */
+  async echoes(peer: Peer, term: Part, expected = term): Promise<void> {
+    expectSame("The echo", await peer.call(this.process, term), expected);
+  }
+
+  /** A request that an echo process may know. @throws NotAsked when it only returns it */
+  async ask(peer: Peer, to: string | Buffer, name: string, ...args: readonly Part[]): Promise<Term> {
+    const request = args.length === 0 ? name : tuple(name, ...args);
+    const answer = await peer.call(to, request);
+    if (same(answer, request)) throw new NotAsked(`The echo process does not know the request "${name}".`);
+    return answer;
+  }
+
+  /** The pid of the echo process. */
+  async echoPid(peer: Peer): Promise<Buffer> {
+    return pidIn('The answer to "self"', await this.ask(peer, this.process, "self"));
+  }
+
+  /** A new process like the echo process, which may end. */
+  async worker(peer: Peer): Promise<Buffer> {
+    const worker = pidIn('The answer to "spawn"', await this.ask(peer, this.process, "spawn"));
+    this.workers.push(worker);
+    return worker;
+  }
+
+  /** Waits until a worker has got exit signals and `'DOWN'` messages with just these reasons. */
+  async expectExits(peer: Peer, worker: Buffer, ...reasons: readonly Part[]): Promise<void> {
+    const end = Date.now() + this.subject.timeoutMs;
+    for (let pause = 5; ; pause *= 2) {
+      const exits = await this.ask(peer, worker, "exits");
+      if (!Array.isArray(exits) || exits.length >= reasons.length || Date.now() >= end)
+        return expectSame("The list of exit reasons that the process got", exits, list(reasons));
+      await sleep(Math.min(pause, 500));
+    }
+  }
+
+  /**
+   * The node answers on this connection, so it has read all that was sent before.
+   * @throws NotAsked when it answers nothing
+   */
+  async answers(peer: Peer): Promise<void> {
+    if (this.subject.process === undefined && this.subject.answersPing)
+      await peer.call("net_kernel", tuple("is_auth", peer.local.name));
+    else await this.echoes(peer, "still_there");
+  }
+
+  /** The node closes a new connection on what `send` sends. */
+  async closesOn(send: (peer: Peer) => unknown, changes: Partial<Identity> = {}): Promise<void> {
+    const peer = await this.connect(changes);
+    await send(peer);
+    try {
+      await this.answers(peer);
+    } catch (error) {
+      if (error instanceof Closed) return;
+      if (!(error instanceof Deviation)) throw error;
+      throw new Deviation(`The node kept the connection. ${error.message}`);
+    }
+    if (!(await peer.wire.closesWithin(GRACE_MS))) throw new Deviation("The node kept the connection.");
+  }
+
+  /** The node ends a handshake: it closes the connection, and sends nothing but a status before. */
+  async refuses(wire: Wire): Promise<void> {
+    try {
+      while ((await wire.next("the end of the connection"))[0] === "s".charCodeAt(0));
+    } catch (error) {
+      if (error instanceof Closed) return;
+      throw error;
+    }
+    throw new Deviation("The node continued the handshake.");
+  }
+
+  /**
+   * Listens as `local`, and makes the node send `{hello, 1}` to our process `inbox`.
+   * @returns a function that gives the next connection of the node, before its handshake
+   */
+  async dialled(local: Local): Promise<() => Promise<Wire>> {
+    const { home, epmdPort, tls, timeoutMs } = this.subject;
+    const [process, asker] = [this.process, await this.connect()];
+    if (tls !== undefined && tls.cert === undefined)
+      throw new NotAsked("It needs a certificate: give --tls-cert.");
+    const server = createServer({ noDelay: true }, (socket) => {
+      this.#cleanUps.push(() => socket.destroy());
+      socket.on("error", () => undefined);
+    });
+    this.#cleanUps.push(() => server.close());
+    try {
+      await once(server.listen(0, home.address), "listening");
+      const { port } = server.address() as AddressInfo;
+      const epmd = { host: "127.0.0.1", port: epmdPort };
+      const registration = await register({ name: local.name.split("@")[0]!, port, epmd, keep: false });
+      this.#cleanUps.push(() => registration.close());
+    } catch (error) {
+      throw new NotAsked(`The node cannot find us without an epmd on this host. ${(error as Error).message}`);
+    }
+    const arrivals = on(server, "connection", {
+      signal: AbortSignal.timeout(Math.max(timeoutMs, PATIENCE_MS)),
+    });
+    // some nodes answer only when they are connected
+    const unknown = this.ask(asker, process, "send", "inbox", local.name, tuple("hello", 1)).catch(
+      (error: unknown) => (error instanceof NotAsked ? error : undefined),
+    );
+    return async () => {
+      const arrived = arrivals.next().then(
+        ({ value: [socket] }) => socket as Socket,
+        () => new NotAsked(`The node did not reach ${local.name}: is there a firewall?`),
+      );
+      const socket = await Promise.race([
+        arrived,
+        unknown.then((why) => (why instanceof NotAsked ? why : arrived)),
+      ]);
+      if (socket instanceof NotAsked) throw socket;
+      return this.adopt(tls === undefined ? socket : await acceptTls(socket, tls, { timeoutMs }));
+    };
+  }
+
+  /** Closes all that it has opened. */
+  async end(): Promise<void> {
+    await Promise.allSettled(this.#cleanUps.splice(0).map(async (cleanUp) => cleanUp()));
+  }
+}

@@ -1,0 +1,148 @@
+import type { Socket } from "node:net";
+import { u16, u32 } from "./terms.ts";
+
+/** The node did not do what OTP does. The message says what it did. */
+export class Deviation extends Error {}
+
+/** The node has closed the connection. */
+export class Closed extends Deviation {
+  constructor(awaited: string) {
+    super(`The node closed the connection in place of ${awaited}.`);
+  }
+}
+
+/** Options of a {@link Wire}. */
+export interface WireOptions {
+  /** Bytes of the length before each message of the handshake: 4 over TLS. @default 2 */
+  readonly lengthBytes?: 2 | 4;
+  /** How long the node may take for an answer. @default without limit */
+  readonly timeoutMs?: number;
+  /** Longer messages are a {@link Deviation}. @default without limit */
+  readonly maxBytes?: number;
+  /** Gets all bytes, message by message. */
+  readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
+}
+
+/** A socket as messages that start with their length. */
+export class Wire {
+  readonly socket: Socket;
+  /** Resolves when the connection is closed. */
+  readonly closed: Promise<void>;
+  readonly timeoutMs: number;
+  /** After the handshake, lengths have four bytes. */
+  isHandshake = true;
+  readonly #options: WireOptions;
+  #chunks: Buffer[] = [];
+  #size = 0;
+  #wake = (): void => undefined;
+
+  constructor(socket: Socket, options: WireOptions = {}) {
+    this.socket = socket;
+    this.timeoutMs = options.timeoutMs ?? Infinity;
+    this.#options = options;
+    this.closed = new Promise((resolve) => socket.once("close", () => resolve()));
+    // the node may reset the connection at any time
+    socket.on("error", () => undefined);
+    socket.on("data", (chunk: Buffer) => {
+      this.#chunks.push(chunk);
+      this.#size += chunk.length;
+      this.#wake();
+    });
+    socket.on("close", () => this.#wake());
+  }
+
+  get open(): boolean {
+    return !this.socket.destroyed && this.socket.writable;
+  }
+
+  get #lengthBytes(): number {
+    return this.isHandshake ? (this.#options.lengthBytes ?? 2) : 4;
+  }
+
+  /** The parts as one message, with its length in front. */
+  framed(...parts: readonly Buffer[]): Buffer {
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
+    return Buffer.concat([this.#lengthBytes === 2 ? u16(length) : u32(length), ...parts]);
+  }
+
+  /** Sends one message. */
+  frame(...parts: readonly Buffer[]): void {
+    this.write(this.framed(...parts));
+  }
+
+  /** Sends bytes as they are. */
+  write(bytes: Buffer): void {
+    if (!this.open) return;
+    this.#options.record?.("kit", bytes, this.isHandshake);
+    this.socket.write(bytes);
+  }
+
+  /** Sends a message in segments of one byte. */
+  async trickle(message: Buffer): Promise<void> {
+    const bytes = this.framed(message);
+    this.#options.record?.("kit", bytes, this.isHandshake);
+    for (const byte of bytes) {
+      if (this.open) this.socket.write(Buffer.of(byte));
+      await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+  }
+
+  /**
+   * The next message, without its length.
+   * @param awaited what it should be, for the error
+   * @throws Deviation when the connection closes, or the time is over
+   */
+  async next(
+    awaited = "a message",
+    timeoutMs = this.isHandshake ? this.timeoutMs : Infinity,
+  ): Promise<Buffer> {
+    const end = Date.now() + timeoutMs;
+    const head = this.#lengthBytes;
+    for (let needed = head; ; ) {
+      if (this.#size >= needed) {
+        const all = this.#joined();
+        needed = head + all.readUIntBE(0, head);
+        if (all.length >= needed) {
+          this.#chunks = all.length > needed ? [all.subarray(needed)] : [];
+          this.#size -= needed;
+          this.#options.record?.("node", all.subarray(0, needed), this.isHandshake);
+          return all.subarray(head, needed);
+        }
+      }
+      const isLong = needed > (this.#options.maxBytes ?? Infinity);
+      if (isLong || this.socket.destroyed || Date.now() >= end) {
+        if (this.#size > 0) this.#options.record?.("node", this.#joined(), this.isHandshake);
+        if (isLong) throw new Deviation(`The node announced a message of ${needed - head} bytes.`);
+        if (this.socket.destroyed) throw new Closed(awaited);
+        throw new Deviation(`The node did not send ${awaited} in ${timeoutMs / 1000} s.`);
+      }
+      await wakeable(end, (wake) => {
+        this.#wake = wake;
+      });
+    }
+  }
+
+  /** Whether the connection is closed within this time. */
+  async closesWithin(ms: number): Promise<boolean> {
+    await wakeable(Date.now() + ms, (wake) => void this.closed.then(wake));
+    return this.socket.destroyed;
+  }
+
+  #joined(): Buffer {
+    if (this.#chunks.length > 1) this.#chunks = [Buffer.concat(this.#chunks)];
+    return this.#chunks[0]!;
+  }
+}
+
+/** Waits until the time `end`, or until the function that `keep` gets is called. */
+export function wakeable(end: number, keep: (wake: () => void) => void): Promise<void> {
+  return new Promise((resolve) => {
+    // what arrived while this process was held up is read first
+    const late = () => setImmediate(resolve);
+    const timer = end === Infinity ? undefined : setTimeout(late, end - Date.now());
+    keep(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
