@@ -44,6 +44,8 @@ interface Parts {
 /** A term of a list, a tuple or a map is broken after this many columns, unless its tag is short. */
 const TAG_INDENTS = [-1, 4];
 const PAIR_INDENT = 4;
+/** Deeper terms are printed on one line. */
+const MAX_LEVELS = 500;
 /** Characters of a binary that count as one element. */
 const CHARS = 4;
 const LATIN1 = /^[^\u0100-\u{10ffff}]*$/u;
@@ -246,8 +248,9 @@ function container(parts: Parts, open: string, close: string): Printed {
   return { flat: flat + close, length: length + close.length, parts };
 }
 
-/** @param depth 1 or more, or negative for no limit */
+/** @param depth 1 or more, or negative for no limit: then it counts the levels */
 function print(term: Term, depth: number, options: PrintOptions): Printed {
+  if (depth < -MAX_LEVELS) throw new RangeError("The term is too deep.");
   if (Array.isArray(term)) return printList(term as readonly Term[], undefined, depth, options);
   if (term instanceof ImproperList) return printList(term.elements, term.tail, depth, options);
   if (term instanceof Tuple) {
@@ -294,7 +297,7 @@ function elements(
   const count = depth < 0 ? terms.length : Math.min(terms.length, depth - 1);
   const items = terms
     .slice(0, count)
-    .map((item, index) => print(item, depth < 0 ? depth : depth - 1 - index, options));
+    .map((item, index) => print(item, depth < 0 ? depth - 1 : depth - 1 - index, options));
   return { items, rest: count < terms.length ? DOTS : undefined };
 }
 
@@ -327,10 +330,7 @@ function printMap(map: TermMap, depth: number, options: PrintOptions): Printed {
   // `io_lib:write` does not look whether there are more
   const hasMore = count < pairs.length || (!options.strings && count === depth - 1);
   const items = pairs.slice(0, count).map((pair): Printed => {
-    const [key, value] = pair.map((part) => print(part, depth < 0 ? depth : depth - 1, options)) as [
-      Printed,
-      Printed,
-    ];
+    const [key, value] = pair.map((part) => print(part, depth - 1, options)) as [Printed, Printed];
     return {
       flat: `${key.flat} => ${value.flat}`,
       length: key.length + 4 + value.length,

@@ -10,7 +10,7 @@ describe("io_lib:format", () => {
   // expected texts are what OTP 25 gives, but for the space after commas
   it.each([
     ["hello~n", [], "hello\n"],
-    ["~~ ~c~c", [65, 0x20ac], "~ A€"],
+    ["~~ ~c~tc", [65, 0x20ac], "~ A€"],
     ["~3c|", [66], "BBB|"],
     ["~s|~ts", [chars("abc"), Buffer.from("žluť")], "abc|žluť"],
     ["~s", [Buffer.from([0xe9])], "é"],
@@ -49,7 +49,7 @@ describe("io_lib:format", () => {
     ["none", [1]],
     ["~s", [1.5]],
     ["~s", [[atom("a")]]],
-    ["~c", [-1]],
+    ["~tc", [-1]],
     ["~f", [atom("a")]],
     ["~b", [1.5]],
     ["~q", [1]],
@@ -60,13 +60,13 @@ describe("io_lib:format", () => {
     expect(() => formatText(chars(format), args)).toThrow();
   });
 
-  it("text may be nested lists, improper lists and binaries, up to a depth limit", () => {
+  it("text may be nested lists, improper lists and binaries, of any depth", () => {
     expect(
       charsText([104, [105, Buffer.from(" there")], new ImproperList([33], Buffer.from("!"))], false),
     ).toBe("hi there!!");
     let deep: Term = 104;
     for (let i = 0; i < 2000; i++) deep = [deep];
-    expect(() => charsText(deep, false)).toThrow();
+    expect(charsText(deep, false)).toBe("h");
   });
 });
 
