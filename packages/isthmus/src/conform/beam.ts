@@ -3,7 +3,7 @@ import { bytesFrom, type Peer, same } from "./peer.ts";
 import { chars, list, type Part, tuple } from "./terms.ts";
 import { Deviation } from "./wire.ts";
 
-/** What rpc tells of a BEAM. */
+/** What rpc finds out about a BEAM. */
 export interface Beam {
   readonly release: string;
   /** The version of erts. */

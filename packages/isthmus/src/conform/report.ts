@@ -11,7 +11,7 @@ const MARKS: Readonly<Record<Outcome, string>> = {
 };
 const INDENT = " ".repeat(14);
 /** Of a failed case, the last messages are printed. */
-const LAST_LINES = 6;
+const LAST_LINES = 4;
 const BYTES_IN_ROW = 32;
 
 export function describeNode({ node, otp, erts, process, flags }: NodeFacts): string {
@@ -36,9 +36,13 @@ export function describeResult(result: Result, allBytes: boolean): string {
   return lines.join("\n");
 }
 
+/** The end of the newest connection, and of the one that was used last. */
 function lastOf(bytes: readonly Line[]): readonly Line[] {
-  const own = bytes.filter(({ connection }) => connection === bytes.at(-1)!.connection);
-  return own.slice(-LAST_LINES);
+  const newest = Math.max(...bytes.map(({ connection }) => connection));
+  const ends = [newest, bytes.at(-1)?.connection].flatMap((one) =>
+    bytes.filter(({ connection }) => connection === one).slice(-LAST_LINES),
+  );
+  return bytes.filter((line) => ends.includes(line));
 }
 
 export function describeBytes(bytes: readonly Line[]): string {

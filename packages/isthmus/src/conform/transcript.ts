@@ -26,6 +26,8 @@ export class Transcript {
   connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
     const connection = ++this.#connections;
     let flags = -1n;
+    /** Whether the node has something to make a digest of. */
+    let isChallenged = false;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
     return (from, bytes, isHandshake) => {
       let hex = bytes.toString("hex", 0, SHOWN_BYTES);
@@ -33,10 +35,11 @@ export class Transcript {
       if (isHandshake) {
         const message = bytes.subarray(lengthBytes);
         const tag = message.toString("latin1", 0, 1);
+        isChallenged ||= from === "kit" && (tag === "r" || (tag === "N" && flags !== -1n));
         if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
         // a node with a fault may send a digest with another tag or length
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
-        if (from === "node" || tag === "r" || tag === "a") hex = hex.slice(0, open).padEnd(hex.length, "x");
+        if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
         meaning = handshakeMeaning(tag, message);
       } else {
         decoders[from] ??= new SignalDecoder(flags);

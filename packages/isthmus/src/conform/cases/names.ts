@@ -92,7 +92,7 @@ async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
 
 export const CREATIONS: Section = {
   name: "creations",
-  title: "one start of a node is told from another",
+  title: "each start of a node has its own pids",
   cases: [
     define("3.1", "23", "Has a creation other than 0 in its challenge.", async (trial) => {
       if ((await trial.connect()).node.creation === 0) throw new Deviation("Its creation is 0.");
