@@ -116,7 +116,7 @@ defmodule Isthmus.Code do
   # other children would only bring questions of their own
   defp eval({{:__aliases__, _, _} = name, argument}, scope) when not is_atom(argument) do
     module = value(name, scope)
-    {module, if(inspect(module) =~ ~r/Cluster|Supervisor/ or Project.starts?(module), do: value(argument, scope))}
+    {module, if(inspect(module) =~ ~r/Cluster|Supervisor/ or Project.has?(module, :starts), do: value(argument, scope))}
   end
 
   defp eval({left, right}, scope), do: {value(left, scope), value(right, scope)}

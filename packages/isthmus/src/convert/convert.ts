@@ -52,7 +52,8 @@ export async function convert(
   }
   if (known.length === 0) {
     const message = `${origin} has no topologies of libcluster and no query of dns_cluster.`;
-    throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes].join(" "));
+    const hint = notes.length > 0 ? [] : ["If they are set at run time, ask a running node with --node."];
+    throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes, ...hint].join(" "));
   }
   const head = [`Made of ${origin} by isthmus convert.`, ...notes];
   if (debug === true) head.push("debug is log: { level: debug } here.");
@@ -82,7 +83,10 @@ async function convertAll(
 /** One topology as YAML, after comments about what is different. */
 async function convertTopology(name: string, given: unknown, old: boolean | undefined): Promise<string> {
   const { strategy, config, ...others } = optionsOf(given);
-  if (typeof strategy !== "string") return comment([`${name} is not converted: it has no strategy.`]);
+  if (typeof strategy !== "string" || strategy.includes("#{")) {
+    const why = source("its strategy", strategy ?? given ?? "") ?? "it has no strategy.";
+    return comment([`${name} is not converted: ${why}`]);
+  }
   const comments: string[] = [];
   const known = /^\$\{\w+:-(.*)\}$/.exec(strategy)?.[1] ?? strategy;
   const port = PORTS.get(known.replace(/^Elixir\./, ""));
@@ -91,7 +95,8 @@ async function convertTopology(name: string, given: unknown, old: boolean | unde
     comments.push(error.message);
     return undefined;
   });
-  const options = { ...port?.defaults, ...optionsOf(config) };
+  const options: Options = { ...port?.defaults };
+  for (const [key, value] of Object.entries(optionsOf(config))) options[port?.names?.[key] ?? key] = value;
   if (port?.note !== undefined && !(String(port.unless) in options)) comments.push(port.note);
   if (typeof config === "string") comments.push(`Not converted: ${source("config", config) ?? config}`);
   const converted: Options = { strategy: factory?.strategyName ?? strategy };

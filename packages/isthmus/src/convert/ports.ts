@@ -3,6 +3,8 @@ export interface Port {
   readonly strategy: string;
   /** What it does when the options say nothing. */
   readonly defaults?: Readonly<Record<string, unknown>>;
+  /** Its options that have another name here. */
+  readonly names?: Readonly<Record<string, string>>;
   /** What the user should know, unless the option `unless` is given. */
   readonly note?: string;
   readonly unless?: string;
@@ -11,6 +13,7 @@ export interface Port {
 const ECS: Port = {
   strategy: "ecs",
   defaults: { app_prefix: "app" },
+  names: { cluster_name: "cluster" },
   note: "A service is named exactly here, or with *; not by a part of its name or a regular expression.",
 };
 

@@ -1,6 +1,7 @@
 # The modules and the configuration of the project that the file belongs to.
 defmodule Isthmus.Project do
   alias Isthmus.{Code, Value}
+  @traits [starts: ["Cluster.Supervisor", "DNSCluster"], configures: ["import Config\n", "import Config\r"]]
 
   def call(module, :start_link, [own, argument | _], code, scope) when module in [Supervisor, GenServer] and is_atom(own),
     do: call(own, :init, [argument], code, scope)
@@ -15,7 +16,7 @@ defmodule Isthmus.Project do
   def call(Application, name, [app, key | default], code, _) when name in ~w(get_env fetch_env fetch_env! compile_env compile_env!)a do
     [first | _] = keys = List.wrap(key)
     found = get_in(settings([app, first]), [app | keys])
-    if found == nil, do: note(:empty, "#{Value.source(code)} has no value here.")
+    if found == nil and Value.source(code) =~ ~r/cluster|topolog/i, do: note(:empty, "#{Value.source(code)} has no value here.")
 
     cond do
       found != nil -> if name == :fetch_env, do: {:ok, found}, else: found
@@ -24,10 +25,10 @@ defmodule Isthmus.Project do
     end
   end
 
-  def call(module, name, arguments, code, _) do
-    clauses =
-      for {patterns, guard, body, scope} <- clauses(load(module), name),
-          do: {patterns, guard, body, %{scope | wanted: &starts?(&1, module)}}
+  def call(module, name, arguments, code, caller) do
+    # a function that a configuration calls may configure, too
+    own = if caller[:config] && has?(module, :configures), do: Map.take(caller, [:config, :wanted]), else: %{wanted: &starts?(&1, module)}
+    clauses = for {patterns, guard, body, scope} <- clauses(load(module), name), do: {patterns, guard, body, Map.merge(scope, own)}
 
     {arity, defaults, scope} = Process.get({:defaults, module, name}, {0, [], nil})
     missing = if length(arguments) < arity, do: Enum.take(defaults, length(arguments) - arity), else: []
@@ -56,7 +57,7 @@ defmodule Isthmus.Project do
   def children(module) when is_atom(module), do: children({module, []})
 
   def children({module, argument}) when is_atom(module) do
-    with true <- starts?(module),
+    with true <- has?(module, :starts),
          name when name != nil <- Enum.find([:child_spec, :start_link], &(clauses(load(module), &1) != [])),
          do: once({:child, module}, fn -> children(call(module, name, [argument], module, nil)) end)
   end
@@ -78,10 +79,8 @@ defmodule Isthmus.Project do
   end
 
   # whether code may start a supervisor, itself or by a function that it calls
-  defp starts?({:__aliases__, _, names}, _),
-    do:
-      List.last(names) in [:Supervisor, :DynamicSupervisor, :DNSCluster] or
-        Enum.any?(cached(:starters, &starters/0), &(&1 == List.last(names)))
+  defp starts?({:__aliases__, _, names} = code, _),
+    do: List.last(names) in [:Supervisor, :DynamicSupervisor, :DNSCluster] or names?(code, :starts)
 
   defp starts?({name, _, arguments}, module) when is_atom(name) and is_list(arguments),
     do:
@@ -90,8 +89,15 @@ defmodule Isthmus.Project do
       end)
 
   defp starts?(_, _), do: false
-  defp starters, do: for({module, {_, true}} <- index(), do: module |> Module.split() |> List.last() |> String.to_atom())
-  def starts?(module), do: match?({_, true}, index()[module])
+
+  # whether code may be the name of a module with a trait
+  defp names?({:__aliases__, _, names}, trait) do
+    last = &(&1 |> Module.split() |> List.last() |> String.to_atom())
+    List.last(names) in cached(trait, fn -> for {module, _} <- index(), has?(module, trait), do: last.(module) end)
+  end
+
+  defp names?(_, _), do: false
+  def has?(module, trait), do: trait in elem(index()[module] || {nil, []}, 1)
 
   # The configuration, as far as it has to do with `keys`: an application, and a key of it. Without keys, with clusters.
   def settings(keys) do
@@ -104,12 +110,14 @@ defmodule Isthmus.Project do
           File.exists?(path),
           do: path
 
-    wanted = &(match?({:import_config, _, _}, &1) or (match?({:config, _, [_ | _]}, &1) and mentions?(&1, names)))
+    wanted =
+      &(match?({:import_config, _, _}, &1) or names?(&1, :configures) or (match?({:config, _, [_ | _]}, &1) and mentions?(&1, names)))
+
     scope = %{config: {:config, keys}, wanted: wanted}
 
     once({:settings, keys}, fn ->
       Enum.each(own, &configure(&1, scope))
-      if Path.extname(file()) == ".exs" and file() != "#{root()}/mix.exs", do: configure(file(), scope)
+      if Path.extname(file()) != ".ex" and file() != "#{root()}/mix.exs", do: configure(file(), scope)
     end)
 
     Process.get(scope.config, [])
@@ -148,28 +156,30 @@ defmodule Isthmus.Project do
     module
   end
 
-  # the file of each module, and whether it names one of the supervisors
+  # the file of each module, and its traits: whether it names one of the supervisors, and whether it configures
   def index do
     cached(:index, fn ->
-      paths = for folder <- ~w(lib config apps/*/lib), root(), path <- Path.wildcard("#{root()}/#{folder}/**/*.{ex,exs}"), do: path
+      paths = for folder <- ~w(lib config apps/*/lib), path <- files("#{folder}/**/*.{ex,exs}"), do: path
 
       for path <- paths ++ [file()],
           text = File.read!(path),
           [_, name] <- Regex.scan(~r/defmodule[ (]+([\w.]+)/, text),
           into: %{},
-          do: {Module.concat([name]), {path, String.contains?(text, ["Cluster.Supervisor", "DNSCluster"])}}
+          do: {Module.concat([name]), {path, for({trait, words} <- @traits, String.contains?(text, words), do: trait)}}
     end)
   end
 
-  # the other files of the project that may have topologies: for another environment, or one of several releases
+  # the files of the project that were not read, and may have topologies: for another environment, or one of several releases
   def configurations do
-    for folder <- ~w(config rel apps/*/config),
-        root(),
-        path <- Path.wildcard("#{root()}/#{folder}/**/*.exs"),
-        path != file(),
+    for folder <- ~w(. config/** rel/** apps/* apps/*/config apps/*/rel/**),
+        path <- files("#{folder}/*.exs"),
+        cached({:code, path}, fn -> :unread end) == :unread,
         File.read!(path) =~ ~r/^[^#\n]*strategy: .*Cluster/m,
         do: Path.relative_to_cwd(path)
   end
+
+  defp files(pattern),
+    do: for(root <- List.wrap(root()), path <- :filelib.wildcard(~c"#{pattern}", ~c"#{root}"), do: Path.expand(path, root))
 
   # the folder of the nearest mix.exs, or of the umbrella that has its configuration
   defp root do

@@ -37,7 +37,7 @@ export async function evaluate(given: string, env: readonly string[]): Promise<S
   const script = PARTS.map((part) =>
     readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),
   );
-  const arguments_ = ["--erl", "+S 1", "-e", script.join("\n"), "--", file, ...env];
+  const arguments_ = ["--erl", "+S 1 +fnu", "-e", script.join("\n"), "--", file, ...env];
   // after SIGTERM the BEAM would end with status 0
   const limits = { maxBuffer: 2 ** 26, timeout: 120_000, killSignal: "SIGKILL" } as const;
   const run = promisify(execFile)("elixir", arguments_, limits);

@@ -21,7 +21,7 @@ defmodule Isthmus.Reader do
     {start, main} =
       Enum.find(attempts, &filled?(elem(&1, 1))) || Enum.max_by(attempts, fn {_, run} -> {run.lost != [], run.notes != []} end)
 
-    others = for key <- Enum.uniq(Enum.map(main.asked, &elem(&1, 0))), other <- others(start, main, key), do: other
+    others = for key <- Enum.uniq(Enum.map(main.asked, &elem(&1, 0))), other <- others(start, main, key, given), do: other
 
     decisive =
       for key <- Enum.uniq(for {key, _, _} <- others, do: key) do
@@ -40,18 +40,28 @@ defmodule Isthmus.Reader do
           do: text
 
     shown = Enum.uniq_by(for({key, condition, [_ | _] = all} <- others, condition, do: {"#{key} #{condition}", all}), &elem(&1, 1))
-    elsewhere = for path <- Project.configurations(), not filled?(main), do: "#{path} configures topologies: try that file."
+
+    elsewhere =
+      for path <- Project.configurations(),
+          not (filled?(main) and path =~ ~r/(dev|test)[^\/]*$/),
+          do: "#{path} has topologies, and was not read: convert that file if your release reads it."
+
     {:ok, main.options, unused ++ decisive ++ main.lost ++ missed ++ elsewhere, shown}
   end
 
   # what the other answers for one key lead to: [{key, condition, topologies}]; no condition for a key that is only computed with
-  defp others(start, main, key) do
+  defp others(start, main, key, given) do
+    # a key may be asked only without the answers that were assumed
+    base = if is_map_key(main.given, key) or List.keymember?(main.own, key, 0), do: main.given, else: given
     fixed = Map.keys(main.given) ++ Enum.map(main.asked, &elem(&1, 0))
-    answered = &best(start, Map.put(main.given, key, &1), 20, fixed, main.options)
+    answered = &best(start, Map.put(base, key, &1), 20, fixed, main.options)
     answers = answers(main.asked ++ answered.(:set).asked, key)
 
-    for answer <- Enum.uniq([nil | answers] ++ [:set]) -- [main.given[key]], other = answered.(answer), other.options != main.options do
-      more = for {also, value} <- other.given, also != key, main.given[also] != value, do: " and #{also} #{condition(also, value)}"
+    for answer <- Enum.uniq([nil | answers] ++ [:set]) -- [main.given[key]],
+        other = answered.(answer),
+        other.options != main.options,
+        base == main.given or whole?(other) do
+      more = for {also, value} <- other.given, also != key, base[also] != value, do: " and #{also} #{condition(also, value)}"
       text = if answer == :set and length(answers) > 1, do: "is something else", else: condition(key, answer)
       {key, if(answers != [], do: "#{text}#{more}"), if(whole?(other), do: other.options[:topologies])}
     end
@@ -71,7 +81,7 @@ defmodule Isthmus.Reader do
           with {:error, _, _} <- run, do: exit(run)
           # an answer that changes nothing leads on only by the questions that it brings
           open = if run.options == before.options, do: run.asked -- before.asked, else: run.asked
-          run = %{run | asked: Enum.uniq(before.asked ++ run.asked)}
+          run = Map.merge(run, %{own: run.asked, asked: Enum.uniq(before.asked ++ run.asked)})
           keys = for {key, _} <- open, key not in fixed, uniq: true, do: key
 
           more =
@@ -122,8 +132,8 @@ defmodule Isthmus.Reader do
   # the functions that no other one of their module calls, in the file and in those that name a supervisor
   defp options(:functions) do
     returned =
-      for {module, {path, starts}} <- Project.index(),
-          starts or path == Project.file(),
+      for {module, {path, traits}} <- Project.index(),
+          :starts in traits or path == Project.file(),
           Project.load(module),
           all = for({{:def, ^module, name}, [_ | _] = clauses} <- Process.get(), do: {name, clauses}),
           called =

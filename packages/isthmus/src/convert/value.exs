@@ -53,7 +53,7 @@ defmodule Isthmus.Value do
     # a container carries its items, and looks only at keys
     looked_at = if module in @containers, do: if(name in [:get, :fetch, :fetch!, :take, :at], do: 2, else: 1), else: length(arguments)
     {examined, carried} = Enum.split(arguments, looked_at)
-    examined = Enum.map(examined, &known(&1, []))
+    examined = Enum.map(examined, &if(text?(&1) and &1 =~ ~r/^#\{(?!list )/, do: &1, else: known(&1, [])))
     text = Enum.find(examined, &text?/1)
 
     cond do

@@ -424,6 +424,29 @@ end`);
     expect(form.topologies["a"]?.config).toEqual({ hosts: ["shop@h", "till@h"] });
   });
 
+  it("follows functions that configure, shows each branch, and names a file that it did not read", async () => {
+    const { topologies, notes } = await converted({
+      "config/runtime.exs": "import Config\nShop.Settings.apply()",
+      "mix.exs": "",
+      "rel/etc/config.exs": `config :libcluster, topologies: [release: [${EPMD}]]`,
+      "lib/settings.ex": `
+defmodule Shop.Settings do
+  import Config
+  def apply do
+    cond do
+      System.get_env("FIXED") -> config :libcluster, topologies: [shop: [${EPMD}]]
+      System.get_env("LOCAL") -> config :libcluster, topologies: [local: [strategy: Cluster.Strategy.LocalEpmd]]
+      true -> :ok
+    end
+  end
+end`,
+    });
+    expect(topologies).toBe(
+      `shop:\n${AS_YAML}\n# When LOCAL is set:\n#   local:\n#     strategy: local-epmd\n`,
+    );
+    expect(notes).toContain("rel/etc/config.exs has topologies, and was not read");
+  });
+
   it("cannot reach files or programs, and cannot run without an end", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-convert-"));
     try {
