@@ -81,7 +81,7 @@ export class FrameReader {
     // a fragment is never oversized: a BEAM's have 64 KiB
     if (this.#header !== undefined && head[1] !== HEADER) throw malformed(head, 0);
     const signal = this.read(head, 0, head.length) as Signal;
-    signal.missingBytes = length - head.length;
+    signal.missingBytes += length - head.length;
     return signal;
   }
 
@@ -113,7 +113,7 @@ export class FrameReader {
     const message = this.#fragments.append(bytes.subarray(start, end), left);
     if (message === undefined) return undefined;
     const signal = this.#signals.read(message.bytes, 0, message.bytes.length, false, message.atomRefs);
-    signal.missingBytes = message.missingBytes;
+    signal.missingBytes += message.missingBytes;
     // the first bytes of a skipped one may lie in a buffer with others
     signal.isGathered = message.bytes.byteOffset === 0;
     return signal;

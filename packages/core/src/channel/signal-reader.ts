@@ -1,4 +1,5 @@
 import { type Atom, type Pid, TermReader } from "@isthmus/etf";
+import { isIsthmusError } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 import { ALTACT, OP, SIGNAL, type SignalKind } from "./opcodes.ts";
 import { Signal } from "./signal.ts";
@@ -27,6 +28,8 @@ export class SignalReader {
   readonly signal = new Signal();
   readonly #reader = new TermReader({ maxElements: MAX_ELEMENTS });
   readonly #peer: Atom;
+  /** Where the term starts at which `#skipped` gave up; otherwise 0. */
+  #cutAt = 0;
 
   /** @param peer node at the other end: only its own pids may link, monitor or exit */
   constructor(peer: Atom) {
@@ -51,6 +54,7 @@ export class SignalReader {
     signal.bodyEnd = 0;
     signal.tokenEnd = 0;
     signal.optionsEnd = 0;
+    this.#cutAt = 0;
     const arity = reader.tupleHeader();
     const op = reader.integer();
     if (typeof op !== "number") throw malformed(0, arity);
@@ -197,6 +201,13 @@ export class SignalReader {
 
   /** The rest of the frame: the payload, or an exit reason as the last element of the control message. */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
+    if (this.#cutAt > 0) {
+      // the body was not found, so the signal is refused like one that is too long
+      this.signal.bodyStart = this.#cutAt;
+      this.signal.bodyEnd = this.#cutAt + 1;
+      this.signal.missingBytes = end - this.signal.bodyEnd;
+      return;
+    }
     const reader = this.#reader;
     let at = reader.offset;
     if (versioned && at < end) at = bytes[at] === 131 ? at + 1 : end;
@@ -233,7 +244,7 @@ export class SignalReader {
     if (arity !== 5) throw malformed(signal.op, arity);
     const flags = reader.integer();
     signal.smallLabel = isSmallLabel(signal.bytes, reader.offset);
-    reader.skip();
+    if (!this.#skipped()) return;
     const serial = reader.integer();
     reader.pid();
     const previous = reader.integer();
@@ -241,6 +252,18 @@ export class SignalReader {
       throw malformed(signal.op, arity);
     signal.tokenStart = start;
     signal.tokenEnd = reader.offset;
+  }
+
+  /** Skips a term that a program has chosen. @returns false when it has too many elements: it costs its signal, not the connection */
+  #skipped(): boolean {
+    try {
+      this.#reader.skip();
+      return true;
+    } catch (error) {
+      if (!isIsthmusError(error) || error.code !== "ETF_ELEMENTS_LIMIT") throw error;
+      this.#cutAt = this.#reader.offset;
+      return false;
+    }
   }
 
   #ownPair(kind: SignalKind): void {
@@ -282,7 +305,7 @@ export class SignalReader {
     if (typeof arity !== "number" || arity < 0 || arity > 255) throw malformed(op, 3);
     signal.arity = arity;
     signal.optionsStart = reader.offset;
-    reader.skip();
+    if (!this.#skipped()) return;
     signal.optionsEnd = reader.offset;
     if (op === OP.SPAWN_REQUEST_TT) this.#token();
   }
@@ -317,7 +340,7 @@ export class SignalReader {
       this.#token();
       rest--;
     }
-    for (; rest > 0; rest--) reader.skip();
+    for (; rest > 0 && this.#cutAt === 0; rest--) reader.skip();
   }
 
   /** Once the cookie, now any term. An atom that the header lacks shows that the peer's atom cache is broken. */

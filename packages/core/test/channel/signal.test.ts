@@ -43,12 +43,20 @@ const mfa = tuple(atom("orders"), atom("start"), 0);
 it.each<[string, Term]>([
   ["an element without meaning", tuple(OP.REG_SEND, pid, MANY, atom("orders"))],
   ["the cookie of a message without a sender", tuple(OP.SEND, MANY, pid)],
-  ["the label of a trace token", tuple(OP.SEND_SENDER_TT, pid, pid, tuple(0, MANY, 0, pid, 0))],
-  ["the options of a spawn request", tuple(OP.SPAWN_REQUEST, ref, pid, pid, mfa, MANY)],
   ["an element of later releases", tuple(OP.ALTACT_SIG_SEND, 0, pid, pid, MANY)],
   ["a name", tuple(OP.MONITOR_P, pid, MANY, ref)],
 ])("%s must not be long: all other signals would wait", (_name, control) => {
   expect(() => read(control, [])).toThrow(expect.objectContaining({ code: expect.stringMatching(/^ETF_/) }));
+});
+
+it.each<[string, Term]>([
+  ["the label of a trace token", tuple(OP.SEND_SENDER_TT, pid, pid, tuple(0, MANY, 0, pid, 0))],
+  ["the same before further elements", tuple(OP.ALTACT_SIG_SEND, 2, pid, pid, tuple(0, MANY, 0, pid, 0), 1)],
+  ["the options of a spawn request", tuple(OP.SPAWN_REQUEST, ref, pid, pid, mfa, MANY)],
+])("%s may be long, but then its signal is refused", (_name, control) => {
+  const signal = read(control, []);
+  expect(signal.missingBytes).toBeGreaterThan(100_000);
+  expect([signal.size, signal.tokenEnd, signal.optionsEnd]).toEqual([1, 0, 0]);
 });
 
 it.each<[string, Term]>([
