@@ -28,6 +28,14 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   ["A term is invalid, or beyond a limit of the codec", /^ETF_/],
   ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
   [
+    "The other side does not speak the protocol, so check which program it is",
+    /^(CONTROL_\w+|(FRAME|HANDSHAKE|EPMD_REPLY)_MALFORMED|EPMD_NO_REPLY|HTTP_BODY_INVALID|TRUNK_PROTOCOL)$/,
+  ],
+  [
+    "The two nodes have another connection, so use that",
+    /^(CONNECTION_REPLACED|HANDSHAKE_ALREADY_CONNECTED|HANDSHAKE_NOK)$/,
+  ],
+  [
     "A program has called a library at the wrong time",
     /^(CLUSTER_STOPPED|HANDSHAKE_OUT_OF_ORDER|NODE_CLOSED|NODE_IS_SELF|PROCESS_DEAD|RAISED)$/,
   ],
