@@ -1,6 +1,6 @@
 // The reference is made from the source: `npm run docs` writes its pages.
 import { describe, expect, it, vi } from "vitest";
-import { Metrics } from "../../packages/isthmus/src/admin/metrics.ts";
+import { METRICS, Metrics } from "../../packages/isthmus/src/admin/metrics.ts";
 import { explainTopic } from "../../packages/isthmus/src/cli/commands/explain.ts";
 import { wholeSchema } from "../../packages/isthmus/src/config/schema.ts";
 import { wholeSchema as formSchema } from "../../packages/isthmus/src/form/config.ts";
@@ -23,7 +23,7 @@ const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   ],
   [
     "A command that asks or converts cannot finish, and prints why",
-    /^(ELIXIR_\w+|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|STATUS_UNREACHABLE)$/,
+    /^(ELIXIR_\w+|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|(CONFORM|STATUS)_UNREACHABLE)$/,
   ],
   ["A term is invalid, or beyond a limit of the codec", /^ETF_/],
   ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
@@ -108,8 +108,11 @@ ${named(left)}.
 
 async function metrics(): Promise<string> {
   const sample = new Metrics();
-  const text = await sample.collect(RUNNING, { ready: true } as never);
+  const bridge = { ...RUNNING.bridge, tracing: { exported: 1, lost: { refused: 1 } } };
+  const text = await sample.collect({ ...RUNNING, bridge } as never, { ready: true } as never);
   sample.close();
+  // types and labels are read from this text, so a metric that the sample lacks would be missing on the page
+  expect(Object.keys(METRICS).filter((name) => !text.includes(`# HELP ${name} `))).toEqual([]);
   const entries = Array.from(text.matchAll(/^# HELP (isthmus_\w+) (.*)\n# TYPE \w+ (\w+)$/gm), (found) => {
     const [, name, help, type] = found as unknown as [string, string, string, string];
     // the page has no types, because the names tell them
