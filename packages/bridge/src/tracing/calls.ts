@@ -78,9 +78,9 @@ export class Calls implements CallObserver {
     if (!hasToken && this.#size === 0 && !this.#tracer.isOn) return undefined;
     const answered = this.#size > 0 && !isOneOfMany ? this.#answered(delivery) : undefined;
     const token = answered && this.#answer(answered, delivery, target);
-    const { otherWork } = this.#tracer;
+    const { otherWork, isOn } = this.#tracer;
     if (answered !== undefined || to instanceof Reference || operation === OPERATION.REPLY) {
-      if (signal.from instanceof Pid) otherWork.answered(signal.from);
+      if (isOn && signal.from instanceof Pid) otherWork.answered(signal.from);
     } else otherWork.received(to);
     if (answered !== undefined) return token;
     if (!isOneOfMany && mayBeRequest(delivery)) return this.#request(delivery, target);

@@ -8,7 +8,8 @@ export interface Receiver {
   calls: number;
 }
 
-const SLOTS = 16_384;
+/** A process is forgotten when at least so many others have answered after it. */
+const MAX_ANSWERERS = 65_536;
 
 /**
  * What the bridge knows of the other work of a server, from all messages, sampled or not. It keeps no object for any of them, and
@@ -16,8 +17,9 @@ const SLOTS = 16_384;
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
-  /** The processes that have answered last, by a few bits of their pids. */
-  readonly #answerers = new Int32Array(SLOTS).fill(-1);
+  /** The processes that have answered last, and those before them. */
+  #answerers = new Set<number>();
+  #earlier = new Set<number>();
 
   /** Counts the messages to a name or process, until {@link OtherWork.release}. */
   watch(to: Atom | Pid): Receiver {
@@ -38,12 +40,14 @@ export class OtherWork {
   }
 
   answered(from: Pid): void {
-    this.#answerers[from.id % SLOTS] = numberOf(from);
+    if (this.#answerers.add(numberOf(from)).size < MAX_ANSWERERS) return;
+    this.#earlier = this.#answerers;
+    this.#answerers = new Set();
   }
 
   /** False for a process that was spawned for one call. */
   hasAnswered(pid: Pid): boolean {
-    return this.#answerers[pid.id % SLOTS] === numberOf(pid);
+    return this.#answerers.has(numberOf(pid)) || this.#earlier.has(numberOf(pid));
   }
 }
 
@@ -51,6 +55,7 @@ function keyOf(to: Atom | Pid): Atom | number {
   return to instanceof Pid ? to.id : to;
 }
 
+/** A small integer, which needs no memory. Nodes have the same ids, so their creations are mixed in. */
 function numberOf({ id, serial, creation }: Pid): number {
-  return id ^ (serial << 15) ^ creation;
+  return (id ^ (serial << 15) ^ Math.imul(creation, 0x9e3779b1)) & 0x3fffffff;
 }

@@ -1,0 +1,11 @@
+import { atom, Pid } from "@isthmus/etf";
+import { expect, it } from "vitest";
+import { OtherWork } from "../../src/tracing/other-work.ts";
+
+it("remembers a server although processes of other nodes with its id, and many workers, answer after it", () => {
+  const work = new OtherWork();
+  const server = new Pid(atom("a@host"), 94, 0, 1);
+  work.answered(server);
+  for (let id = 0; id < 60_000; id++) work.answered(new Pid(atom("b@host"), id, 0, 2));
+  expect([server, new Pid(server.node, 95, 0, 1)].map((pid) => work.hasAnswered(pid))).toEqual([true, false]);
+});
