@@ -100,7 +100,8 @@ export const HIDDEN_PASS_THROUGH: bigint =
   FLAG.ALIAS;
 
 /** All flags of a hidden OTP 29 node: atom cache, fragments, native records, priority messages. */
-export const HIDDEN_FULL: bigint = 0xd07df7fbcn | FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS;
+export const HIDDEN_FULL: bigint =
+  HIDDEN_PASS_THROUGH | FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS;
 
 /** `flags` with `MANDATORY_25_DIGEST` replaced by the flags that it stands for. */
 export function expandFlags(flags: bigint): bigint {
