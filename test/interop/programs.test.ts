@@ -44,17 +44,7 @@ const ours = await startOther({ name: "ours@127.0.0.1", cookie: "biscuit", liste
     instead: async () => ({ "45892": String(await freePort()), "export default": "const module =" }),
     printed: ["self: 'js@127.0.0.1'"],
   },
-  "packages/etf/README.md": {
-    before: `import { setImmediate } from "node:timers/promises";
-import { TermWriter } from "@isthmus/etf";
-import { TermCopier } from "@isthmus/etf/raw";
-const out = new TermWriter();
-const [copier, atomRefs] = [new TermCopier({ translate() {} }), []];
-const target = { node: { text: "shop1@127.0.0.1" }, wide: true, records: false };
-`,
-    instead: async () => ({ "start(bytes, 0": "start(bytes, 1" }),
-    printed: ["{ok, [1, 1180591620717411303424, "],
-  },
+  "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
   "packages/isthmus/README.md": { instead: example },
   "docs/high-availability.md": {
     before: `const [url, token, stop] = [process.env.CONSUL_URL, process.env.CONSUL_TOKEN, () => undefined];
