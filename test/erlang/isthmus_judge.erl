@@ -215,6 +215,8 @@ class({io_request, _, _, _}) -> io;
 class({io_reply, _, _}) -> reply;
 class({rex, _}) -> reply;
 class({Ref, _}) when is_reference(Ref) -> reply;
+%% gen_server:multi_call of OTP 25
+class({{Ref, Node}, _}) when is_reference(Ref), is_atom(Node) -> reply;
 class({[alias | Ref], _}) when is_reference(Ref) -> reply;
 class({[[alias | Ref] | _], _}) when is_reference(Ref) -> reply;
 class({Pid, {_, _}, Request}) when is_pid(Pid) -> request(Request, call);

@@ -28,11 +28,12 @@ it.runIf(REPLAY === undefined)(
     const release = (i: number): OtpRelease => releases[i % releases.length]!;
     const fuzzer = new Fuzzer();
     const start = Date.now();
-    const randomSeed = randomInt(2 ** 31);
+    // a short run is the same each time; a long one tries new inputs
+    const otherSeed = INPUTS > SHORT ? randomInt(2 ** 31) : 317_987_010;
     const rounds = Math.max(CLASSES.length, Math.ceil(INPUTS / 2 / ROUND));
     const each = Math.ceil(INPUTS / 2 / rounds);
     for (let i = 0; i < rounds && fuzzer.broken < ENOUGH; i++) {
-      const seed = i % 2 === 0 ? FIXED_SEED : randomSeed;
+      const seed = i % 2 === 0 ? FIXED_SEED : otherSeed;
       const setup = {
         seed,
         allowed: CLASSES[i % CLASSES.length]!,
@@ -48,7 +49,7 @@ it.runIf(REPLAY === undefined)(
     const seconds = (Date.now() - start) / 1000;
     const failures = await fuzzer.report();
     process.stdout.write(
-      `OTP ${releases.join(", ")}, seeds ${FIXED_SEED} and ${randomSeed}, ${seconds.toFixed(1)} s\n${fuzzer.tally}\n${failures.join("\n")}\n`,
+      `OTP ${releases.join(", ")}, seeds ${FIXED_SEED} and ${otherSeed}, ${seconds.toFixed(1)} s\n${fuzzer.tally}\n${failures.join("\n")}\n`,
     );
     expect(failures).toEqual([]);
     expect(fuzzer.tally.missing).toEqual([]);
