@@ -1,5 +1,6 @@
 import { type Atom, type Pid, TermReader } from "@isthmus/etf";
-import { isIsthmusError } from "@isthmus/wire";
+import { skipTerm } from "@isthmus/etf/raw";
+import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 import { ALTACT, OP, SIGNAL, type SignalKind } from "./opcodes.ts";
 import { Signal } from "./signal.ts";
@@ -18,6 +19,8 @@ const ATOM_CACHE_REF = 82;
  * term can be a label, and skipping as many takes two milliseconds. An exit reason may have any number, and is read as a body.
  */
 const MAX_ELEMENTS = 2 ** 16;
+/** Up to so many, the body behind a longer label is still looked for, so that its caller gets an answer. */
+const MAX_REFUSED_ELEMENTS = 2 ** 20;
 
 /**
  * Decodes control messages into a {@link Signal}. The many variants of the protocol (with or without token, exit reason
@@ -30,6 +33,8 @@ export class SignalReader {
   readonly #peer: Atom;
   /** Where the term starts at which `#skipped` gave up; otherwise 0. */
   #cutAt = 0;
+  /** Bytes of the terms that `#skipped` has refused. */
+  #refusedBytes = 0;
 
   /** @param peer node at the other end: only its own pids may link, monitor or exit */
   constructor(peer: Atom) {
@@ -54,7 +59,9 @@ export class SignalReader {
     signal.bodyEnd = 0;
     signal.tokenEnd = 0;
     signal.optionsEnd = 0;
+    signal.refusal = undefined;
     this.#cutAt = 0;
+    this.#refusedBytes = 0;
     const arity = reader.tupleHeader();
     const op = reader.integer();
     if (typeof op !== "number") throw malformed(0, arity);
@@ -202,7 +209,7 @@ export class SignalReader {
   /** The rest of the frame: the payload, or an exit reason as the last element of the control message. */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
     if (this.#cutAt > 0) {
-      // the body was not found, so the signal is refused like one that is too long
+      // the body was not found
       this.signal.bodyStart = this.#cutAt;
       this.signal.bodyEnd = this.#cutAt + 1;
       this.signal.missingBytes = end - this.signal.bodyEnd;
@@ -220,6 +227,7 @@ export class SignalReader {
     }
     this.signal.bodyStart = at;
     this.signal.bodyEnd = end;
+    this.signal.missingBytes = this.#refusedBytes;
   }
 
   #expect(op: number, arity: number, wanted: number): void {
@@ -244,24 +252,37 @@ export class SignalReader {
     if (arity !== 5) throw malformed(signal.op, arity);
     const flags = reader.integer();
     signal.smallLabel = isSmallLabel(signal.bytes, reader.offset);
-    if (!this.#skipped()) return;
+    if (!this.#skipped("A trace label")) return;
     const serial = reader.integer();
     reader.pid();
     const previous = reader.integer();
     if (typeof flags !== "number" || typeof serial !== "number" || typeof previous !== "number")
       throw malformed(signal.op, arity);
     signal.tokenStart = start;
-    signal.tokenEnd = reader.offset;
+    if (signal.refusal === undefined) signal.tokenEnd = reader.offset;
   }
 
-  /** Skips a term that a program has chosen. @returns false when it has too many elements: it costs its signal, not the connection */
-  #skipped(): boolean {
+  /**
+   * Skips a term that a program has chosen. With too many elements it costs its signal, not the connection.
+   * @returns false when its end was not found
+   */
+  #skipped(what: string): boolean {
+    const reader = this.#reader;
+    const start = reader.offset;
     try {
-      this.#reader.skip();
+      reader.skip();
       return true;
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "ETF_ELEMENTS_LIMIT") throw error;
-      this.#cutAt = this.#reader.offset;
+      const text = `${what} has more than ${MAX_ELEMENTS} elements. Use a shorter one.`;
+      this.signal.refusal = new IsthmusError(error.code, text);
+    }
+    try {
+      reader.offset = skipTerm(reader.bytes, start, reader.end, MAX_REFUSED_ELEMENTS);
+      this.#refusedBytes += reader.offset - start;
+      return true;
+    } catch {
+      this.#cutAt = start;
       return false;
     }
   }
@@ -305,8 +326,8 @@ export class SignalReader {
     if (typeof arity !== "number" || arity < 0 || arity > 255) throw malformed(op, 3);
     signal.arity = arity;
     signal.optionsStart = reader.offset;
-    if (!this.#skipped()) return;
-    signal.optionsEnd = reader.offset;
+    if (!this.#skipped("The list of options of a spawn request")) return;
+    if (signal.refusal === undefined) signal.optionsEnd = reader.offset;
     if (op === OP.SPAWN_REQUEST_TT) this.#token();
   }
 

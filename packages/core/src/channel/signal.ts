@@ -1,4 +1,5 @@
 import type { Atom, Pid, Reference, Term } from "@isthmus/etf";
+import type { IsthmusError } from "@isthmus/wire";
 import { SIGNAL, type SignalKind } from "./opcodes.ts";
 
 /**
@@ -37,6 +38,8 @@ export class Signal {
    * delivered.
    */
   missingBytes = 0;
+  /** Set when the skipped bytes are those of a trace label or of spawn options with too many elements. */
+  refusal: IsthmusError | undefined = undefined;
   /** Whether `bytes` were gathered for this message alone. */
   isGathered = false;
   /** The bytes in which body, token and options lie. */

@@ -20,9 +20,10 @@ export function refusalOf(error: unknown): IsthmusError {
   throw error;
 }
 
-/** @throws IsthmusError `FRAGMENT_LIMIT` for a message of which only the first bytes were kept */
-export function checkComplete({ bodyStart, bodyEnd, missingBytes }: Signal): void {
+/** @throws IsthmusError `FRAGMENT_LIMIT` for a message of which only the first bytes were kept; {@link Signal.refusal} */
+export function checkComplete({ bodyStart, bodyEnd, missingBytes, refusal }: Signal): void {
   if (missingBytes === 0) return;
+  if (refusal !== undefined) throw refusal;
   const bytes = bodyEnd - bodyStart + missingBytes;
   throw coreError(
     "FRAGMENT_LIMIT",

@@ -57,6 +57,17 @@ it.each<[string, Term]>([
   const signal = read(control, []);
   expect(signal.missingBytes).toBeGreaterThan(100_000);
   expect([signal.size, signal.tokenEnd, signal.optionsEnd]).toEqual([1, 0, 0]);
+  expect(signal.refusal?.code).toBe("ETF_ELEMENTS_LIMIT");
+  // the body says who waits for an answer
+  expect(signal.bodyStart).toBe(signal.bytes.length - 1);
+});
+
+it("the end of a label of millions of elements is not looked for", () => {
+  const label = new Array(2 ** 20 + 1).fill([]);
+  const signal = read(tuple(OP.SEND_SENDER_TT, pid, pid, tuple(0, label, 0, pid, 0)), []);
+  expect([signal.refusal?.code, signal.size]).toEqual(["ETF_ELEMENTS_LIMIT", 1]);
+  expect(signal.bodyStart).toBeLessThan(100);
+  expect(signal.missingBytes).toBeGreaterThan(2 ** 20);
 });
 
 it.each<[string, Term]>([

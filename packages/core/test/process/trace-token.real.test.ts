@@ -43,6 +43,16 @@ eachOtp("seq_trace through us", ({ otp }) => {
     process.exit();
   });
 
+  it("a call with a label that is too long ends at once, and the next one is answered", async () => {
+    const server = pair.node.serve("labelled", { call: () => 1 });
+    const call = (label: string) =>
+      pair.beam.eval(`(fun() -> seq_trace:set_token(label, ${label}),
+        Result = (catch gen_server:call({labelled, '${JS}'}, hello, 20000)), seq_trace:set_token([]), Result end)()`);
+    expect(await call("lists:seq(1, 70000)")).toMatch(/^\{'EXIT',\s*\{\{system_limit,\s*<<"A trace label/);
+    expect(await call("lists:seq(1, 60000)")).toBe("1");
+    server.exit();
+  });
+
   it("a trace that we start is seen there; exits are part of it", async () => {
     await pair.beam.eval(`spawn(fun() -> register(watcher, self()), process_flag(trap_exit, true),
       receive {From, link} -> link(From), From ! linked end,
