@@ -209,8 +209,9 @@ function fixed(value: number, decimals: number): string {
     .toExponential(SIGNIFICANT - 1)
     .split("e");
   const shift = Number(exponent) - (SIGNIFICANT - 1) + decimals;
-  const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.abs(shift))];
-  const text = String(shift < 0 ? (all + scale / 2n) / scale : all * scale).padStart(decimals + 1, "0");
+  const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.max(0, -shift))];
+  // zeros as text: a peer chooses how many, and so long a number is slow to print
+  const text = `${(all + scale / 2n) / scale}${"0".repeat(Math.max(0, shift))}`.padStart(decimals + 1, "0");
   return `${signOf(value)}${text.slice(0, -decimals)}.${text.slice(-decimals)}`;
 }
 
