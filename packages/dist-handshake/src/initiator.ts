@@ -214,10 +214,10 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
         { context: { peer, missing } },
       );
     }
-    return handshakeError(
-      "HANDSHAKE_NOT_ALLOWED",
-      `${peer} does not allow connections from ${local.name}. Allow this name there with net_kernel:allow/1.`,
-      { context: { peer, node: local.name } },
-    );
+    // a node that asks for its name has sent only its host, and a BEAM compares that
+    const message = this.#dynamic
+      ? `${peer} allows only some node names, and we have none until it assigns one. Allow all nodes of the host there: net_kernel:allow(['${local.name}']).`
+      : `${peer} does not allow connections from ${local.name}. Allow this name there with net_kernel:allow/1.`;
+    return handshakeError("HANDSHAKE_NOT_ALLOWED", message, { context: { peer, node: local.name } });
   }
 }

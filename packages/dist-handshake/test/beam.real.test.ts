@@ -269,5 +269,15 @@ describe.each(installedOtps())("OTP $release", (otp) => {
     await expect(runInitiator(to, { local, peer: "strict@127.0.0.1" })).rejects.toEqual(
       code("HANDSHAKE_NOT_ALLOWED"),
     );
+    // a node that asks for its name has none to allow; the cure in the message works
+    const nameless = hidden("127.0.0.1", [COOKIE], { flags: HIDDEN_FULL | FLAG.NAME_ME, creation: 0 });
+    const ask = async () =>
+      runInitiator(await tcp(await epmd.lookup("strict")), { local: nameless, peer: "strict@127.0.0.1" });
+    const refusal = await ask().catch((error) => error);
+    expect(refusal).toEqual(code("HANDSHAKE_NOT_ALLOWED"));
+    const cure = /net_kernel:allow\(.+\)\./.exec(refusal.message)?.[0];
+    expect(cure).toBe("net_kernel:allow(['127.0.0.1']).");
+    await strict.eval(cure!);
+    await ask();
   });
 });
