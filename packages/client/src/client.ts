@@ -141,7 +141,7 @@ async function firstConnection(
       listen: false,
       epmd: false,
     });
-    const connections = new Connections({ node, names, closing: ended, logger, balance });
+    const connections = new Connections({ node, names, closing: ended, logger, balance, discovered });
     discovered?.follow((found) => connections.use(found));
     const isLast = name === undefined || attempt >= MAX_NAMES;
     const abandon = (): Promise<void> => {

@@ -3,6 +3,7 @@ import { setTimeout } from "node:timers/promises";
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
 import { type Atom, atom } from "@isthmus/etf";
 import { backoffDelay, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
+import type { Discovery } from "./discovery.ts";
 import { clientError } from "./errors.ts";
 import type { Gap } from "./subscription.ts";
 import { isTemporary } from "./temporary.ts";
@@ -32,6 +33,7 @@ interface ConnectionsOptions {
   readonly closing: AbortSignal;
   readonly logger: Logger;
   readonly balance: Balance;
+  readonly discovered: Discovery | undefined;
 }
 
 /**
@@ -48,6 +50,7 @@ export class Connections {
   forgotten: (node: string, since: Date) => void = () => undefined;
   readonly #logger: Logger;
   readonly #balance: Balance;
+  readonly #discovered: Discovery | undefined;
   #names: readonly Atom[] = [];
   /** Nodes that are used until they are disconnected. */
   #leaving: readonly string[] = [];
@@ -62,11 +65,12 @@ export class Connections {
   /** Number of connections that were lost. */
   lost = 0;
 
-  constructor({ node, names, closing, logger, balance }: ConnectionsOptions) {
+  constructor({ node, names, closing, logger, balance, discovered }: ConnectionsOptions) {
     this.node = node;
     this.closing = closing;
     this.#logger = logger;
     this.#balance = balance;
+    this.#discovered = discovered;
     this.#names = names.map((name) => atom(name));
     // an open client is open, also while no node is connected
     const alive = setInterval(() => undefined, 2 ** 30);
@@ -122,7 +126,7 @@ export class Connections {
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>
-      this.node.connect(name).then(
+      this.#dial(name).then(
         () => false,
         (error) => isNameError(error),
       ),
@@ -131,9 +135,14 @@ export class Connections {
     return (await Promise.race([Promise.all(attempts), late])).includes(true);
   }
 
+  #dial(name: string, signal?: AbortSignal): Promise<void> {
+    const endpoint = this.#discovered?.endpoints?.[name];
+    return this.node.connect(name, { ...(signal && { signal }), ...(endpoint && { endpoint }) });
+  }
+
   async #connectAny(signal: AbortSignal | undefined): Promise<Atom> {
     const attempts = this.#names.map(async (name) => {
-      await this.node.connect(name.text, signal === undefined ? {} : { signal });
+      await this.#dial(name.text, signal);
       return name;
     });
     try {
@@ -250,7 +259,7 @@ export class Connections {
     this.#reconnecting.add(name);
     for (let attempt = 0; !this.closing.aborted && this.#has(name); attempt++) {
       try {
-        await this.node.connect(name);
+        await this.#dial(name);
         // it may be lost again already
         if (this.#connected(atom(name))) break;
       } catch (error) {

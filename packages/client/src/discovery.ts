@@ -1,9 +1,14 @@
 import { type Clock, type IsthmusError, type Logger, systemClock } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
 
+/** Where nodes listen, by their names, if a source knows more than the name and epmd say. */
+type Endpoints = Readonly<
+  Record<string, { readonly host?: string | undefined; readonly port?: number | undefined }>
+>;
+
 /** What a source of node names reports: all nodes that there are now, or why it does not know them. */
 type Report =
-  | { readonly ok: true; readonly nodes: readonly string[] }
+  | { readonly ok: true; readonly nodes: readonly string[]; readonly endpoints?: Endpoints }
   | { readonly ok: false; readonly error: IsthmusError };
 
 /** Where node names come from while a client runs. Each strategy of `@isthmus/strategies` is one. */
@@ -19,6 +24,7 @@ export interface NodeSource {
     readonly signal: AbortSignal;
     readonly compat: boolean;
     readonly passive?: boolean;
+    readonly keepsConnections?: boolean;
   }): void | Promise<void>;
   /** Ends all that was started. */
   stop(): Promise<void>;
@@ -30,6 +36,8 @@ export function isNodeSource(nodes: string | readonly string[] | NodeSource): no
 
 /** Follows a source of node names. A failure or an empty answer removes no node. */
 export class Discovery {
+  /** Of the nodes that the source has named last. */
+  endpoints: Endpoints | undefined;
   #nodes: readonly string[] = [];
   #error: Error | undefined;
   #listener: (nodes: readonly string[]) => void = () => undefined;
@@ -38,7 +46,7 @@ export class Discovery {
     const report = (found: Report): void => {
       if (closing.aborted) return;
       if (!found.ok) this.#error = found.error;
-      else if (found.nodes.length > 0) this.#nodes = found.nodes;
+      else if (found.nodes.length > 0) [this.#nodes, this.endpoints] = [found.nodes, found.endpoints];
       this.#listener(this.#nodes);
     };
     const context = {
@@ -49,6 +57,7 @@ export class Discovery {
       signal: closing,
       compat: false,
       passive: true,
+      keepsConnections: true,
     };
     void (async () => source.start(context))().catch((error) => report({ ok: false, error }));
     closing.addEventListener("abort", () => void source.stop().catch(() => undefined), { once: true });

@@ -123,6 +123,20 @@ it("requests are spread over the nodes, also over those that are discovered late
   await expect.poll(() => chosen.server("where").call("node")).toBe("b");
 });
 
+it("a node is dialed at the port that discovery knows, also after it was lost", async () => {
+  const cluster = startCluster();
+  const fake = await cluster.start("fake");
+  const source: NodeSource = {
+    start: ({ report }) =>
+      report({ ok: true, nodes: [fake.name], endpoints: { [fake.name]: { port: fake.port } } }),
+    stop: async () => undefined,
+  };
+  const client = await open(cluster, source, { resolver: () => Promise.reject(new Error("No epmd.")) });
+  const again = new Promise((resolve) => client.on("disconnect", () => client.on("connect", resolve)));
+  await expect.poll(() => fake.disconnect(client.node.name)).toBe(true);
+  expect(await again).toEqual({ node: fake.name });
+});
+
 it("a node that discovery has forgotten is used until it is lost, and then is forgotten, too", async () => {
   const cluster = startCluster();
   const [gone, stays] = [await cluster.start("gone"), await cluster.start("stays")];
