@@ -80,24 +80,50 @@ export function strategyKeys(): readonly KeyFact[] {
   ]);
 }
 
-/** The page of the reference. */
+const sentences = ({ description }: OptionFact): string[] => description.split(/(?<=\.) (?=[A-Z`])/);
+const isDefault = (sentence: string): boolean => /^(Required\.|Default: )/.test(sentence);
+const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
+
+/** What `option` says beyond `earlier`; undefined when it has another name or meaning. */
+function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
+  const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];
+  const meaning = there.filter((one) => !isDefault(one));
+  if (
+    option.name !== earlier.name ||
+    !(meaning.length > 0 ? meaning : there).every((one) => own.includes(one))
+  )
+    return undefined;
+  const more = own.filter((one) => !there.includes(one));
+  return there.some(isDefault) && !own.some(isDefault) ? ["Default: none.", ...more] : more;
+}
+
+/** The page of the reference. It says the meaning of an option once. */
 export function strategiesPage(): string {
-  const described = new Set<string>();
+  const described: { strategy: string; option: OptionFact }[] = [];
   const chapters = STRATEGY_FACTS.map(({ name, modules, options }) => {
-    const entries = options.map((one) => `- \`${one.name}\`: ${one.description}\n`);
-    const above = options.filter((_, i) => described.has(entries[i]!)).map((one) => one.name);
-    const own = entries.filter((entry) => !described.has(entry)).join("");
-    // "as above" means the last entry of that name
-    for (const entry of described)
-      if (!entries.includes(entry) && options.some((one) => entry.startsWith(`- \`${one.name}\``)))
-        described.delete(entry);
-    for (const entry of entries) described.add(entry);
-    const parts = [`## ${name}\n`, modules.length > 0 && `Also ${quoted(modules)}.\n`, own];
-    return [...parts, above.length > 0 && `As above: ${quoted(above)}.\n`].filter(Boolean).join("\n");
+    let own = "";
+    const shared = new Map<string, string[]>();
+    for (const option of options) {
+      const first = described.find((earlier) => beyond(option, earlier.option) !== undefined);
+      if (first === undefined) {
+        own += `- \`${option.name}\`: ${option.description}\n`;
+        described.push({ strategy: name, option });
+        continue;
+      }
+      const more = beyond(option, first.option)?.join(" ");
+      const entry = `\`${option.name}\`${more && ` (${more})`}`;
+      shared.set(first.strategy, [...(shared.get(first.strategy) ?? []), entry]);
+    }
+    for (const [strategy, entries] of shared)
+      own += `- As [${strategy}](#${strategy}): ${entries.join(", ")}\n`;
+    return [`## ${name}\n`, modules.length > 0 && `Also ${quoted(modules)}.\n`, own]
+      .filter(Boolean)
+      .join("\n");
   });
   return `# Options of the strategies
 
 They stand below \`config\` of a topology, and are in camelCase in programs. Unknown ones are errors. [Discovery](../discovery.md) has examples.
+"As" takes meaning and default from another strategy, but not the other names; parentheses have what differs.
 
 ${chapters.join("\n")}`;
 }

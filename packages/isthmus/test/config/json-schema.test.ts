@@ -28,8 +28,31 @@ it("every strategy is in the reference, and each option with its meaning", () =>
     path: "strategy.ec2.node_basename",
     description: expect.stringMatching(/before `@`.* Default: `app`\. Also `app_prefix`\.$/),
   });
-  const page = strategiesPage();
-  for (const { name, description } of options) expect(page).toContain(`- \`${name}\`: ${description}`);
+});
+
+it("the page of the reference says all of each option, there or where it points", () => {
+  const chapters = strategiesPage().split("\n## ");
+  const linesOf = (name: string) => chapters.find((text) => text.startsWith(`${name}\n`))!.split("\n");
+  const entry = (strategy: string, option: string) =>
+    linesOf(strategy)
+      .find((line) => line.startsWith(`- \`${option}\`: `))
+      ?.slice(option.length + 6);
+  const sentences = (text = "") => (text === "" ? [] : text.split(/(?<=\.) /));
+  const DEFAULT = /^(Required\.|Default: )/;
+  const read = (strategy: string, option: string): string[] => {
+    if (entry(strategy, option) !== undefined) return sentences(entry(strategy, option));
+    const pointer = new RegExp(`^- As \\[(.+?)\\].*? \`${option}\`(?: \\((.+?\\.)\\))?(,|$)`);
+    const [, other, differs] = linesOf(strategy).flatMap((line) => pointer.exec(line) ?? []);
+    const own = sentences(differs);
+    const replaced = (one: string) => DEFAULT.test(one) && own.some((mine) => DEFAULT.test(mine));
+    const taken = sentences(entry(other!, option)).filter(
+      (one) => !one.startsWith("Also `") && !replaced(one),
+    );
+    return [...taken, ...own.filter((one) => one !== "Default: none.")];
+  };
+  for (const { name: strategy, options } of STRATEGY_FACTS)
+    for (const { name, description } of options)
+      expect(read(strategy, name).sort(), `${strategy}.${name}`).toEqual(sentences(description).sort());
 });
 
 describe("the JSON schema for editors", () => {

@@ -10,6 +10,7 @@
  */
 import { isNodeName, type Logger } from "@isthmus/wire";
 import * as v from "valibot";
+import { AWS_OPTIONS } from "../aws/json-api.ts";
 import { defineStrategy } from "../define-strategy.ts";
 import { emptyWarner } from "../instances.ts";
 import { isObject } from "../json.ts";
@@ -51,7 +52,7 @@ const OPTIONS = {
     "Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or that of the own instance.",
     v.optional(text),
   ),
-  endpoint: about("Another URL of the API, such as a VPC endpoint.", v.optional(httpUrl())),
+  endpoint: AWS_OPTIONS.endpoint,
   metadataEndpoint: about(
     "For region and tag value; for credentials the SDK reads only the variable. From a container it needs a hop limit of 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
     v.optional(httpUrl()),
