@@ -42,6 +42,16 @@ describe("before the handshake is over", () => {
     await victim.unharmed();
   });
 
+  it("half a handshake does not replace a connected node", async () => {
+    const socket = await rawSocket(victim.port);
+    socket.write(hello(victim.beam.node));
+    await new Promise((resolve) => socket.once("data", resolve));
+    await victim.unharmed();
+    socket.destroy();
+    expect(await victim.refused()).toBe("HANDSHAKE_CLOSED");
+    await victim.unharmed();
+  });
+
   it.each([
     ["then silence", 5],
     ["without end", Number.POSITIVE_INFINITY],
