@@ -1,6 +1,7 @@
 import { listNames } from "@isthmus/epmd-client";
 import { isNodeName, parseNodeName } from "@isthmus/wire";
 import { HostsRound } from "./erlang-hosts/hosts-round.ts";
+import { withoutContext } from "./errors.ts";
 import { matchesAny } from "./node-names.ts";
 import { type Polling, startPolling } from "./polling-strategy.ts";
 import type { Discovery, Strategy, StrategyContext } from "./strategy.ts";
@@ -31,7 +32,8 @@ export function withEpmdNames(strategy: Strategy): Strategy {
         else if (!latest.ok || !latest.nodes.some(isPattern)) context.report(latest);
         else {
           const discover = async (signal: AbortSignal) => {
-            if (latest?.ok !== true) throw latest?.error;
+            // the strategy itself waits as its service asks; its next answer must not wait again
+            if (latest?.ok !== true) throw latest && withoutContext(latest.error, "retryAfter");
             return { ...latest, nodes: await expand(latest.nodes, signal) };
           };
           // longer than the deadline of one host

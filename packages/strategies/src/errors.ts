@@ -93,3 +93,10 @@ export function optionInvalid(
 export function toIsthmusError(error: unknown, code: StrategiesErrorCode, message: string): IsthmusError {
   return isIsthmusError(error) ? error : strategiesError(code, message, { cause: error });
 }
+
+/** The same error without one entry of its context, for a receiver that must not act on it. */
+export function withoutContext(error: IsthmusError, name: string): IsthmusError {
+  const { [name]: value, ...context } = error.context;
+  if (value === undefined) return error;
+  return strategiesError(error.code as StrategiesErrorCode, error.message, { cause: error.cause, context });
+}

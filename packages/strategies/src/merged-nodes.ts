@@ -1,4 +1,5 @@
 import type { IsthmusError } from "@isthmus/wire";
+import { withoutContext } from "./errors.ts";
 import type { Discovery, Endpoints, StrategyContext } from "./strategy.ts";
 
 interface Part {
@@ -43,7 +44,18 @@ export class MergedNodes {
     part.error = discovery.ok ? undefined : discovery.error;
     if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
+    else if (this.#context.keepsConnections && discovery.error.context["empty"] && this.#hasOthers(part))
+      // only this part is empty: the nodes of the others must not be forgotten
+      Object.assign(part, {
+        nodes: [],
+        endpoints: undefined,
+        error: withoutContext(discovery.error, "empty"),
+      });
     this.#report(part.error);
+  }
+
+  #hasOthers(part: Part): boolean {
+    return [...this.#parts].some((other) => other !== part && (other.nodes?.length ?? 0) > 0);
   }
 
   /** @param failure the failure that caused the report */

@@ -40,6 +40,8 @@ export interface StrategyContext {
   readonly signal: AbortSignal;
   /** Whether to behave as libcluster where it differs, such as an empty list instead of a failure. */
   readonly compat: boolean;
+  /** Whether no answer closes a connection, so that nodes of a doubtful source need not be repeated. @default false */
+  readonly keepsConnections?: boolean;
   /** Port of the nodes' epmds. @default `ERL_EPMD_PORT` of the environment, or 4369 */
   readonly epmdPort?: number | undefined;
   /** Whether the strategy must not announce our node, as in a dry run. @default false */

@@ -1,9 +1,10 @@
 import { type EpmdServer, register, startEpmdServer } from "@isthmus/epmd-client";
-import { startTopology } from "@isthmus/strategies";
+import { defineStrategy, startTopology } from "@isthmus/strategies";
 import { dnsPoll } from "@isthmus/strategies/dns-poll";
-import { silentLogger } from "@isthmus/wire";
+import { IsthmusError, silentLogger } from "@isthmus/wire";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
+import { FakeStrategy } from "./support/fake-cluster.ts";
 import { runStrategy } from "./support/run-strategy.ts";
 
 describe("a basename with a pattern", () => {
@@ -45,6 +46,20 @@ describe("a basename with a pattern", () => {
     await add("shop-3");
     clock.advance(5500);
     await expect.poll(several.nodes).toContain("shop-3@127.0.0.1");
+  });
+
+  it("has the next answer of a service at once, also after a Retry-After", async () => {
+    await add("shop-1");
+    const service = new FakeStrategy();
+    const strategy = defineStrategy({ name: "service", options: {}, create: () => service })({});
+    const run = runStrategy(strategy, { clock: new FakeClock() });
+    service.report({ ok: true, nodes: ["shop-*@127.0.0.1"] });
+    await expect.poll(run.nodes).toEqual(["shop-1@127.0.0.1"]);
+    const error = new IsthmusError("HTTP_STATUS", "Later.", { context: { retryAfter: "60" } });
+    service.report({ ok: false, error });
+    await expect.poll(run.failure).toEqual({ code: "HTTP_STATUS", message: "Later." });
+    service.report({ ok: true, nodes: ["shop-*@127.0.0.1", "web@h"] });
+    await expect.poll(run.nodes).toEqual(["shop-1@127.0.0.1", "web@h"]);
   });
 
   it("is looked up at the port of the cluster's epmds", async () => {

@@ -12,6 +12,7 @@ export interface DiscoveryRunOptions {
   /** Creates the strategy again after a failed start. Without it a failed strategy is not restarted. */
   readonly recreate?: (() => Strategy | Promise<Strategy>) | undefined;
   readonly compat: boolean;
+  readonly keepsConnections: boolean;
   readonly report: (discovery: Discovery) => void;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -68,12 +69,12 @@ export class DiscoveryRun {
   #start(): void {
     if (this.#stopped !== undefined) return;
     this.#started = true;
-    const { self, epmdPort, compat, logger, clock, report, recreate } = this.#options;
+    const { self, epmdPort, compat, keepsConnections, logger, clock, report, recreate } = this.#options;
     const abort = new AbortController();
     this.#abort = abort;
     const { signal } = abort;
     const context = {
-      ...{ self, epmdPort, logger, clock, signal, compat },
+      ...{ self, epmdPort, logger, clock, signal, compat, keepsConnections },
       report: (discovery: Discovery): void => {
         if (signal.aborted) return;
         if (discovery.ok) this.#failedStarts = 0;

@@ -120,11 +120,12 @@ export class RunningTopology implements ConnectionOwner {
     this.#wanted.lost(node);
   }
 
-  #startDiscovery({ strategy, recreate, compat }: TopologySettings): DiscoveryRun {
+  #startDiscovery({ strategy, recreate, compat, rules }: TopologySettings): DiscoveryRun {
     const { name, connections, logger, clock, random } = this.#options;
     const { self, epmdPort } = connections.hooks;
     return new DiscoveryRun({
       ...{ name, self, epmdPort, strategy, recreate, compat, logger, clock, random },
+      keepsConnections: rules.removal === "when_lost",
       report: (discovery) => this.#discovered(discovery),
     });
   }

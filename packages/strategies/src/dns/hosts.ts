@@ -27,6 +27,8 @@ export interface HostFinderOptions {
   readonly emptyIsValid: boolean;
   /** As libcluster: every failure means no hosts. */
   readonly compat: boolean;
+  /** Whether a name without records loses its last hosts, although that is a failure. @default false */
+  readonly keepsConnections?: boolean;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -83,7 +85,7 @@ export class HostFinder {
     { name, types }: HostSource,
     lookups: readonly Lookup[],
   ): { readonly hosts: readonly string[]; readonly known: boolean; readonly failure?: Error } {
-    const { emptyIsValid, compat } = this.#options;
+    const { emptyIsValid, compat, keepsConnections } = this.#options;
     const found = lookups.flatMap(({ result }) => (result.outcome === "found" ? result.hosts : []));
     const [failure] = lookups.flatMap(({ result }) => result.error ?? []);
     if (compat) return { hosts: found, known: true, ...(failure && { failure }) };
@@ -92,7 +94,7 @@ export class HostFinder {
     for (const { key, result } of lookups) {
       const kept = result.error === undefined ? [] : (this.#lastGood.get(key) ?? []);
       if (result.outcome === "found") this.#lastGood.set(key, [...new Set([...result.hosts, ...kept])]);
-      else if (trusted) this.#lastGood.delete(key);
+      else if (trusted || (empty && keepsConnections)) this.#lastGood.delete(key);
     }
     const hosts = lookups.flatMap(({ key }) => this.#lastGood.get(key) ?? []);
     if (failure !== undefined) return { hosts, known: found.length > 0, failure };

@@ -73,7 +73,8 @@ export interface NodeSource extends Omit<HostSource, "types"> {
 
 /**
  * A strategy that looks up names in rounds.
- * @param partial whether a name server may leave out hosts
+ * @param partial whether a name server may leave out hosts without saying so. That of Kubernetes may not: its specification requires a
+ * record for each ready pod. So a pod that it no longer names is leaving, and gets no new calls. An answer that is cut is always partial
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when a basename is not valid in a node name
  */
 export function dnsStrategy(
@@ -95,9 +96,9 @@ export function dnsStrategy(
     attempts,
   } = options;
   const lookup = resolver ?? dnsResolver({ servers, timeoutMs, attempts });
-  return pollingStrategy(({ self, logger, clock, compat }) => {
+  return pollingStrategy(({ self, logger, clock, compat, keepsConnections = false }) => {
     const own = parseNodeName(self).name;
-    const finder = new HostFinder({ lookup, emptyIsValid, compat, logger, clock });
+    const finder = new HostFinder({ lookup, emptyIsValid, compat, keepsConnections, logger, clock });
     return {
       intervalMs,
       async discover(signal) {

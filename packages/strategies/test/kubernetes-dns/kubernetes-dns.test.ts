@@ -65,6 +65,22 @@ it("accepts libcluster's options, and IPv6 addresses", async () => {
   expect(poll.last).toEqual(["shop@10.1.0.1", "shop@10.1.0.2", "shop@fd00:1::1"]);
 });
 
+it("has a complete answer, unless the name server cuts it", async () => {
+  const started = await pods();
+  const config = { service: "shop-nodes.shop.svc.", applicationName: "shop", pollingInterval: 100 };
+  const poll = run(kubernetesDns({ ...config, servers: servers(started) }));
+  ends.push(
+    () => poll.stop(),
+    () => started.stop(),
+  );
+  expect(await poll.next()).toEqual({ ok: true, nodes: ["shop@10.1.0.1", "shop@10.1.0.2"] });
+  const answers = [{ type: "A" as const, name: "shop-nodes.shop.svc", data: "10.1.0.1" }];
+  started.script = (query) => [answerTo(query, { flags: 0x0200, answers })];
+  started.tcpWrite = (socket) => void socket.destroy();
+  const cut = await poll.next((report) => report.ok && report.nodes.length === 1);
+  expect(cut).toMatchObject({ partial: true });
+});
+
 it("keeps the nodes of a service without ready pods, except with compat", async () => {
   const started = await pods();
   ends.push(() => started.stop());
