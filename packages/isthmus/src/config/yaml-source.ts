@@ -182,7 +182,8 @@ export class YamlSource {
   /** The place of the first secret that is written out instead of referred to. */
   writtenSecret(): OptionPath | undefined {
     return this.#secrets().find(([start, end, path]) =>
-      isWrittenSecret(path, this.#text.slice(start, end)),
+      // the password of an address may be a variable
+      isWrittenSecret(path, this.#text.slice(start, end).replace(/:\$\{\w+\}@/, "@")),
     )?.[2];
   }
 
@@ -254,9 +255,9 @@ function cover(
   return { text: text + line.slice(at), column: shownColumn };
 }
 
-/** A variable reveals nothing; its default may. */
+/** A variable reveals nothing, nor does the scheme of an authorization before it; its default may. */
 function isReference(text: string): boolean {
-  return /^["']?\$\{[A-Za-z_][A-Za-z0-9_]*\}["']?$/.test(text);
+  return /^["']?(Bearer |Basic )?\$\{[A-Za-z_][A-Za-z0-9_]*\}["']?$/.test(text);
 }
 
 /** A value that is neither a map nor a list. */

@@ -137,6 +137,18 @@ admin: {}
     ]);
   });
 
+  it.each([
+    ['headers: { authorization: "Bearer ${SHOP}" }', 0],
+    ['headers: { authorization: "Bearer s3cret" }', 1],
+    ['headers: { authorization: "Bearer ${KEY:-s3cret}" }', 1],
+    ['otlp: "https://me:${SHOP}@collector.example"', 0],
+    ['otlp: "https://me:s3cret@collector.example"', 1],
+  ])("is a secret only where it is written out: %s", async (keys, count) => {
+    const options = { file: "isthmus.yaml", env, isPublic: true };
+    const warnings = shown(await parseConfig(`${SAFE}tracing: { ${keys} }\n`, options));
+    expect(warnings.filter((one) => one.includes("chmod"))).toHaveLength(count);
+  });
+
   it("causes a warning for a cookie that starts or ends with a blank", async () => {
     const blank = await parseConfig(SAFE, { file: "isthmus.yaml", env: { ...env, SHOP: `${env.SHOP} ` } });
     expect(shown(blank)).toEqual([
