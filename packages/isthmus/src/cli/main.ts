@@ -60,7 +60,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .version(version(), "-V, --version", "print the version")
     .helpOption("-h, --help", "print this help")
     .exitOverride()
-    .showHelpAfterError("(run isthmus --help for the usage)")
+    .showHelpAfterError("(add --help for the usage)")
     .addHelpText("after", EXAMPLES);
   program
     .command("run")
@@ -137,7 +137,7 @@ export async function main(args: readonly string[]): Promise<number> {
   program
     .command("convert")
     .description("convert a configuration of libcluster or skycluster into one for form")
-    .argument("[file]", "Elixir source with the topologies", "config/runtime.exs")
+    .argument("[file]", "folder or file of an Elixir project", "config/runtime.exs")
     .option("--env <name=value>", "value of a variable that decides about the topologies", collect, [])
     .option("--node <name>", "ask this running node instead of reading a file", plainNodeName)
     .option("--cookie-file <file>", "file with the cookie of that node (default: your own)")
@@ -208,8 +208,8 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/conform.ts")).conform));
   program
     .command("explain")
-    .description("explain an error code, a key of a configuration, a log message, or an exit reason")
-    .argument("<topic...>", "EPMD_UNREACHABLE, routes, signal denied, or noproc")
+    .description("explain an error code, a key, a strategy, a log message, a metric or an exit reason")
+    .argument("<topic...>", "EPMD_UNREACHABLE, routes, etcd, signal denied, or noproc")
     .action(runs(async () => (await import("./commands/explain.ts")).explainTopic));
   program
     .command("schema")
@@ -225,7 +225,7 @@ export async function main(args: readonly string[]): Promise<number> {
   program
     .command("completion")
     .description("print the completion for a shell")
-    .addArgument(new Argument("<shell>").choices(Object.keys(COMPLETIONS)))
+    .addArgument(new Argument("<shell>", "name of the shell").choices(Object.keys(COMPLETIONS)))
     .action((shell: string) => console.log(COMPLETIONS[shell]!(program)));
   try {
     await program.parseAsync(args, { from: "user" });

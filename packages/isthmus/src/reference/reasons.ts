@@ -14,6 +14,15 @@ export const REASONS = {
   },
   noconnection: NO_NODE,
   nodedown: NO_NODE,
+  undef: {
+    meaning: "The function does not exist, or no rule allows it: then the log has `signal denied`.",
+    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"`, which says whether a rule allows it.',
+  },
+  timeout: {
+    meaning:
+      "No answer came in time: the server is slow, or the network is cut and no tick has shown it yet.",
+    cure: 'Run `isthmus tap "shop -> billing orders"`, which shows whether the call and its answer cross.',
+  },
   system_limit: {
     meaning: "The signal exceeds a limit of the bridge.",
     cure: "Look for its code in the log, and run `isthmus explain CODE`.",

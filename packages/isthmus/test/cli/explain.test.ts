@@ -25,6 +25,12 @@ it.each([
   ["clusters.shop.cokie", /^clusters\n/],
   ["trunk.sites", /^trunk\.sites\n[\s\S]*trunk\.sites\.NAME\.limits\.grace_ms\n/],
   ["topologies", /topologies\.NAME\.strategy/],
+  ["etcd", /strategy\.etcd\.prefix/],
+  ["strategy etcd", /strategy\.etcd\.prefix/],
+  ["dns_poll", /^strategy\.dns-poll\n/],
+  ["Cluster.Strategy.Gossip", /^strategy\.gossip\n/],
+  ["undef", /no rule allows it/],
+  ["timeout", /isthmus tap/],
   ["isthmus_ready", /readyz/],
 ])("explains %s as text that fits a terminal", (topic, expected) => {
   const { status, text } = explained(topic);

@@ -6,7 +6,7 @@ import { errorFacts } from "../../reference/errors.ts";
 import { type KeyFact, keyFacts } from "../../reference/keys.ts";
 import { LOG_MESSAGES } from "../../reference/log-messages.ts";
 import { REASONS } from "../../reference/reasons.ts";
-import { strategyKeys } from "../../reference/strategies.ts";
+import { STRATEGY_FACTS, strategyKeys } from "../../reference/strategies.ts";
 import { EXIT } from "../exit-status.ts";
 
 /** Width of a terminal. */
@@ -30,7 +30,7 @@ function namedTopics(): ReadonlyMap<string, string> {
   return topics;
 }
 
-/** The key at a place such as `clusters.shop.node` with those within it; otherwise all keys with this name. */
+/** The key at a place such as `clusters.shop.node`, or else all keys with this name; each with those within it. */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
   const keys = [...keyFacts(wholeSchema), ...keyFacts(formSchema), ...strategyKeys()];
@@ -40,8 +40,18 @@ function keysOf(topic: string): readonly KeyFact[] {
       `^${path.replaceAll("[]", "(\\[\\])?").replaceAll(".", "\\.").replaceAll("NAME", ".+")}$`,
     ).test(wanted),
   );
-  if (place === undefined) return known.filter(({ path }) => path.endsWith(`.${wanted}`));
-  return known.filter(({ path }) => path === place.path || /^(\[\])?\./.test(path.replace(place.path, "")));
+  const places = place === undefined ? known.filter(({ path }) => path.endsWith(`.${wanted}`)) : [place];
+  return known.filter(({ path }) =>
+    places.some((one) => path.startsWith(one.path) && /^($|(\[\])?\.)/.test(path.slice(one.path.length))),
+  );
+}
+
+/** `strategy.dns-poll` for `dns_poll` and `Cluster.Strategy.DNSPoll`, as a file may name it. */
+function strategyPlace(topic: string): string {
+  const found = STRATEGY_FACTS.find(
+    ({ name, modules }) => name === topic.replaceAll("_", "-") || modules.includes(topic),
+  );
+  return found === undefined ? topic : `strategy.${found.name}`;
 }
 
 function textOf(named: ReadonlyMap<string, string>, topic: string): string | undefined {
@@ -55,8 +65,11 @@ function textOf(named: ReadonlyMap<string, string>, topic: string): string | und
 export function explainTopic(words: readonly string[]): number {
   const topic = words.join(" ");
   const named = namedTopics();
-  // of a key that does not exist, the part of the file where it is
-  const text = textOf(named, topic) ?? textOf(named, topic.split(/[.[]/)[0]!);
+  const text =
+    textOf(named, topic) ??
+    textOf(named, strategyPlace(words.join("."))) ??
+    // of a key that does not exist, the part of the file where it is
+    textOf(named, topic.split(/[.[]/)[0]!);
   if (text !== undefined) {
     console.log(text);
     return EXIT.OK;
@@ -64,7 +77,7 @@ export function explainTopic(words: readonly string[]): number {
   const names = keyFacts(wholeSchema).map(({ path }) => path.split(".").at(-1)!);
   const guess = nearest(topic, [...named.keys(), ...names]);
   console.error(
-    `isthmus: Nothing explains ${topic}. ${guess === undefined ? "Give the code of an error, a key of a configuration, or a log message." : `Did you mean ${guess}?`}`,
+    `isthmus: Nothing explains ${topic}. ${guess === undefined ? "Give the code of an error, a key of a configuration, a strategy, or a log message." : `Did you mean ${guess}?`}`,
   );
   return EXIT.USAGE;
 }
