@@ -28,6 +28,8 @@ export class Transcript {
     let flags = -1n;
     /** Whether the node has something to make a digest of. */
     let isChallenged = false;
+    /** Who sent the first message. "N" is its name, and the challenge of the other. */
+    let dialler: Line["from"] | undefined;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
     return (from, bytes, isHandshake) => {
       let hex = bytes.toString("hex", 0, SHOWN_BYTES);
@@ -40,7 +42,8 @@ export class Transcript {
         // a node with a fault may send a digest with another tag or length
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
-        meaning = handshakeMeaning(tag, message);
+        dialler ??= from;
+        meaning = handshakeMeaning(tag, message, from === dialler);
       } else {
         decoders[from] ??= new SignalDecoder(flags);
         meaning = frameMeaning(decoders[from], bytes.subarray(4));
@@ -51,11 +54,11 @@ export class Transcript {
   }
 }
 
-function handshakeMeaning(tag: string, message: Buffer): string {
+function handshakeMeaning(tag: string, message: Buffer, isDialler: boolean): string {
   if (tag === "s") return `status ${message.toString("latin1", 1, 80).replace(/^(named):.*/s, "$1")}`;
   if (tag === "N" && message.length >= 9) {
     const flags = message.readBigUInt64BE(1);
-    return `name or challenge, ${flagNames(flags).length} flags: 0x${flags.toString(16)}`;
+    return `${isDialler ? "name" : "challenge"}, ${flagNames(flags).length} flags: 0x${flags.toString(16)}`;
   }
   return { n: "old name", c: "complement", r: "reply", a: "acknowledgement" }[tag] ?? "not valid";
 }

@@ -126,6 +126,7 @@ describe("what stops a run", () => {
   it("a wrong cookie", async () => {
     const { status, stderr } = await conform(MINE, "wrong");
     expect(status).toBe(1);
+    expect(stderr).toMatch(/kit > node {2}name, .*kit < node {2}challenge, /s);
     expect(stderr).toMatch(/kit > node {2}reply.*Check the cookie.*CONFORM_UNREACHABLE/s);
   });
 
