@@ -139,6 +139,6 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     title: "`global:register_name/2`",
     code: "global:sync(), yes = global:register_name(g, self()), timer:sleep(200), rpc:call(N, global, whereis_name, [g]) =:= self()",
-    why: "the same: [use a route](#one-cluster-of-two)",
+    why: "the same: use a route",
   },
 ];
