@@ -6,6 +6,7 @@ import { createLogger, printable } from "../../log.ts";
 import { Reloads } from "../../reloads.ts";
 import { EXIT } from "../exit-status.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
+import { shareLookups } from "../share-lookups.ts";
 import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
 
 /** Options of the command line. */
@@ -33,6 +34,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   const timeoutMs = (options.timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000;
   // without an open connection the process would exit
   const keepAlive = setInterval(() => undefined, 60_000);
+  const endSharing = shareLookups();
   try {
     const status = options.dryRun
       ? await dryRun(beside, timeoutMs, options)
@@ -43,6 +45,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
     return status;
   } finally {
     clearInterval(keepAlive);
+    endSharing();
   }
 }
 
