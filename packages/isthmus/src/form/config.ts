@@ -242,10 +242,6 @@ async function formTopology(
   name: string,
   topology: v.InferOutput<typeof topologySchema>,
 ): Promise<FormTopology> {
-  const hosts = topology.config?.["hosts"];
-  // a variable of the environment has its names with commas between them
-  if (typeof hosts === "string")
-    topology = { ...topology, config: { ...topology.config, hosts: hosts.match(/[^\s,]+/g) ?? [] } };
   const read = await readTopology(reader, topology, ["topologies", name]);
   const { connect, disconnect, list_nodes, removal = "when_lost" } = topology;
   const hooks = withoutUndefined({ connect, disconnect, listNodes: list_nodes });

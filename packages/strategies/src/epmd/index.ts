@@ -6,8 +6,14 @@ import { optionInvalid } from "../errors.ts";
 import type { OptionsInput } from "../options.ts";
 import { about, list, orInfinity, text, whole } from "../schemas.ts";
 
+// a variable of the environment may be empty
+const hosts = v.union([list(text), v.literal("")], "must be a list of node names, or one text with them.");
+
 const OPTIONS = {
-  hosts: about("Full node names, `name@host`.", list(text)),
+  hosts: about(
+    "Full node names, `name@host`: a list, or one text with commas or spaces between them.",
+    hosts,
+  ),
   timeout: about(
     "Without effect: libcluster has it, but missing nodes are always dialed again.",
     v.optional(orInfinity(whole(0, Number.MAX_SAFE_INTEGER), Number.POSITIVE_INFINITY)),
@@ -24,8 +30,9 @@ export type EpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 export const epmd = defineStrategy({
   name: "epmd",
   options: OPTIONS,
-  create({ hosts }) {
-    const nodes = [...new Set(hosts.map(plainNodeName))];
+  create(given) {
+    const names = [given.hosts].flat().flatMap((host) => host.match(/[^\s,]+/g) ?? []);
+    const nodes = [...new Set(names.map(plainNodeName))];
     const wrong = nodes.find((node) => !isNodeName(node));
     if (wrong !== undefined) {
       const message = `${JSON.stringify(wrong)} in hosts is not a valid node name. Write it as name@host.`;

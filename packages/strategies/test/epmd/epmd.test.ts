@@ -13,6 +13,15 @@ describe("the strategy epmd", () => {
     expect(run.reports).toEqual([{ ok: true, nodes: ["a@h", "b@10.0.0.1"] }]);
   });
 
+  it.each([
+    ["a@h, b@h c@h,", ["a@h", "b@h", "c@h"]],
+    ["", []],
+  ])("takes %j as the text of a variable", async (hosts, nodes) => {
+    const run = runStrategy(epmd.from({ hosts }));
+    await run.started;
+    expect(run.nodes()).toEqual(nodes);
+  });
+
   it.each(["shop1", "@host", "shop1@", "a@b@c"])("refuses %j as a host", (host) => {
     expect(() => epmd({ hosts: ["ok@h", host] })).toThrow(
       expect.objectContaining({
