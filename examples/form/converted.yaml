@@ -1,4 +1,5 @@
 # Made of examples/form/config.exs by isthmus convert.
+# config.exs:20: &Shop.Dns.resolve/1 has no value here.
 # Run it beside the BEAM with: isthmus form FILE. What is different: docs/form.md of isthmus.
 
 # the BEAM node beside which this runs; an Elixir release has these variables

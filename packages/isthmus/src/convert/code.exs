@@ -3,6 +3,9 @@
 defmodule Isthmus.Code do
   import Isthmus.Value
   alias Isthmus.Project
+  @definitions [:@, :def, :defp, :defdelegate, :defguard, :defguardp, :defmodule, :defstruct]
+  # macros of Kernel that become what is understood here
+  @expanded [:sigil_c, :sigil_C, :sigil_s, :sigil_S, :sigil_w, :sigil_W, :put_in, :update_in, :tap, :then]
 
   # what fails has no value here
   def value(code, scope) do
@@ -16,53 +19,81 @@ defmodule Isthmus.Code do
     value(last, Enum.reduce(before, scope, &statement/2))
   end
 
-  defp eval({name, _, [{:__aliases__, _, _} = module, [do: body]]}, scope) when name == :defmodule do
+  defp eval({:defmodule, _, [{:__aliases__, _, _} = module, [do: body]]}, scope) do
     module = Module.concat([scope.module | elem(module, 2)])
-    Process.put(:modules, [module | Process.get(:modules, [])])
-    body(body, %{scope | module: module, wanted: &match?({name, _, [_ | _]} when name in [:def, :defp, :defmodule, :@], &1)})
+    body(body, %{scope | module: module, wanted: &match?({name, _, [_ | _]} when name in @definitions, &1)})
   end
 
   defp eval({type, _, [head | body]}, scope) when type in [:def, :defp] do
-    {{name, _, all}, guard} = with {:when, _, [head, guard]} <- head, do: {head, guard}, else: (_ -> {head, true})
+    {{name, meta, all}, guard} = with {:when, _, [head, guard]} <- head, do: {head, guard}, else: (_ -> {head, true})
+    scope = Map.put(scope, :attributes, attributes(scope))
     patterns = Enum.map(all || [], &with({:\\, _, [pattern, _]} <- &1, do: pattern))
-    defaults = for {{:\\, _, [_, default]}, place} <- Enum.with_index(all || []), do: {default, place}
-    if defaults != [], do: Process.put({:defaults, scope.module, name}, {length(patterns), defaults, scope})
+    defaults = for {{:\\, _, [_, default]}, place} <- Enum.with_index(all || []), do: {place, default}
+
+    # with fewer arguments, it calls itself with the last defaults
+    shorter =
+      for count <- 1..length(defaults)//1, missing = Enum.take(defaults, -count) do
+        given = Macro.generate_arguments(length(patterns) - count, __MODULE__)
+        {given, true, {name, meta, Enum.reduce(missing, given, &List.insert_at(&2, elem(&1, 0), elem(&1, 1)))}, scope}
+      end
+
     clauses = for [{:do, body} | _] <- body, do: {patterns, guard, body, scope}
-    Process.put({:def, scope.module, name}, Project.clauses(scope.module, name) ++ clauses)
+    Process.put({:def, scope.module, name}, Project.clauses(scope.module, name) ++ shorter ++ clauses)
   end
 
-  defp eval({:@, _, [{name, _, [code]}]}, scope), do: Process.put({:@, scope.module, name}, lazy(code, scope))
-  defp eval({:@, _, [{name, _, _}]}, scope), do: Process.get({:@, scope.module, name}).()
+  defp eval({type, meta, [{:when, _, [head, test]}]}, scope) when type in [:defguard, :defguardp],
+    do: eval({:def, meta, [head, [do: test]]}, scope)
+
+  defp eval({:defdelegate, meta, [{name, _, all} = head, options]}, scope) do
+    arguments = Enum.map(all || [], &with({:\\, _, [variable, _]} <- &1, do: variable))
+    eval({:def, meta, [head, [do: {{:., meta, [options[:to], options[:as] || name]}, meta, arguments}]]}, scope)
+  end
+
+  defp eval({:defstruct, _, [fields]}, scope), do: Process.put({:struct, scope.module}, lazy(fields, scope))
+
+  defp eval({:@, _, [{name, _, [code]}]}, scope) do
+    value = named(name, lazy(code, Map.put(scope, :attributes, attributes(scope))), scope)
+    Process.put({:@, scope.module}, Map.put(attributes(scope), name, value))
+  end
+
+  defp eval({:@, _, [{name, _, _}]}, scope), do: attributes(scope)[name].()
   defp eval({:__MODULE__, _, _}, scope), do: scope.module
   defp eval({:__DIR__, _, _}, scope), do: Path.dirname(scope.file)
   defp eval({:__aliases__, _, [first | rest]}, scope), do: Module.concat([scope[{:alias, first}] || value(first, scope) | rest])
-  defp eval({name, _, context}, scope) when is_atom(name) and is_atom(context), do: Map.fetch!(scope, {:var, name}).()
+  defp eval({name, _, context}, scope) when is_atom(name) and is_atom(context), do: Map.fetch!(scope, {:var, name, context}).()
   defp eval({:=, _, [_, code]}, scope), do: value(code, scope)
   defp eval({:|>, _, [left, right]}, scope), do: left |> Macro.pipe(right, 0) |> value(scope)
   defp eval({:||, _, [left, right]}, scope), do: either(value(left, scope), lazy(right, scope))
-  defp eval({:or, _, [left, right]}, scope), do: known(value(left, scope)) || value(right, scope)
+  defp eval({name, _, [left, right]}, scope) when name in [:or, :when], do: known(value(left, scope)) || value(right, scope)
   defp eval({name, _, [left, right]}, scope) when name in [:&&, :and], do: known(value(left, scope)) && value(right, scope)
   defp eval({:raise, _, _} = code, _), do: "\#{#{source(code)}}"
   defp eval({:unless, meta, [test, branches]}, scope), do: eval({:if, meta, [{:!, meta, [test]}, branches]}, scope)
   defp eval({:if, _, [test, branches]}, scope), do: branch([{test, branches[:do]}, {true, branches[:else]}], scope)
   defp eval({:cond, _, [[do: clauses]]}, scope), do: branch(for({:->, _, [[test], body]} <- clauses, do: {test, body}), scope)
-  defp eval({:case, _, [code, [do: clauses]]}, scope), do: choose(arrows(clauses, scope), [value(code, scope)])
-  defp eval({:match?, _, [pattern, code]}, scope), do: match(pattern, value(code, scope), scope) != nil
-  defp eval({:try, _, [branches]}, scope), do: value(branches[:do], scope)
+  defp eval({:case, _, [code, [do: clauses]]}, scope), do: choose(arrows(clauses, assign(code, scope)), [value(code, scope)])
+  defp eval({:match?, _, [pattern, code]}, scope), do: bind(pattern, value(code, scope), scope) != nil
+  defp eval({:try, _, [parts]}, scope), do: otherwise(value(parts[:do], scope), parts, scope)
+
+  # as Enum.map, which keeps a variable with several names
+  defp eval({:for, meta, [{:<-, _, [{_, _, nil} = item, all]}, [do: body]]} = code, scope),
+    do: call(Enum, :map, eval([all, {:fn, meta, [{:->, meta, [[item], body]}]}], scope), code)
 
   defp eval({name, _, arguments}, scope) when name in [:with, :for] do
     {steps, options} = Enum.split_while(arguments, &(not is_list(&1)))
     options = Enum.concat(options)
-    nil = options[:reduce]
+    items = fn -> for inner <- each(steps, scope), do: value(options[:do], inner) end
 
-    if name == :with,
-      do: steps(steps, options, scope),
-      else: Enum.into(each(steps, options[:do], scope), value(options[:into] || [], scope))
+    cond do
+      name == :with -> steps(steps, options, scope)
+      options[:reduce] -> Enum.reduce(each(steps, scope), value(options[:reduce], scope), &choose(arrows(options[:do], &1), [&2]))
+      true -> Enum.into(if(options[:uniq], do: Enum.uniq(items.()), else: items.()), value(options[:into] || [], scope))
+    end
   end
 
   defp eval({:fn, _, clauses}, scope) do
     [{patterns, _, _, _} | _] = clauses = arrows(clauses, scope)
-    Enum.at([fn -> choose(clauses, []) end, &choose(clauses, [&1]), &choose(clauses, [&1, &2])], length(patterns))
+    call = &choose(clauses, &1)
+    Enum.fetch!([fn -> call.([]) end, &call.([&1]), &call.([&1, &2]), &call.([&1, &2, &3])], length(patterns))
   end
 
   defp eval({:&, _, [{:/, _, [{name, meta, _}, arity]}]}, scope) when is_integer(arity) and name != :&,
@@ -75,16 +106,20 @@ defmodule Isthmus.Code do
     eval({:fn, meta, [{:->, meta, [for(place <- 1..arity//1, do: {:"&#{place}", [], nil}), body]}]}, scope)
   end
 
-  defp eval({:<<>>, _, parts}, scope), do: Enum.map_join(parts, &value(with({:"::", _, [code, _]} <- &1, do: code), scope))
-  defp eval({:sigil_w, _, [text, ~c"a"]}, scope), do: text |> value(scope) |> String.split() |> Enum.map(&String.to_atom/1)
-  defp eval({:sigil_w, _, [text, _]}, scope), do: text |> value(scope) |> String.split()
+  defp eval({:<<>>, _, parts}, scope), do: parts |> eval(scope) |> IO.iodata_to_binary()
+  defp eval({:"::", _, [code, {:binary, _, _}]}, scope), do: value(code, scope)
   defp eval({:sigil_r, _, [text, options]}, scope), do: Regex.compile!(value(text, scope), to_string(options))
-  defp eval({name, _, [text, _]}, scope) when name in [:sigil_s, :sigil_S, :sigil_c], do: value(text, scope)
+  defp eval({name, _, [_, _]} = code, scope) when name in @expanded, do: code |> Macro.expand_once(__ENV__) |> eval(scope)
   defp eval({:{}, _, items}, scope), do: items |> eval(scope) |> List.to_tuple()
-  defp eval({:%, _, [_, map]}, scope), do: eval(map, scope)
+
+  defp eval({:%, _, [name, map]}, scope) do
+    fields = Process.get({:struct, Project.load(value(name, scope))}).()
+    Map.merge(Map.new(fields, &if(is_atom(&1), do: {&1, nil}, else: &1)), eval(map, scope))
+  end
+
   defp eval({:%{}, _, [{:|, _, [map, pairs]}]}, scope), do: pairs |> eval(scope) |> Enum.into(value(map, scope)) |> harmless()
   defp eval({:%{}, _, pairs}, scope), do: pairs |> eval(scope) |> Map.new() |> harmless()
-  defp eval({:.., _, [first, last]}, scope), do: value(first, scope)..value(last, scope)//1
+  defp eval({name, _, ends} = code, scope) when name in [:.., :"..//"], do: call(Range, :new, eval(ends, scope), code)
   defp eval({{:., _, [function]}, _, arguments}, scope), do: apply(value(function, scope), eval(arguments, scope))
 
   defp eval({{:., _, [owner, name]}, _, arguments} = code, scope) do
@@ -126,6 +161,7 @@ defmodule Isthmus.Code do
 
   # statements for what they declare, and those that are wanted for what they do
   def body({:__block__, _, statements}, scope), do: Enum.reduce(statements, scope, &statement/2)
+  def body(list, scope) when is_list(list), do: assign({:=, [], [{:topologies, [], nil}, list]}, scope)
   def body(code, scope), do: statement(code, scope)
 
   defp statement({:alias, _, [{{:., _, [base, :{}]}, _, names}]}, scope),
@@ -149,13 +185,27 @@ defmodule Isthmus.Code do
   defp assign({:=, _, [pattern, code]}, scope) do
     whole = lazy(code, scope)
 
-    for {name, _, context} = variable when is_atom(context) <- Macro.prewalker(pattern), name != :__MODULE__, into: scope do
-      {{:var, name}, fn -> if inner = match(pattern, whole.(), scope), do: value(variable, inner), else: unknown(variable) end}
+    for {name, _, context} = variable when is_atom(context) <- Macro.prewalker(pattern), name != :__MODULE__, into: assign(code, scope) do
+      part = fn -> if inner = bind(pattern, whole.(), scope), do: value(variable, inner), else: unknown(variable) end
+      {{:var, name, context}, named(name, part, scope)}
     end
   end
 
-  defp assign({name, _, operands}, scope) when name in [:&&, :and, :!], do: Enum.reduce(operands, scope, &assign/2)
+  defp assign({:defmodule, _, [{_, _, [name | _]}, _]}, %{module: outer} = scope) when outer != nil,
+    do: Map.put(scope, {:alias, name}, Module.concat(outer, name))
+
+  defp assign({name, _, [test | _]}, scope) when name in [:if, :unless, :case], do: assign(test, scope)
+  defp assign({name, _, operands}, scope) when name in [:&&, :and, :!, :==, :!=, :<, :>, :in], do: Enum.reduce(operands, scope, &assign/2)
   defp assign(_, scope), do: scope
+
+  # a function has the attributes as they were where it was defined
+  defp attributes(scope), do: scope[:attributes] || Process.get({:@, scope.module}, %{})
+
+  # for a file that only names its topologies
+  defp named(name, value, scope) do
+    if scope.file == Project.file() and to_string(name) =~ ~r/topolog|children/, do: Process.put(:named, Process.get(:named, []) ++ [value])
+    value
+  end
 
   defp lazy(code, scope) do
     key = make_ref()
@@ -171,18 +221,19 @@ defmodule Isthmus.Code do
 
   defp steps([{:<-, _, [pattern, code]} | rest], options, scope) do
     found = value(code, scope)
-    inner = match(pattern, found, scope)
-    if inner, do: steps(rest, options, inner), else: if(options[:else], do: choose(arrows(options[:else], scope), [found]), else: found)
+    if inner = bind(pattern, found, scope), do: steps(rest, options, inner), else: otherwise(found, options, scope)
   end
 
   defp steps([other | rest], options, scope), do: steps(rest, options, statement(other, scope))
+  defp otherwise(value, parts, scope), do: if(parts[:else], do: choose(arrows(parts[:else], scope), [value]), else: value)
 
-  defp each([], body, scope), do: [value(body, scope)]
+  # the scopes in which the body of a `for` runs
+  defp each([], scope), do: [scope]
 
-  defp each([{:<-, _, [pattern, code]} | rest], body, scope),
-    do: for(item <- known(value(code, scope), []), inner = match(pattern, item, scope), one <- each(rest, body, inner), do: one)
+  defp each([{:<-, _, [pattern, code]} | rest], scope),
+    do: for(item <- known(value(code, scope), []), inner = bind(pattern, item, scope), one <- each(rest, inner), do: one)
 
-  defp each([test | rest], body, scope), do: if(known(value(test, scope)), do: each(rest, body, assign(test, scope)), else: [])
+  defp each([test | rest], scope), do: if(known(value(test, scope)), do: each(rest, assign(test, scope)), else: [])
 
   defp arrows(clauses, scope) do
     for {:->, _, [head, body]} <- clauses do
@@ -190,12 +241,17 @@ defmodule Isthmus.Code do
     end
   end
 
-  def choose([], _), do: "\#{raise: no clause matches}"
-
-  def choose([{patterns, guard, body, scope} | rest], values) do
-    inner = length(patterns) == length(values) && match({:when, [], [patterns, guard]}, values, scope)
-    if inner, do: enter(body, inner), else: choose(rest, values)
+  def choose([{patterns, _, body, _} | _] = clauses, values) do
+    with nil <- Enum.find_value(clauses, &applicable(&1, values)) do
+      place = Enum.find_value(Macro.prewalker([patterns, body]), &with({_, [_ | _] = place, _} <- &1, do: place, else: (_ -> nil)))
+      "\#{raise: no clause matches#{if place[:file], do: " near #{place[:file]}:#{place[:line]}"}}"
+    else
+      {body, inner} -> enter(body, inner)
+    end
   end
+
+  defp applicable({patterns, guard, body, scope}, values),
+    do: if(inner = length(patterns) == length(values) && bind({:when, [], [patterns, guard]}, values, scope), do: {body, inner})
 
   # against recursion without an end
   defp enter(body, scope) do
@@ -204,16 +260,24 @@ defmodule Isthmus.Code do
   end
 
   # the scope with the variables of a pattern, or nil
+  defp bind(pattern, value, scope), do: match(pattern, value, Map.put(scope, :bound, %{}))
   defp match(_, _, nil), do: nil
+  defp match({:_, _, _}, _, scope), do: scope
 
-  defp match({:when, _, [pattern, guard]}, value, scope),
-    do: with(%{} = s <- match(pattern, value, scope), do: known(value(guard, s)) && s) || nil
+  defp match({:when, _, [pattern, guard]}, value, scope) do
+    inner = match(pattern, value, scope)
+    if inner && known(value(guard, Map.put(inner, :guard, true))), do: inner
+  catch
+    :guard_fails -> nil
+  end
 
   defp match({:=, _, [left, right]}, value, scope), do: match(right, value, match(left, value, scope))
   defp match({:^, _, [code]}, value, scope), do: if(equal?(value, value(code, scope)), do: scope)
 
-  defp match({name, _, context}, value, scope) when is_atom(context) and name != :__MODULE__,
-    do: Map.put(scope, {:var, name}, fn -> value end)
+  defp match({name, _, context}, value, scope) when is_atom(context) and name != :__MODULE__ do
+    if Map.get(scope.bound, name, value) == value,
+      do: Map.merge(scope, %{{:var, name, context} => fn -> value end, bound: Map.put(scope.bound, name, value)})
+  end
 
   defp match({:%, _, [_, map]}, value, scope), do: match(map, value, scope)
   defp match({left, right}, value, scope), do: match({:{}, [], [left, right]}, value, scope)
@@ -222,7 +286,7 @@ defmodule Isthmus.Code do
     inner =
       for {name, _, context} = code when is_atom(context) <- Macro.prewalker(pattern),
           into: scope,
-          do: {{:var, name}, fn -> unknown(code) end}
+          do: {{:var, name, context}, fn -> unknown(code) end}
 
     with ^text <- known(text), do: inner, else: (other -> match(pattern, other, scope))
   end
@@ -240,5 +304,6 @@ defmodule Isthmus.Code do
   defp match([{:|, _, [first, rest]}], [head | tail], scope), do: match(rest, tail, match(first, head, scope))
   defp match([first | rest], [head | tail], scope), do: match(rest, tail, match(first, head, scope))
   defp match(pattern, _, _) when is_tuple(hd(pattern)) or elem(pattern, 0) == :%{}, do: nil
+  defp match({:<<>>, _, _}, _, _), do: raise("no pattern of bytes is understood")
   defp match(literal, value, scope), do: if(equal?(value, value(literal, scope)), do: scope)
 end

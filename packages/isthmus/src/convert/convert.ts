@@ -50,12 +50,16 @@ export async function convert(
     const { strategy = "Cluster.Strategy.Epmd", ...config } = Object.fromEntries(own);
     known.push(["main", { strategy, config }]);
   }
-  if (known.length === 0) {
+  if (known.length + others.length === 0) {
     const message = `${origin} has no topologies of libcluster and no query of dns_cluster.`;
     const hint = notes.length > 0 ? [] : ["If they are set at run time, ask a running node with --node."];
     throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes, ...hint].join(" "));
   }
   const head = [`Made of ${origin} by isthmus convert.`, ...notes];
+  if (known.length === 0)
+    head.push(
+      "No topology is chosen. Remove the # before those that apply, or give variables with --env NAME=VALUE.",
+    );
   if (debug === true) head.push("debug is log: { level: debug } here.");
   const parts = [comment(head), HEAD, await convertAll(known, own.length > 0 || old)];
   for (const [condition, given] of others) {
@@ -145,7 +149,9 @@ function refused(factory: StrategyFactory | undefined, options: Options): Map<st
       factory?.from(checked);
       return found;
     } catch (error) {
-      const option = isIsthmusError(error) ? String(error.context["option"]) : "";
+      const named = isIsthmusError(error) ? String(error.context["option"]) : "";
+      const option =
+        named in checked ? named : named.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
       if (!(option in checked)) return found;
       found.set(option, (error as Error).message);
       delete checked[option];

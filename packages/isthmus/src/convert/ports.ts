@@ -28,6 +28,7 @@ export const PORTS: ReadonlyMap<string, Port> = new Map([
   ["Cluster.EcsStrategy", ECS],
   ["ClusterEcs.Strategy", ECS],
   ["ClusterECS.Strategy.ServiceName", ECS],
+  ["ClusterDigitalOcean.TagStrategy", { strategy: "digitalocean" }],
   // its nodes are named after their instances, before and after the @
   ["ClusterGCE.Strategy.Labels", { strategy: "gce", defaults: { node_basename: "*", host: "hostname" } }],
   [

@@ -11,16 +11,20 @@ defmodule Isthmus.Project do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :target}, {Kernel, :config_target}], do: :host
   def call(Elixir.Code, :ensure_compiled, [module], _, _), do: {:module, module}
   def call(Kernel, :import_config, [path], _, scope), do: configure(Path.expand(path, Path.dirname(scope.file)), scope)
+  def call(Kernel, :apply, [module, name, arguments], code, scope), do: call(module, name, arguments, code, scope)
+  def call(Application, :put_env, [app, key, value | _], _, _), do: Process.put({:put, app, key}, [{app, [{key, value}]}])
   def call(Application, :get_all_env, [app], _, _), do: settings([app])[app] || []
 
   def call(Application, name, [app, key | default], code, _) when name in ~w(get_env fetch_env fetch_env! compile_env compile_env!)a do
     [first | _] = keys = List.wrap(key)
-    found = get_in(settings([app, first]), [app | keys])
+    found = get_in(Process.get({:put, app, first}) || settings([app, first]), [app | keys])
     if found == nil and Value.source(code) =~ ~r/cluster|topolog/i, do: note(:empty, "#{Value.source(code)} has no value here.")
+
+    alone = "There is no mix.exs, so #{Value.source(code)} is taken to be its default."
 
     cond do
       found != nil -> if name == :fetch_env, do: {:ok, found}, else: found
-      root() == nil -> List.first(default) || Value.unknown(code)
+      root() == nil -> if default in [[], [nil]], do: Value.unknown(code), else: tap(hd(default), fn _ -> note("", alone) end)
       true -> if name == :fetch_env, do: :error, else: List.first(default)
     end
   end
@@ -30,13 +34,11 @@ defmodule Isthmus.Project do
     own = if caller[:config] && has?(module, :configures), do: Map.take(caller, [:config, :wanted]), else: %{wanted: &starts?(&1, module)}
     clauses = for {patterns, guard, body, scope} <- clauses(load(module), name), do: {patterns, guard, body, Map.merge(scope, own)}
 
-    {arity, defaults, scope} = Process.get({:defaults, module, name}, {0, [], nil})
-    missing = if length(arguments) < arity, do: Enum.take(defaults, length(arguments) - arity), else: []
-    arguments = Enum.reduce(missing, arguments, fn {default, place}, all -> List.insert_at(all, place, Code.value(default, scope)) end)
-
     if clauses == [], do: Value.call(module, name, arguments, code), else: Code.choose(clauses, arguments)
   rescue
-    _ ->
+    error ->
+      if caller[:guard] && is_struct(error, ArgumentError), do: throw(:guard_fails)
+
       # supervisors are among what cannot be called
       children(
         if name in [:supervisor, :worker],
@@ -82,6 +84,8 @@ defmodule Isthmus.Project do
   defp starts?({:__aliases__, _, names} = code, _),
     do: List.last(names) in [:Supervisor, :DynamicSupervisor, :DNSCluster] or names?(code, :starts)
 
+  defp starts?({:., _, [{_, _, [:Application]}, :put_env]}, _), do: true
+
   defp starts?({name, _, arguments}, module) when is_atom(name) and is_list(arguments),
     do:
       once({:starts, module, name}, fn ->
@@ -117,7 +121,9 @@ defmodule Isthmus.Project do
 
     once({:settings, keys}, fn ->
       Enum.each(own, &configure(&1, scope))
-      if Path.extname(file()) != ".ex" and file() != "#{root()}/mix.exs", do: configure(file(), scope)
+
+      if not (Path.extname(file()) == ".ex" and File.read!(file()) =~ "defmodule") and file() != "#{root()}/mix.exs",
+        do: configure(file(), scope)
     end)
 
     Process.get(scope.config, [])
@@ -131,6 +137,7 @@ defmodule Isthmus.Project do
     (app == name or not is_atom(app)) and (computed? or Enum.all?(key, &(&1 in Macro.prewalker(rest))))
   end
 
+  def config(_, app, "\#{" <> _ = text), do: note("", "#{inspect(app)} is also configured with #{text}, which is left out.")
   def config(key, app, options), do: Process.put(key, Config.Reader.merge(Process.get(key, []), [{app, options}]))
 
   defp configure(pattern, scope) do
@@ -145,7 +152,9 @@ defmodule Isthmus.Project do
   end
 
   defp parse(path) do
-    path |> File.read!() |> String.trim_leading("\uFEFF") |> Elixir.Code.string_to_quoted!(file: path, columns: true)
+    code = path |> File.read!() |> String.trim_leading("\uFEFF") |> Elixir.Code.string_to_quoted!(file: path, columns: true)
+    file = Path.relative_to(path, root() || Path.dirname(path))
+    Macro.prewalk(code, &Macro.update_meta(&1, fn place -> [{:file, file} | place] end))
   rescue
     error in UnicodeConversionError -> exit({:error, "ELIXIR_INVALID", "#{path} is not UTF-8: #{error.message}."})
     error -> exit({:error, "ELIXIR_INVALID", Exception.message(error)})
@@ -187,7 +196,7 @@ defmodule Isthmus.Project do
       folders = file() |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.filter(&File.exists?("#{&1}/mix.exs")) |> Enum.reverse()
 
       with [own, umbrella | _] <- folders,
-           true <- File.read!("#{own}/mix.exs") =~ "../../config",
+           true <- File.read!("#{own}/mix.exs") =~ "../../config" or (own =~ ~r"/apps/[^/]+$" and not File.dir?("#{own}/config")),
            do: umbrella,
            else: (_ -> List.first(folders))
     end)
@@ -201,7 +210,7 @@ defmodule Isthmus.Project do
   def clauses(module, name), do: Process.get({:def, module, name}, [])
   def file, do: cached(:file, fn -> Path.expand(hd(System.argv())) end)
 
-  # for the user, if the topologies are :empty, or have the text `about` in them
+  # for the user, if the topologies are :empty, or have or depend on the text `about`
   def note(about, text), do: Process.put(:notes, Enum.uniq(Process.get(:notes, []) ++ [{about, text}]))
 
   # once in a run; nil while it is being worked out

@@ -2,7 +2,7 @@
 #
 # Follows what an application gives to libcluster, skycluster or dns_cluster. FILE is any file of it. Prints an external term in
 # base64 on the last line: {:ok, options, notes, others} or {:error, code, message}; `others` are the topologies of the branches
-# that are not taken, [{condition, topologies}].
+# that are not taken, [{condition, topologies}]. If none can be taken without a guess, `options` is empty.
 #
 # The code is interpreted, never compiled: it can call nothing but the functions of @pure, and a value is worked out only when the
 # topologies need it. A text stands for what has no value here: `${NAME}` or `${NAME:-default}` for a variable of the environment,
@@ -16,54 +16,72 @@ defmodule Isthmus.Reader do
 
   def read(given) do
     attempt = &{&1, Project.once(&1, fn -> best(&1, given, @runs, Map.keys(given), nil) end)}
-    attempts = Stream.map([:application, :functions, :configuration], attempt)
+    attempts = Stream.map([:application, :functions, :configuration, :names], attempt)
 
     {start, main} =
-      Enum.find(attempts, &filled?(elem(&1, 1))) || Enum.max_by(attempts, fn {_, run} -> {run.lost != [], run.notes != []} end)
+      Enum.find(attempts, &filled?(elem(&1, 1))) ||
+        Enum.max_by(attempts, fn {_, run} -> {run.lost != [], Enum.any?(run.notes, &(elem(&1, 0) in [:empty, ""]))} end)
 
     others = for key <- Enum.uniq(Enum.map(main.asked, &elem(&1, 0))), other <- others(start, main, key, given), do: other
+    assumed = Map.keys(main.given) -- Map.keys(given)
+    keys = Enum.uniq(assumed ++ Enum.map(others, & &1.key))
+    sides = others |> Enum.filter(&(&1.condition && whole?(&1) && &1.options[:topologies] != [])) |> Enum.uniq_by(& &1.options)
+    # that a variable is not set is the one answer that is taken although another one gives topologies, too
+    open = for key <- keys, key in assumed or not variable?(key), do: key
+    undecided? = Enum.any?(others, &(&1.key in open and &1.condition != nil and whole?(&1)))
 
     decisive =
-      for key <- Enum.uniq(for {key, _, _} <- others, do: key) do
-        hint = if variable?(key) and main.given[key] == nil, do: "; else add --env #{key}=VALUE"
-        "#{key} decides about the topologies. These are for when it #{condition(key, main.given[key])}#{hint}."
+      for key <- keys, answer <- [main.given[key]] do
+        cond do
+          undecided? or not filled?(main) -> "#{key} decides about the topologies."
+          key in open -> "#{key} decides about the topologies. These are for when it #{condition(key, answer)}; no others were found."
+          true -> "#{key} decides about the topologies. These are for when it is not set; else add --env #{key}=VALUE."
+        end
       end
 
     unused =
-      if start != :application and filled?(main) and applications() != [],
+      if start != :application and filled?(main) and (start == :names or applications() != []),
         do: ["No call was found that starts these with MIX_ENV=#{main.env}; only libcluster before 3 needs none."],
         else: []
 
-    missed =
-      for {about, text} <- main.notes,
-          if(about == :empty, do: not filled?(main), else: inspect(main.options, limit: :infinity) =~ about),
-          do: text
-
-    shown = Enum.uniq_by(for({key, condition, [_ | _] = all} <- others, condition, do: {"#{key} #{condition}", all}), &elem(&1, 1))
+    runs = [main | sides]
+    texts = Enum.filter(Value.parts([Enum.map(runs, & &1.options), main.lost, Enum.map(keys, &"\#{#{&1}}")]), &is_binary/1)
+    about? = &if(&1 == :empty, do: not filled?(main), else: Enum.any?(["" | texts], fn text -> text =~ &1 end))
+    missed = for run <- runs, {about, text} <- run.notes, about?.(about), uniq: true, do: text
 
     elsewhere =
       for path <- Project.configurations(),
           not (filled?(main) and path =~ ~r/(dev|test)[^\/]*$/),
           do: "#{path} has topologies, and was not read: convert that file if your release reads it."
 
-    {:ok, main.options, unused ++ decisive ++ main.lost ++ missed ++ elsewhere, shown}
+    notes = unused ++ decisive ++ missed ++ elsewhere
+    shown = for side <- sides, do: {side.condition, side.options[:topologies]}
+    first = {Enum.map_join(open, " and ", &"#{&1} #{condition(&1, main.given[&1])}"), main.options[:topologies]}
+    if undecided?, do: {:ok, [], notes, if(whole?(main), do: [first | shown], else: shown)}, else: {:ok, main.options, notes, shown}
   end
 
-  # what the other answers for one key lead to: [{key, condition, topologies}]; no condition for a key that is only computed with
+  # The runs that the other answers for one key lead to, each with `key` and `condition`; no condition if the key is only computed with.
   defp others(start, main, key, given) do
     # a key may be asked only without the answers that were assumed
     base = if is_map_key(main.given, key) or List.keymember?(main.own, key, 0), do: main.given, else: given
-    fixed = Map.keys(main.given) ++ Enum.map(main.asked, &elem(&1, 0))
-    answered = &best(start, Map.put(base, key, &1), 20, fixed, main.options)
+    search = &best(start, Map.put(&1, key, &2), 20, [key | Map.keys(&1)] ++ &3, main.options)
+    # the questions of `main` are opened again only where one of its assumptions is given up
+    anew? = &(is_map_key(main.given, key) and not whole?(&1))
+    fixed = Enum.map(main.asked, &elem(&1, 0))
+
+    answered =
+      &Project.once({key, &1}, fn -> with run <- search.(base, &1, fixed), do: if(anew?.(run), do: search.(given, &1, []), else: run) end)
+
     answers = answers(main.asked ++ answered.(:set).asked, key)
 
     for answer <- Enum.uniq([nil | answers] ++ [:set]) -- [main.given[key]],
         other = answered.(answer),
         other.options != main.options,
         base == main.given or whole?(other) do
-      more = for {also, value} <- other.given, also != key, base[also] != value, do: " and #{also} #{condition(also, value)}"
+      answered = for {also, _} <- other.own, also != key, other.given[also] != given[also], uniq: true, do: also
+      more = Enum.map(answered, &" and #{&1} #{condition(&1, other.given[&1])}")
       text = if answer == :set and length(answers) > 1, do: "is something else", else: condition(key, answer)
-      {key, if(answers != [], do: "#{text}#{more}"), if(whole?(other), do: other.options[:topologies])}
+      Map.merge(other, %{key: key, condition: if(answers != [], do: "#{key} #{text}#{more}")})
     end
   end
 
@@ -116,8 +134,9 @@ defmodule Isthmus.Reader do
     Process.put(:given, given)
     Project.once({:file, Project.file()}, fn -> Project.run(Project.file()) end)
     options = options(start)
-    {lost, topologies} = options[:topologies] |> List.wrap() |> List.flatten() |> Enum.split_with(&(not match?({_, _}, &1)))
-    lost = for "\#{" <> source = text <- lost, not Value.raised?(text), do: "#{String.replace_suffix(source, "}", "")} has no value here."
+    all = [options[:topologies]] |> List.flatten() |> Enum.flat_map(&if(is_map(&1), do: Map.to_list(&1), else: [&1]))
+    {lost, topologies} = Enum.split_with(all, &(not match?({_, _}, &1)))
+    lost = Enum.filter(lost, &(Value.text?(&1) and not Value.raised?(&1)))
     options = Keyword.put(options, :topologies, topologies)
     %{options: options, lost: lost, given: given, env: Project.env(), asked: Process.get(:asked, []), notes: Process.get(:notes, [])}
   catch
@@ -152,6 +171,13 @@ defmodule Isthmus.Reader do
     {own, others} = Keyword.split(Project.settings([]), [:libcluster, :skycluster])
     options = Enum.concat(Keyword.values(own))
     Keyword.put(options, :topologies, List.wrap(options[:topologies]) ++ search(others))
+  end
+
+  # a piece of an application: the variables and attributes of the file that are called `topologies` or `children`
+  defp options(:names) do
+    options(:functions)
+    values = for value <- Process.get(:named, []), do: tap(value.(), &Project.children/1)
+    [topologies: Process.get(:found) || Enum.uniq(search(values))]
   end
 
   # the application in the file, or those of the project

@@ -1,8 +1,11 @@
 // Configurations as projects have them: what is around the topologies, and where their values come from.
+import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { describe, expect, it, vi } from "vitest";
+import { parse } from "yaml";
 import { startBeam } from "../../../../test/support/beam.ts";
 import { startEpmd } from "../../../../test/support/epmd.ts";
 import { convert } from "../../src/convert/convert.ts";
@@ -86,7 +89,7 @@ config :libcluster, topologies: cluster_topologies
     expect(topologies).toBe(
       "shop:\n  strategy: dns-poll\n  config:\n    query: ${CLUSTER_QUERY}\n    node_basename: shop\n",
     );
-    expect(notes).toContain("# CLUSTER_QUERY decides about the topologies. These are for when it is set.");
+    expect(notes).toContain("# CLUSTER_QUERY decides about the topologies. These are for when it is set;");
   });
 
   const chosen = `
@@ -282,11 +285,39 @@ end`,
   });
 });
 
+it("reads a module as Elixir does: attributes where they stand, defaults, guards, delegates, structs, inner modules", async () => {
+  const { topologies } = await converted(`
+defmodule Shop do
+  defmodule Host do
+    defstruct [:name, host: "h"]
+    def of(name), do: %__MODULE__{name: name}
+  end
+  @name "sh"
+  @name @name <> "op"
+  defguardp is_production(env) when env == :prod
+  defdelegate host(name), to: Host, as: :of
+  defp hosts, do: hosts(Mix.env())
+  defp hosts(env, name \\\\ @name) when is_production(env), do: [:"#{host(name).name}@#{host(name).host}"]
+  @name "wrong"
+  def start(_, _), do: Cluster.Supervisor.start_link([%{shop: [strategy: Cluster.Strategy.Epmd, config: [hosts: hosts()]]}])
+end`);
+  expect(topologies).toBe(`shop:\n${AS_YAML}`);
+});
+
+it.each([`topologies = [shop: [${EPMD}]]`, `[shop: [${EPMD}]]`])(
+  "takes a piece that nothing starts, and says so: %s",
+  async (piece) => {
+    const { topologies, notes } = await converted(piece);
+    expect(topologies).toBe(`shop:\n${AS_YAML}`);
+    expect(notes).toContain("No call was found that starts these");
+  },
+);
+
 describe("what the application does with it", () => {
   const pods =
     '[shop: [strategy: Cluster.Strategy.Kubernetes.DNS, config: [service: "shop", application_name: "shop"]]]';
 
-  it("a branch that only the application can decide has its other side as a comment", async () => {
+  it("a branch that only the application can decide has both sides as comments", async () => {
     const { topologies, notes } = await converted({
       "lib/shop/application.ex": `
 defmodule Shop.Application do
@@ -306,12 +337,16 @@ defmodule Shop.Application do
 end`,
     });
     expect(notes).toContain("# Shop.Settings.kind() decides about the topologies.");
+    expect(notes).toContain("# application.ex:9: Shop.Settings.kind() has no value here.");
+    expect(notes).toContain("# No topology is chosen.");
     expect(topologies).toBe(`\
-shop:
-  strategy: kubernetes-dns
-  config:
-    service: shop
-    application_name: shop
+
+# When Shop.Settings.kind() is :pods:
+#   shop:
+#     strategy: kubernetes-dns
+#     config:
+#       service: shop
+#       application_name: shop
 
 # When Shop.Settings.kind() is :lan:
 #   lan:
@@ -421,7 +456,7 @@ else
 end`);
     expect(topologies).toContain('hosts: ${HOSTS:-}\n\n# When KIND is "dns" and QUERY is set:\n');
     const form = await checkForm(yaml, { HOSTS: "shop@h, till@h" });
-    expect(form.topologies["a"]?.config).toEqual({ hosts: ["shop@h", "till@h"] });
+    expect(form.topologies["a"]?.config).toEqual({ hosts: "shop@h, till@h" });
   });
 
   it("follows functions that configure, shows each branch, and names a file that it did not read", async () => {
@@ -441,9 +476,10 @@ defmodule Shop.Settings do
   end
 end`,
     });
-    expect(topologies).toBe(
-      `shop:\n${AS_YAML}\n# When LOCAL is set:\n#   local:\n#     strategy: local-epmd\n`,
-    );
+    expect(topologies.match(/^(# When .*|[^#\n].*)/gm)).toEqual([
+      "# When FIXED is set:",
+      "# When FIXED is not set and LOCAL is set:",
+    ]);
     expect(notes).toContain("rel/etc/config.exs has topologies, and was not read");
   });
 
@@ -478,6 +514,27 @@ config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
     });
     expect(yaml).toContain("# Not converted: only the application has config: Shop.Repo.config()");
   });
+});
+
+it("has the values that Elixir has, where no variable is set", async () => {
+  const expressions = String.raw`[
+    (for n <- 1..6//2, rem(n, 3) != 0, do: n), (for n <- [1, 1, 2], uniq: true, do: n), Enum.map(3..1//-1, & &1),
+    (for n <- [1, 2], reduce: 0 do sum -> sum + n end), ~W(a@h b@h)a, ~s(a\tb), List.to_atom(~c"a" ++ ~c"@h"), <<"a", 45>>,
+    (case {1, 2} do {a, a} -> :same; _ -> :other end), (case nil do s when byte_size(s) > 0 -> 1; _ -> 2 end),
+    (case "x" do s when is_atom(s) when is_binary(s) -> 1; _ -> 2 end), (x = [a: [b: 1]]; put_in(x[:a][:b], 2)),
+    (try do 1 rescue _ -> 0 else n -> n + 1 end), (a = b = 2; a + b), apply(String, :upcase, ["a"]),
+    String.to_integer(System.get_env("UNSET_N", "5")) * 1000, String.to_integer(System.get_env("UNSET_N", "5")) > 9,
+    Enum.any?(["UNSET"], &System.get_env/1), Enum.filter([System.get_env("UNSET"), "a"], & &1), :os.getenv(~c"UNSET") == false,
+    String.trim(System.get_env("UNSET", "/a/"), "/"), Map.has_key?(%{"a" => 1}, System.get_env("UNSET", "a")),
+    System.get_env("UNSET", "a}b"), (case Integer.parse(System.get_env("UNSET", "")) do {n, _} -> n; :error -> 5 end)
+  ]`;
+  const print = `IO.write(inspect(${expressions}, limit: :infinity))`;
+  const { stdout } = await promisify(execFile)("elixir", ["-e", print]);
+  const { topologies } = await converted(`config :libcluster, topologies: [
+    ours: [strategy: Shop, config: [values: ${expressions}]], elixir: [strategy: Shop, config: [values: ${stdout}]]]`);
+  const { ours, elixir } = parse(topologies);
+  expect(elixir.config.values).toHaveLength(24);
+  expect(ours).toEqual(elixir);
 });
 
 describe("errors", () => {
