@@ -65,8 +65,8 @@ export const ISTHMUS_ERRORS = {
     cure: "Correct the file.",
   },
   ELIXIR_FAILED: {
-    meaning: "`isthmus convert`: the topologies need what only the application has.",
-    cure: "Give values with `--env`, or use `--node`.",
+    meaning: "`isthmus convert`: `elixir` failed, or took too long.",
+    cure: "Give the variables that decide with `--env`, or use `--node`.",
   },
   TOPOLOGIES_MISSING: {
     meaning: "`isthmus convert`: the file has no topologies.",
