@@ -53,6 +53,7 @@ defmodule Isthmus.Project do
   def children({Cluster.Supervisor, [topologies | _]}), do: Process.put(:found, Enum.uniq(Process.get(:found, []) ++ [topologies]))
   def children({DNSCluster, options}), do: children({Cluster.Supervisor, [dns_cluster(options)]})
   def children({module, :start_link, [argument]}), do: children({module, argument})
+  def children({module, name, arguments}) when is_list(arguments), do: has?(module, :starts) && call(module, name, arguments, name, nil)
   def children(%{start: start}), do: children(start)
   def children({:ok, {_, all}}), do: children(all)
   def children(all) when is_list(all), do: Enum.each(all, &children/1)
@@ -193,12 +194,9 @@ defmodule Isthmus.Project do
   # the folder of the nearest mix.exs, or of the umbrella that has its configuration
   defp root do
     cached(:root, fn ->
-      folders = file() |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.filter(&File.exists?("#{&1}/mix.exs")) |> Enum.reverse()
-
-      with [own, umbrella | _] <- folders,
-           true <- File.read!("#{own}/mix.exs") =~ "../../config" or (own =~ ~r"/apps/[^/]+$" and not File.dir?("#{own}/config")),
-           do: umbrella,
-           else: (_ -> List.first(folders))
+      own = file() |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.filter(&File.exists?("#{&1}/mix.exs")) |> List.last()
+      shares? = own && (File.read!("#{own}/mix.exs") =~ "../../config" or (own =~ ~r"/apps/[^/]+$" and not File.dir?("#{own}/config")))
+      if shares? && File.dir?("#{own}/../../config"), do: Path.expand("../..", own), else: own
     end)
   end
 

@@ -76,7 +76,7 @@ defmodule Isthmus.Reader do
 
     for answer <- Enum.uniq([nil | answers] ++ [:set]) -- [main.given[key]],
         other = answered.(answer),
-        other.options != main.options,
+        other.options != main.options and not (answer == nil and unset(main.options, key) == unset(other.options, key)),
         base == main.given or whole?(other) do
       answered = for {also, _} <- other.own, also != key, other.given[also] != given[also], uniq: true, do: also
       more = Enum.map(answered, &" and #{&1} #{condition(&1, other.given[&1])}")
@@ -84,6 +84,10 @@ defmodule Isthmus.Reader do
       Map.merge(other, %{key: key, condition: if(answers != [], do: "#{key} #{text}#{more}")})
     end
   end
+
+  # as text, with the default of a variable in its place
+  defp unset(options, key),
+    do: String.replace(inspect(options, limit: :infinity), ~r/\$\{\Q#{key}\E:-((?:[^{}]++|\{(?1)\})*)\}/, "\\1")
 
   defp answers(asked, key), do: for({^key, answers} <- asked, answer <- answers, uniq: true, do: answer) |> Enum.sort_by(&(&1 == :set))
 

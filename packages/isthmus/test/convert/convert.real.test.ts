@@ -483,6 +483,20 @@ end`,
     expect(notes).toContain("rel/etc/config.exs has topologies, and was not read");
   });
 
+  it("follows a child specification, in an application of an umbrella, with a query from one of two variables", async () => {
+    const { topologies } = await converted({
+      "apps/shop/mix.exs": '[config_path: "../../config/config.exs"]',
+      "config/runtime.exs": 'config :shop, query: System.get_env("A") || System.get_env("B")',
+      "apps/shop/lib/shop.ex": `
+defmodule Shop do
+  use Application
+  def start(_, _), do: Supervisor.start_link([%{id: 1, start: {Shop, :find, [Application.get_env(:shop, :query), []]}}], [])
+  def find(query, options), do: query && Supervisor.start_link([{DNSCluster, query: query}], options)
+end`,
+    });
+    expect(topologies).toBe("dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: ${A:-${B}}\n");
+  });
+
   it("cannot reach files or programs, and cannot run without an end", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-convert-"));
     try {
