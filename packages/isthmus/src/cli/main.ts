@@ -136,7 +136,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/form.ts")).form));
   program
     .command("convert")
-    .description("convert a configuration of libcluster or skycluster into one for form")
+    .description("convert an application with libcluster or dns_cluster into a file for form")
     .argument("[file]", "folder or file of an Elixir project", "config/runtime.exs")
     .option("--env <name=value>", "value of a variable that decides about the topologies", collect, [])
     .option("--node <name>", "ask this running node instead of reading a file", plainNodeName)
