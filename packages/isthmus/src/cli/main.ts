@@ -137,7 +137,7 @@ export async function main(args: readonly string[]): Promise<number> {
   program
     .command("convert")
     .description("convert an application with libcluster or dns_cluster into a file for form")
-    .argument("[file]", "folder or file of an Elixir project", "config/runtime.exs")
+    .argument("[file]", "a project's folder, or a file of it", "config/runtime.exs")
     .option("--env <name=value>", "value of a variable that decides about the topologies", collect, [])
     .option("--node <name>", "ask this running node instead of reading a file", plainNodeName)
     .option("--cookie-file <file>", "file with the cookie of that node (default: your own)")
