@@ -7,7 +7,6 @@ import { type FunctionCall, rexCall, spawnedCall } from "../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import { outcomeOf } from "../tracing/call-signals.ts";
-import { spawnWithToken } from "../tracing/token.ts";
 import { callerMonitor } from "./caller-monitor.ts";
 import type { Cluster, Direction } from "./cluster.ts";
 import { type ConnectionState, endAll, type PendingSpawn } from "./connection-state.ts";
@@ -227,9 +226,7 @@ export class ForwardedRpc {
     const called = { module, function: signal.function!, arity: signal.arity };
     const leader = this.#groupLeader(direction, target, signal.groupLeader);
     const token = context.calls.token(delivery, target);
-    if (token === undefined)
-      target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body);
-    else spawnWithToken(target.signals, token, refThere, watcherThere, leader, called, options, body);
+    target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body, token);
     const relations = (hasOption(asked, LINK) ? LINKED : 0) | (hasOption(asked, MONITOR) ? MONITORED : 0);
     const key = referenceNumbers(refThere);
     const before = spawns.get(key);

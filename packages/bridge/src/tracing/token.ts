@@ -2,7 +2,7 @@
 // that it receives, and sends it with all that it sends next. Our label is `{isthmus, Traceparent}`.
 
 import type { Connection } from "@isthmus/core";
-import { type BodySource, OP, SIGNAL, type Signal, type SignalWriter, TermBody } from "@isthmus/core/channel";
+import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
 import { atom, type Pid, TermReader, tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
@@ -114,26 +114,6 @@ export class KeptToken implements BodySource {
   writeTo(out: Parameters<BodySource["writeTo"]>[0]): void {
     out.copy(this.#bytes, 0, this.#bytes.length);
   }
-}
-
-/** {@link SignalWriter.spawnRequest} with a token, which the new process gets. */
-export function spawnWithToken(
-  { frames }: SignalWriter,
-  token: BodySource,
-  ...[ref, from, groupLeader, mfa, options, args]: Parameters<SignalWriter["spawnRequest"]>
-): void {
-  const { out } = frames;
-  try {
-    frames.begin(OP.SPAWN_REQUEST_TT, 7, from, args);
-    for (const term of [ref, from, groupLeader, tuple(mfa.module, mfa.function, mfa.arity)]) out.term(term);
-    options.writeTo(out);
-    token.writeTo(out);
-    frames.body(args);
-  } catch (error) {
-    frames.abandon();
-    throw error;
-  }
-  frames.end();
 }
 
 function bytesOf({ out }: CopiedTerm): Buffer {

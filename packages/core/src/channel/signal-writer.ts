@@ -216,10 +216,11 @@ export class SignalWriter {
     mfa: { readonly module: Atom; readonly function: Atom; readonly arity: number },
     options: BodySource,
     args: BodySource,
+    token?: TokenSource,
   ): void {
     const { out } = this.frames;
     try {
-      this.frames.begin(OP.SPAWN_REQUEST, 6, from, args);
+      this.frames.begin(token ? OP.SPAWN_REQUEST_TT : OP.SPAWN_REQUEST, token ? 7 : 6, from, args);
       out.reference(ref);
       out.pid(from);
       out.pid(groupLeader);
@@ -228,6 +229,7 @@ export class SignalWriter {
       out.atom(mfa.function);
       out.integer(mfa.arity);
       options.writeTo(out);
+      token?.writeTo(out);
       this.frames.body(args);
     } catch (error) {
       this.frames.abandon();

@@ -1,9 +1,8 @@
 import { FLAG } from "@isthmus/dist-handshake";
-import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, Tuple } from "@isthmus/etf";
+import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, type Tuple } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
 import { TermBody } from "../channel/body.ts";
 import type { BodySource } from "../channel/frame-writer.ts";
-import { OP } from "../channel/opcodes.ts";
 import { coreError } from "../errors.ts";
 import type { Connection } from "../net/connection.ts";
 import type { ProcessContext } from "./context.ts";
@@ -292,8 +291,16 @@ export class Outbound {
     this.#whenConnected(node, (connection) => {
       const traced = this.#tokenFor(connection, token);
       if (!supportsSpawn(connection)) unsupported();
-      else if (traced !== undefined) tracedSpawnRequest(connection, request, body, traced);
-      else connection.signals.spawnRequest(ref, from, groupLeader, mfa, new TermBody().of(options), body);
+      else
+        connection.signals.spawnRequest(
+          ref,
+          from,
+          groupLeader,
+          mfa,
+          new TermBody().of(options),
+          body,
+          traced,
+        );
     });
   }
 
@@ -391,23 +398,6 @@ export class Outbound {
 function queueFull(node: Atom, limit: number): IsthmusError {
   const text = `More than ${limit} messages waited for ${node.text} to be connected. Await \`writable\` when you send much, or raise maxQueuedPerNode.`;
   return coreError("BACKLOG_EXCEEDED", text, { context: { node: node.text, limit } });
-}
-
-/** A spawn request with a token, which the new process starts with. */
-function tracedSpawnRequest(
-  { signals }: Connection,
-  request: SpawnRequest,
-  args: BodySource,
-  token: BodySource,
-): void {
-  const { frames } = signals;
-  const { ref, from, groupLeader, module, function: name, options } = request;
-  frames.begin(OP.SPAWN_REQUEST_TT, 7, from, args);
-  for (const term of [ref, from, groupLeader, new Tuple([module, name, request.args.length]), options])
-    frames.out.term(term);
-  token.writeTo(frames.out);
-  frames.body(args);
-  frames.end();
 }
 
 function supportsSpawn(connection: Connection): boolean {
