@@ -256,7 +256,7 @@ export class SignalReader {
     const serial = reader.integer();
     reader.pid();
     const previous = reader.integer();
-    if (typeof flags !== "number" || typeof serial !== "number" || typeof previous !== "number")
+    if (typeof flags !== "number" || !isSerial(serial) || !isSerial(previous))
       throw malformed(signal.op, arity);
     signal.tokenStart = start;
     if (signal.refusal === undefined) signal.tokenEnd = reader.offset;
@@ -370,6 +370,11 @@ export class SignalReader {
     if (reader.bytes[reader.offset] === ATOM_CACHE_REF) reader.atom();
     else reader.skip();
   }
+}
+
+/** A small integer of a 64-bit BEAM. Each spawn multiplies the serial of a process by 16, so all of them occur. */
+function isSerial(serial: number | bigint): boolean {
+  return typeof serial === "number" || BigInt.asIntN(60, serial) === serial;
 }
 
 /** Whether the label at `at` is an integer that fits in one word of a 32-bit BEAM. */
