@@ -7,6 +7,7 @@ import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
 import type { ExportedName } from "./exports.ts";
+import { required } from "./required.ts";
 
 /**
  * One signal on its way to another cluster. A router has one delivery and reuses it for each signal; a signal that must wait is
@@ -92,6 +93,11 @@ export class Delivery {
 
   set direction(direction: Direction) {
     this.resolved = direction;
+  }
+
+  /** {@link Delivery.node}, where it must be known. */
+  get receiverNode(): Atom {
+    return required(this.node, "the node of a receiver");
   }
 
   /** Our node in the receiving cluster that forwards the signal. */

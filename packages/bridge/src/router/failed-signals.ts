@@ -11,6 +11,7 @@ import type { RouterContext } from "./context.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
+import { referenceIn } from "./required.ts";
 
 /** Signals of one cluster that are not delivered: logs them if they are denied, and answers them so that no sender waits. */
 export class FailedSignals {
@@ -84,9 +85,13 @@ export class FailedSignals {
     else this.answer(delivery, NOPROC);
   }
 
-  /** Denies a message of which only the start was kept: it is over `max_message_bytes`, or others needed the room. */
+  /** Denies a message of which only the start was kept: it or its label is over a limit, or others needed the room. */
   denyTooLong(delivery: Delivery): void {
-    const { bodyStart, bodyEnd, missingBytes } = delivery.signal;
+    const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
+    if (refusal !== undefined) {
+      this.denyAfter(refusal, delivery);
+      return;
+    }
     const isTooLong = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
     this.log(delivery, isTooLong ? "longer than max_message_bytes" : "too many long messages at once");
     this.#overLimit(delivery, isTooLong ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
@@ -99,12 +104,13 @@ export class FailedSignals {
   }
 }
 
-function answer(source: Connection, { kind, from, to, ref }: Signal, reason: Reason): void {
+function answer(source: Connection, signal: Signal, reason: Reason): void {
+  const { kind, from, to } = signal;
   // a BEAM closes the connection when it gets an exit for an earlier incarnation
   if (!(from instanceof Pid) || source.closeReason !== undefined || !source.hasCreation(from.creation))
     return;
-  if (kind === SIGNAL.SPAWN_REQUEST) source.signals.spawnReply(ref!, from, 0, reason.atom);
+  if (kind === SIGNAL.SPAWN_REQUEST) source.signals.spawnReply(referenceIn(signal), from, 0, reason.atom);
   else if (kind === SIGNAL.LINK && to instanceof Pid) source.signals.exit(to, from, reason);
   else if (kind === SIGNAL.MONITOR && to !== undefined && !(to instanceof Reference))
-    source.signals.down(to, from, ref!, reason, 0);
+    source.signals.down(to, from, referenceIn(signal), reason, 0);
 }

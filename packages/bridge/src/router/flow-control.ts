@@ -4,6 +4,7 @@ import { MAX_BACKLOG_BYTES } from "../options.ts";
 import { OPERATION } from "../policy/operation.ts";
 import type { Barriers } from "./barriers.ts";
 import type { Delivery } from "./delivery.ts";
+import { required } from "./required.ts";
 
 /** The queue is measured after this much traffic, by a barrier. */
 const BARRIER_BYTES = 64 * 1024;
@@ -115,7 +116,7 @@ export class FlowControl {
     const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
     // a node that serves several others must not wait for one of them
-    const isServer = receivers.get(source)! > senders;
+    const isServer = required(receivers.get(source), "the count of a sender") > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
     this.#paused.set(source, isOwn ? Number.POSITIVE_INFINITY : Math.max(size, CHUNK_BYTES));

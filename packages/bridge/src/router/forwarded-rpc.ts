@@ -17,6 +17,7 @@ import type { ClusterLinks } from "./links.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 import { NodeChoice } from "./node-choice.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "./reasons.ts";
+import { referenceIn, required } from "./required.ts";
 
 export const REX: Atom = atom("rex");
 const LINK = atom("link");
@@ -72,12 +73,12 @@ export class ForwardedRpc {
     const call = readCall(delivery);
     const sender = delivery.source.peer.text;
     const rule = call && context.policy.rpc(cluster.id, call.mfa, sender, call.operation);
-    if (rule === undefined) return this.deny(delivery, call);
+    if (call === undefined || rule === undefined) return this.deny(delivery, call);
     delivery.direction = cluster.direction(context.cluster(rule.to![0]!));
     // such requests have no monitor that binds them to a node
     delivery.node = this.#choice(rule, delivery.direction.to).pick();
     if (delivery.node !== undefined) return true;
-    delivery.mfa = call!.mfa;
+    delivery.mfa = call.mfa;
     failed.answer(delivery, NOCONNECTION);
     return false;
   }
@@ -85,15 +86,16 @@ export class ForwardedRpc {
   /** Whether a rule allows the function. The request must be copied for its node. */
   authorize(delivery: Delivery): boolean {
     const { context, failed } = this.#parts;
-    const { source, mirrored, body, direction, node } = delivery;
+    const { source, mirrored, body, direction } = delivery;
     const { policy } = direction;
     delivery.trace = policy.trusted;
     if (mirrored !== undefined && policy.trusted) return true;
     const call = readCall(delivery);
-    const decision = call && policy.rpc(call.mfa, source.peer.text, node!.text, call.operation);
-    if (decision === undefined) return this.deny(delivery, call);
-    delivery.operation = call!.operation;
-    delivery.mfa = call!.mfa;
+    const decision =
+      call && policy.rpc(call.mfa, source.peer.text, delivery.receiverNode.text, call.operation);
+    if (call === undefined || decision === undefined) return this.deny(delivery, call);
+    delivery.operation = call.operation;
+    delivery.mfa = call.mfa;
     delivery.trace = decision.trace;
     const verdict = context.audit.apply(decision, body.out.length, body.found, delivery);
     if (verdict === VERDICT.ALLOWED) return true;
@@ -138,10 +140,10 @@ export class ForwardedRpc {
   reply(source: Connection, signal: Signal): boolean {
     const { context, monitors, links, cluster } = this.#parts;
     const state = context.states.get(source);
-    const key = referenceNumbers(signal.ref!);
+    const key = referenceNumbers(referenceIn(signal));
     const request = state?.spawns.get(key);
-    if (request === undefined) return false;
-    state!.spawns.delete(key);
+    if (state === undefined || request === undefined) return false;
+    state.spawns.delete(key);
     this.#forget(request);
     const { source: requester, watcher: caller, ref, watcherThere, refThere, direction } = request;
     const started = signal.result;
@@ -169,7 +171,11 @@ export class ForwardedRpc {
         // with the name of our node that received the request: a BEAM expects the process there
         result = new Pid(atom(requester.localName), id, serial, creation);
       } else if (started instanceof Atom) {
-        context.states.get(requester)!.budget.charge(cluster, source.peer, started);
+        required(context.states.get(requester), "the state of an open connection").budget.charge(
+          cluster,
+          source.peer,
+          started,
+        );
         result = started;
       }
     } catch (error) {
@@ -208,9 +214,9 @@ export class ForwardedRpc {
     const { source, signal, direction, body, mirrored } = delivery;
     const { context } = this.#parts;
     const { translator, policy } = direction;
-    const ref = signal.ref!;
+    const ref = referenceIn(signal);
     const watcher = signal.from as Pid;
-    const { budget, spawns } = context.states.get(target)!;
+    const { budget, spawns } = required(context.states.get(target), "the state of an open connection");
     const module = mirrored?.names?.of(signal.module!) ?? signal.module!;
     for (const name of [module, signal.function!]) budget.charge(direction.from, source.peer, name);
     const [watcherThere, refThere] = [translator.pid(watcher), translator.reference(ref)];
@@ -238,7 +244,7 @@ export class ForwardedRpc {
   #callRex(delivery: Delivery, target: Connection): void {
     const { signal, direction, body, mirrored } = delivery;
     delivery.to = mirrored?.names?.of(REX) ?? REX;
-    const { leaderAt } = readCall(delivery)!;
+    const { leaderAt } = required(readCall(delivery), "the function of an allowed call");
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);

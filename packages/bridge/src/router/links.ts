@@ -30,7 +30,7 @@ export class ClusterLinks {
   }
 
   /** Handles a link signal. */
-  link({ source, signal, direction, to, node }: Delivery, target: Connection): void {
+  link({ source, signal, direction, to, receiverNode }: Delivery, target: Connection): void {
     const here = this.#context.states.get(source);
     if (here === undefined) return;
     const own = signal.from as Pid;
@@ -47,7 +47,7 @@ export class ClusterLinks {
     }
     checkRoom(this.#context, direction.from, source);
     const { policy } = direction;
-    const isMutual = policy.trusted || policy.pid(source.peer, node!)[OPERATION.EXIT]!.allows;
+    const isMutual = policy.trusted || policy.pid(source.peer, receiverNode)[OPERATION.EXIT]!.allows;
     const ownThere = direction.translator.pid(own);
     const first = { cluster: direction.from, connection: source, own, other };
     const second = { cluster: direction.to, connection: target, own: to as Pid, other: ownThere };

@@ -7,6 +7,7 @@ import { type ClusterMonitor, type ConnectionState, endAll } from "./connection-
 import { checkRoom, countRelation, type RouterContext } from "./context.ts";
 import { belongsTo, type Delivery, egressOf } from "./delivery.ts";
 import { NOCONNECTION, type Reason } from "./reasons.ts";
+import { referenceIn } from "./required.ts";
 import { sendReason } from "./send-reason.ts";
 
 /** Monitors between clusters. */
@@ -93,7 +94,7 @@ export class ClusterMonitors {
 
   /** Removes and returns the monitor for which the node of `target` has sent DOWN. */
   take(target: Connection, signal: Signal): ClusterMonitor | undefined {
-    const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(signal.ref!));
+    const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(referenceIn(signal)));
     if (monitor === undefined) return undefined;
     const isMissing = this.#context.traffic.down(monitor, signal);
     this.#context.calls.down(monitor, signal, isMissing);

@@ -33,7 +33,7 @@ export class Pending {
   }
 
   /** Checks that a signal may wait. @throws IsthmusError `WAITING_LIMIT` */
-  check({ node, source, signal }: Delivery): void {
+  check({ receiverNode: node, source, signal }: Delivery): void {
     const { maxWaitingBytes: limit } = this.#context.limits;
     const size = sizeOf(signal);
     const own = this.#bySource.get(source) ?? 0;
@@ -41,12 +41,12 @@ export class Pending {
     // a single message may have any size
     const isFree =
       this.#bytes === 0 || own + size <= limit / OWN_SHARE || (size <= free && own + size <= free * SHARE);
-    const dropping = this.#byNode.get(node!)?.dropping;
+    const dropping = this.#byNode.get(node)?.dropping;
     if (isFree && dropping?.has(source) !== true) return;
     dropping?.add(source);
     throw bridgeError(
       "WAITING_LIMIT",
-      `Too much data waits for ${node!.text} to be connected; a signal of ${source.peer.text} was dropped. Check why ${node!.text} does not connect.`,
+      `Too much data waits for ${node.text} to be connected; a signal of ${source.peer.text} was dropped. Check why ${node.text} does not connect.`,
       { context: { node: source.peer.text, waiting: this.#bytes, limit } },
     );
   }
@@ -56,16 +56,16 @@ export class Pending {
    * @param delivery see {@link Delivery.keep}
    */
   wait(delivery: Delivery, deliver: (target: Connection | undefined) => void): void {
-    const { node, source, signal } = delivery;
+    const { receiverNode: node, source, signal } = delivery;
     // a very long message counts for half of the limit, so that others can wait, too
     const size = Math.min(sizeOf(signal), this.#context.limits.maxWaitingBytes / 2);
     this.#count(source, size);
-    const waiting = this.#byNode.get(node!) ?? { signals: 0, dropping: new Set() };
-    this.#byNode.set(node!, waiting);
+    const waiting = this.#byNode.get(node) ?? { signals: 0, dropping: new Set() };
+    this.#byNode.set(node, waiting);
     waiting.signals++;
     this.#whenConnected(delivery, (target) => {
       this.#count(source, -size);
-      if (--waiting.signals === 0) this.#byNode.delete(node!);
+      if (--waiting.signals === 0) this.#byNode.delete(node);
       try {
         deliver(isLate(source, signal) ? undefined : target);
       } catch (error) {
@@ -83,8 +83,8 @@ export class Pending {
 
   /** The egress node changes when the sender's node gets a mirror meanwhile. Then the signal waits for that connection. */
   #whenConnected(delivery: Delivery, run: (target: Connection | undefined) => void): void {
-    const { egress, node, direction, signal } = delivery;
-    egress.whenConnected(node!, (target) => {
+    const { egress, receiverNode: node, direction, signal } = delivery;
+    egress.whenConnected(node, (target) => {
       if (delivery.egress !== egress) {
         this.#whenConnected(delivery, run);
         return;
@@ -92,7 +92,7 @@ export class Pending {
       const { node: own } = direction.to;
       // a message may leave from any of our nodes: if the mirror cannot connect, the bridge's own node sends it
       const direct = target === undefined && egress !== own && signal.kind === SIGNAL.SEND;
-      run(direct ? own.connection(node!) : target);
+      run(direct ? own.connection(node) : target);
     });
   }
 }

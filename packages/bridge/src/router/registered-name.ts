@@ -97,12 +97,11 @@ export class RegisteredName implements ChosenName {
   /** The nodes that have the name, and those that cannot be asked; for how long there has been neither, in milliseconds. */
   status(): { nodes: string[]; unknown: string[]; nowhereMs: number | undefined } {
     const having = [...this.#nodes.values()].filter(({ has }) => has).map(({ connection }) => connection);
-    const [nodes, unknown] = [true, false].map((known) =>
-      having.filter((one) => canAsk(one) === known).map(({ peer }) => peer.text),
-    );
+    const names = (known: boolean) =>
+      having.filter((one) => canAsk(one) === known).map(({ peer }) => peer.text);
     const since = this.#nowhereSince;
     const nowhereMs = since === undefined ? undefined : this.#context.clock.now() - since;
-    return { nodes: nodes!, unknown: unknown!, nowhereMs };
+    return { nodes: names(true), unknown: names(false), nowhereMs };
   }
 
   /** A node has connected to the bridge. */

@@ -59,6 +59,7 @@ import { ClusterMonitors } from "./monitors.ts";
 import { NameBudget } from "./name-budget.ts";
 import { Pending } from "./pending.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
+import { referenceIn, required } from "./required.ts";
 import { Resolver } from "./resolver.ts";
 import { type RouteNameStatus, RouteNames } from "./route-names.ts";
 
@@ -235,10 +236,10 @@ export class Router extends Cluster implements SignalRouter {
       ? OPERATION.IO
       : signal.kind === SIGNAL.SEND
         ? classify(body.out, to instanceof Reference)
-        : OPERATIONS_OF[signal.kind]!;
+        : required(OPERATIONS_OF[signal.kind], "the operation of a signal");
     const decisions =
       to instanceof Atom && !isLog ? policy.name(to, source.peer, node) : policy.pid(source.peer, node);
-    const decision = decisions[operation]!;
+    const decision = required(decisions[operation], "the decision about an operation");
     delivery.operation = operation;
     delivery.trace = decision.trace;
     const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
@@ -255,7 +256,7 @@ export class Router extends Cluster implements SignalRouter {
 
   /** Sends an allowed signal, and counts it with what its receiver gets: that can be much more than was received. */
   #forward(delivery: Delivery): void {
-    const target = delivery.target!;
+    const target = required(delivery.target, "the connection of a forwarded signal");
     const { frames } = target.signals;
     const before = frames.bytes;
     const state = this.#context.states.get(target);
@@ -302,7 +303,11 @@ export class Router extends Cluster implements SignalRouter {
     } else if (kind === SIGNAL.LINK) this.#links.link(delivery, target);
     else if (kind === SIGNAL.EXIT2) target.signals.exit2(sender!, to, body);
     else
-      target.signals.groupLeader(translator.pid(signal.groupLeader!), to, translator.unknownSender(source));
+      target.signals.groupLeader(
+        translator.pid(required(signal.groupLeader, "the group leader")),
+        to,
+        translator.unknownSender(source),
+      );
     // no one else uses the bytes of such a message
     if (signal.isGathered && !delivery.isOneOfMany) target.freeWhenSent(signal.bytes);
     return true;
@@ -313,13 +318,13 @@ export class Router extends Cluster implements SignalRouter {
     this.#pending.check(delivery);
     const kept = delivery.keep();
     kept.since ??= this.#context.clock.now();
-    const { source, signal, route, node } = kept;
+    const { source, signal, route } = kept;
     const waiting = this.#context.states.get(source)?.waiting;
     const key = relationKey(kept);
     if (key !== undefined) waiting?.set(key, kept);
     // later signals of the caller must go to the node of its monitor
     const choice = signal.kind === SIGNAL.MONITOR ? route?.choice : undefined;
-    choice?.hold(signal.from as Pid, route!.as, node!, signal.ref!);
+    choice?.hold(signal.from as Pid, route!.as, kept.receiverNode, referenceIn(signal));
     this.#pending.wait(kept, (target) => {
       choice?.release(signal.from as Pid, route!.as);
       // removed by its sender, and possibly made again
@@ -355,16 +360,19 @@ export class Router extends Cluster implements SignalRouter {
    * @returns false when it belongs to a process of our own node
    */
   #routeRecorded(source: Connection, signal: Signal): boolean {
-    const { from, to, kind, ref } = signal;
+    const { from, to, kind } = signal;
     switch (kind) {
       case SIGNAL.DEMONITOR:
-        return this.#monitors.demonitor(source, ref!) || !(to instanceof Atom || this.#isOurs(to));
+        return (
+          this.#monitors.demonitor(source, referenceIn(signal)) || !(to instanceof Atom || this.#isOurs(to))
+        );
       case SIGNAL.DOWN: {
         const monitor = this.#monitors.take(source, signal);
         if (monitor?.link !== undefined) this.#links.down(monitor.link, signal);
         else if (monitor !== undefined) this.#monitors.down(monitor, signal);
         else if (from === BARRIER) this.#context.states.get(source)?.barriers.down();
-        else if (this.#context.states.get(source)?.nameEnded(source, ref!) !== true) return !this.#isOurs(to);
+        else if (this.#context.states.get(source)?.nameEnded(source, referenceIn(signal)) !== true)
+          return !this.#isOurs(to);
         return true;
       }
       case SIGNAL.SPAWN_REPLY:
