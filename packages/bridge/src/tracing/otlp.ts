@@ -138,7 +138,8 @@ export class OtlpExporter {
       const body = options.gzip === true ? await promisify(gzip)(text) : Buffer.from(text);
       return resultOf(await this.#post(options, body), batch.length);
     } catch (error) {
-      const problem = `the collector cannot be reached: ${(error as NodeJS.ErrnoException).code ?? "ETIMEDOUT"}`;
+      const { code = "ETIMEDOUT" } = error as NodeJS.ErrnoException;
+      const problem = `the collector cannot be reached: ${code}${hintAt(code)}`;
       return { lost: batch.length, problem, retryMs: RETRY_MS };
     }
   }
@@ -182,13 +183,20 @@ interface Answer {
   readonly text: string;
 }
 
+/** The usual mistake behind an error code or a status. */
+function hintAt(what: string | number): string {
+  if (what === 401 || what === 403) return ". Check tracing.headers";
+  if (what === "EPROTO") return ". It may not speak TLS: try http://";
+  return String(what).startsWith("HPE_") ? ". It does not speak HTTP/1.1: is this its port for gRPC?" : "";
+}
+
 /** The collector's own words are left out: they may repeat a header. */
 function resultOf({ response: { statusCode: status = 0, headers }, text }: Answer, spans: number): Result {
   if (status >= 200 && status < 300) {
     const rejected = Math.min(spans, Number(/"rejected_?spans"\s*:\s*"?(\d+)/i.exec(text)?.[1] ?? 0));
     return rejected === 0 ? { lost: 0 } : { lost: rejected, problem: "the collector rejects some spans" };
   }
-  const failed = { lost: spans, problem: `the collector answers with status ${status}` };
+  const failed = { lost: spans, problem: `the collector answers with status ${status}${hintAt(status)}` };
   if (!RETRYABLE.includes(status)) return failed;
   const after = headers["retry-after"] ?? "";
   const asked = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();

@@ -63,6 +63,21 @@ it.each([
   },
 );
 
+it("names the usual mistakes", async () => {
+  await using collector = await startCollector();
+  collector.intercept = (response) => response.writeHead(401).end();
+  const problemAt = async (url: string) => {
+    const { add, settle } = setUp(url);
+    add(1);
+    return (await settle()).problem;
+  };
+  expect(await problemAt(collector.url)).toContain("tracing.headers");
+  expect(await problemAt(collector.url.replace("http:", "https:"))).toContain("TLS");
+  // the first frame of a server of HTTP/2
+  collector.intercept = (response) => response.socket.end(Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]));
+  expect(await problemAt(collector.url)).toContain("gRPC");
+});
+
 it("loses nothing when the collector asks for another attempt", async () => {
   await using collector = await startCollector();
   const { add, settle } = setUp(collector.url);
