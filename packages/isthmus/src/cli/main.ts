@@ -235,7 +235,10 @@ export async function main(args: readonly string[]): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
     if (!isIsthmusError(error)) throw error;
     const { readMore } = await import("./commands/explain.ts");
-    console.error(`isthmus: ${errorText(error)}\n${readMore(topicsOf(error))}`.trimEnd());
+    const { printable } = await import("../log.ts");
+    // it may have the words of a node
+    const text = errorText(error).split("\n").map(printable).join("\n");
+    console.error(`isthmus: ${text}\n${readMore(topicsOf(error))}`.trimEnd());
     const failed = exitStatus(error.code);
     // the reader of the output may have stopped: a supervisor would wait for the end
     if (process.stdout.writableLength === 0) exitSoon(failed);

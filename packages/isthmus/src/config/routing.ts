@@ -47,7 +47,7 @@ export const routeSchema = map({
   ),
   nodes: about("Instead of `node`: several nodes that have the process.", v.optional(oneOrMany(nodePattern))),
   balance: about(
-    "With `nodes`: `first_up`: the first that is connected; `round_robin`: each in turn. Default: `first_up`.",
+    "With `nodes`: `first_up`: the first where the name is registered; `round_robin`: each in turn. Default: `first_up`.",
     v.optional(oneOf("first_up", "round_robin")),
   ),
 });

@@ -74,7 +74,7 @@ export function strategyKeys(): readonly KeyFact[] {
   return STRATEGY_FACTS.flatMap(({ name, options }) => [
     {
       path: `strategy.${name}`,
-      description: `A strategy. \`isthmus explain strategy.${name}\` has its options, which stand below \`config\`.`,
+      description: "A strategy. Its options stand below `config`.",
     },
     ...options.map((one) => ({ path: `strategy.${name}.${one.name}`, description: one.description })),
   ]);
