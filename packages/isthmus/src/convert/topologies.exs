@@ -66,11 +66,11 @@ defmodule Isthmus.Reader do
     base = if is_map_key(main.given, key) or List.keymember?(main.own, key, 0), do: main.given, else: given
     search = &best(start, Map.put(&1, key, &2), 20, [key | Map.keys(&1)] ++ &3, main.options)
     # the questions of `main` are opened again only where one of its assumptions is given up
-    anew? = &(is_map_key(main.given, key) and not whole?(&1))
+    again? = &(is_map_key(main.given, key) and not whole?(&1))
     fixed = Enum.map(main.asked, &elem(&1, 0))
 
     answered =
-      &Project.once({key, &1}, fn -> with run <- search.(base, &1, fixed), do: if(anew?.(run), do: search.(given, &1, []), else: run) end)
+      &Project.once({key, &1}, fn -> with run <- search.(base, &1, fixed), do: if(again?.(run), do: search.(given, &1, []), else: run) end)
 
     answers = answers(main.asked ++ answered.(:set).asked, key)
 
