@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 
 // Sources are used as they are: the "@isthmus/source" condition makes a build unnecessary.
@@ -37,6 +38,8 @@ export default defineConfig({
           expect: expectations,
           // they share modules: reading these takes half of the time. A test puts back what it changes in a module or the process
           isolate: false,
+          // vitest leaves one core to itself, which is half of a small machine
+          maxWorkers: Math.max(2, availableParallelism() - 1),
           // they are fast; a machine may be busy
           testTimeout: 120_000,
         },
