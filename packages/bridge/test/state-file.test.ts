@@ -3,11 +3,13 @@ import {
   closeSync,
   mkdtempSync,
   openSync,
+  promises,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { atom, Pid } from "@isthmus/etf";
@@ -20,21 +22,23 @@ import { StateFile } from "../src/state-file.ts";
 
 /** Why no file can be written. */
 let trouble: string | undefined;
-vi.mock("node:fs/promises", async (load) => {
-  const actual = await load<typeof import("node:fs/promises")>();
-  const writeFile: typeof actual.writeFile = async (...args) => {
-    if (trouble === undefined) return actual.writeFile(...args);
-    throw Object.assign(new Error(`${trouble}: no space left on device, write`), { code: trouble });
-  };
-  return { ...actual, writeFile };
-});
-
 let folder: string;
+const { writeFile } = promises;
 beforeEach(() => {
+  // not vi.mock: another test file may have loaded the module already
+  vi.spyOn(promises, "writeFile").mockImplementation(async (...args) => {
+    if (trouble === undefined) return writeFile(...args);
+    throw Object.assign(new Error(`${trouble}: no space left on device, write`), { code: trouble });
+  });
+  syncBuiltinESMExports();
   trouble = undefined;
   folder = mkdtempSync(join(tmpdir(), "isthmus-state-"));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+  rmSync(folder, { recursive: true });
+});
 
 const OWN = new Pid(atom("shop1@h"), 60, 0, 7);
 const SECRET = "a secret that both bridges have";
