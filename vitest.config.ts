@@ -38,8 +38,8 @@ export default defineConfig({
           expect: expectations,
           // they share modules: reading these takes half of the time. A test puts back what it changes in a module or the process
           isolate: false,
-          // vitest leaves one core to itself, which is half of a small machine
-          maxWorkers: Math.max(2, availableParallelism() - 1),
+          // vitest leaves one core to itself, which is half of a small machine. With one worker the whole check has the same order each time
+          maxWorkers: tests === "all" ? 1 : Math.max(2, availableParallelism() - 1),
           // they are fast; a machine may be busy
           testTimeout: 120_000,
         },

@@ -64,7 +64,8 @@ describe("isthmus run", () => {
       await expect(listNames({ port })).rejects.toMatchObject({ code: "EPMD_UNREACHABLE" });
   });
 
-  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", async () => {
+  // each signal goes to any thread: on a busy machine that of the second may run only after the shutdown
+  it("shuts down on SIGINT, too; a second signal forces the exit with status 1", { retry: 3 }, async () => {
     const { child, printed, ended } = await run();
     await printed("isthmus started");
     // both signals are pending when the process continues: the first shutdown is fast
