@@ -7,7 +7,7 @@ import { BridgeCommands, command } from "../e2e/bridge-command.ts";
 import { startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
 
-it("the bridge dials a node at the address and port that discovery has, also at a new port", async () => {
+it("the bridge and its mirrors dial a node at the address and port that discovery has, also at a new port", async () => {
   // the bridge does not know the node's epmd
   const [theirs, ours] = await Promise.all([startEpmd(), startEpmd()]);
   const bridges = new BridgeCommands();
@@ -23,19 +23,26 @@ it("the bridge dials a node at the address and port that discovery has, also at 
     return beam;
   };
   const first = await open();
+  const billing = await startBeam({ name: "billing@127.0.0.1", cookie: "biscuit", epmdPort: ours.port });
+  onTestFinished(() => billing.stop());
   const { url } = await jsonService(() => [{ node: first.node, ip: "127.0.0.1", port }]);
   const own = `cookie: biscuit, listen: { host: 127.0.0.1 }, epmd: { port: ${ours.port} }`;
   const config = `{ url: "${url}", path: "*", name_path: node, address_path: ip, port_path: port, polling_interval: 100 }`;
   const text = `clusters:
   shop: { node: bridge@127.0.0.1, ${own}, discovery: { strategy: custom, config: ${config} } }
   other: { node: other@127.0.0.1, ${own} }
+mirrors:
+  - { from: shop, to: other, nodes: billing@127.0.0.1, as: "{name}@{host}" }
 admin: { listen: { port: 0 } }
 `;
   const check = [command, "check", "--connect", bridges.write("checked.yaml", text)];
   expect((await promisify(execFile)(process.execPath, check)).stdout).toContain(first.node);
   await bridges.run("ports.yaml", text);
-  await expect.poll(() => first.eval("nodes(hidden)")).toBe("['bridge@127.0.0.1']");
+  const both = "['billing@127.0.0.1','bridge@127.0.0.1']";
+  await expect.poll(() => first.eval("lists:sort(nodes(hidden))")).toBe(both);
   await first.stop();
   const second = await open();
-  await expect.poll(() => second.eval("nodes(hidden)")).toBe("['bridge@127.0.0.1']");
+  await expect.poll(() => second.eval("lists:sort(nodes(hidden))")).toBe(both);
+  expect(await second.eval("net_adm:ping('billing@127.0.0.1')")).toBe("pong");
+  expect(await billing.eval("nodes(connected)")).not.toContain("shop@");
 });

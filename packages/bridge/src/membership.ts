@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import type { FragmentRoom } from "@isthmus/core/channel";
 import { FLAG, HIDDEN_FULL } from "@isthmus/dist-handshake";
-import { type EpmdServer, ensureEpmdServer, epmdResolver, startEpmdServer } from "@isthmus/epmd-client";
+import { type EpmdServer, ensureEpmdServer, epmdResolver, startEpmdServer, staticResolver } from "@isthmus/epmd-client";
 import { type Atom, atom, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import {
@@ -81,10 +81,12 @@ export function nodeOptions(
     ...(cluster.epmd === undefined ? {} : { epmd: cluster.epmd }),
     // any peer can mention nodes, and the bridge looks up no names for strangers: they are dialled at their last address
     resolver: async (node, within) => {
-      const isKnown = isIP(node.host) > 0 || router.dials(node.full);
-      const host = isKnown ? node.host : router.connected.seen.get(internWeakly(node.full))?.address;
+      const { host: named = node.host, port } = router.endpointOf(node.full) ?? {};
+      const isKnown = isIP(named) > 0 || router.dials(node.full);
+      const host = isKnown ? named : router.connected.seen.get(internWeakly(node.full))?.address;
       if (host === undefined) throw new Error(`Neither hosts nor discovery have ${node.full}: add it there.`);
-      return resolver({ ...node, host }, within);
+      const lookUp = port === undefined ? resolver : staticResolver({ [node.full]: { port } });
+      return lookUp({ ...node, host }, within);
     },
     ...(cluster.tls === undefined ? {} : { tls: cluster.tls }),
     ...(cluster.tickTimeSeconds === undefined ? {} : { tickTimeSeconds: cluster.tickTimeSeconds }),
@@ -182,7 +184,9 @@ export class Membership implements Member {
     this.#epmd = epmdServer;
     const { router: cluster, isElsewhere, onWhole: onChange, logger, clock } = options;
     cluster.dials = (peer) => this.#discovery?.dials(peer) === true;
-    cluster.connected.isLeaving = ({ text }) => this.#discovery?.isLeaving(text) === true;
+    cluster.endpointOf = (peer) => this.#discovery?.endpointOf(peer);
+    // the other nodes stay connected to one that leaves
+    cluster.connected.isLeaving = ({ text }) => this.#discovery?.isLeaving(text, MEMBERS) === true;
     this.#members = new ClusterMembers({
       ...{ cluster, isElsewhere, onChange, logger, clock },
       topology: () => this.topologies().find(({ topology }) => topology === MEMBERS),

@@ -2,6 +2,7 @@ import type { HiddenNode, Process } from "@isthmus/core";
 import { FragmentRoom } from "@isthmus/core/channel";
 import { type Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
+import type { Endpoint } from "@isthmus/strategies";
 import type { CreationMap } from "../identity/creation-map.ts";
 import { type ClusterNames, Translator } from "../identity/translator.ts";
 import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../options.ts";
@@ -32,6 +33,8 @@ export class Cluster implements ClusterNames {
   readonly nodeNames = new Map<number, Atom>();
   /** Whether the bridge itself dials a node: it is configured, or discovery has found it. */
   dials: (node: string) => boolean = () => false;
+  /** Where a node listens, if discovery has said so. */
+  endpointOf: (node: string) => Endpoint | undefined = () => undefined;
   /** The bridge's other nodes there, by name: each stands for a node of another cluster. */
   readonly mirrors = new Map<Atom, HiddenNode>();
   readonly connected = new ConnectedNodes(() => this.node);

@@ -6,7 +6,7 @@ import {
   type EventStreamOptions,
   type OverflowEvent,
 } from "../events.ts";
-import type { ClusterHooks } from "../strategy.ts";
+import type { ClusterHooks, Endpoint } from "../strategy.ts";
 import { type ConnectingOptions, type TopologyStatus, withDefaults } from "../topology.ts";
 import { type Connecting, Connections } from "./connections.ts";
 import { type Connector, hooksOf } from "./node-hooks.ts";
@@ -55,8 +55,10 @@ export interface Cluster extends AsyncDisposable {
   status(): ClusterStatus;
   /** Whether a topology keeps `node` connected. */
   dials(node: string): boolean;
-  /** Whether `node` is connected, and discovery does not name it any more. */
-  isLeaving(node: string): boolean;
+  /** Whether `node` is connected, and discovery does not name it any more. @param besides a topology that may still name it */
+  isLeaving(node: string, besides?: string): boolean;
+  /** Where `node` listens, if discovery has said so. */
+  endpointOf(node: string): Endpoint | undefined;
   /** Asks all strategies, and dials every missing node, whatever its backoff. */
   refresh(): void;
   /** As {@link Topology.drain}, for all topologies. */
@@ -179,8 +181,12 @@ class RunningCluster implements Cluster {
     return this.#own.stateOf(node) !== undefined;
   }
 
-  isLeaving(node: string): boolean {
-    return this.#own.isLeaving(node);
+  isLeaving(node: string, besides?: string): boolean {
+    return this.#own.isLeaving(node, besides);
+  }
+
+  endpointOf(node: string): Endpoint | undefined {
+    return this.#own.endpointOf(node);
   }
 
   refresh(): void {

@@ -128,9 +128,16 @@ export class Connections {
     }
   }
 
-  /** Whether a node is connected that no owner wants any more. */
-  isLeaving(node: string): boolean {
-    return this.#entries.get(node)?.wanting.size === 0;
+  /** Whether an owner keeps a node connected that none wants any more, `besides` the one with this name. */
+  isLeaving(node: string, besides?: string): boolean {
+    const { keeping, wanting = [] } = this.#entries.get(node) ?? {};
+    return Boolean(keeping?.size) && [...wanting].every(({ name }) => name === besides);
+  }
+
+  /** Where a node listens, if the discovery of an owner has said so. */
+  endpointOf(node: string): Endpoint | undefined {
+    const { wanting = [], keeping = [] } = this.#entries.get(node) ?? {};
+    return [...wanting, ...keeping].map((owner) => owner.endpointOf(node)).find(Boolean);
   }
 
   /** Starts the grace period of `node`: `owner` does not want it dialed, but connected for now. */
@@ -233,8 +240,7 @@ export class Connections {
     const { hooks, delays, limit, clock, connectTimeoutMs: timeoutMs } = this.#options;
     const connect = async (name: string, signal: AbortSignal): Promise<void> => {
       const own = this.#entries.get(name);
-      const endpoint = Array.from(own?.wanting ?? [], (owner) => owner.endpointOf(name)).find(Boolean);
-      await hooks.connect(name, signal, endpoint);
+      await hooks.connect(name, signal, this.endpointOf(name));
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);

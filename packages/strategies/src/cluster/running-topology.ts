@@ -132,7 +132,7 @@ export class RunningTopology implements ConnectionOwner {
 
   #discovered(discovery: Discovery): void {
     const { name: topology } = this;
-    const { logger, clock, emit } = this.#options;
+    const { connections, logger, clock, emit } = this.#options;
     const previous = this.#discoveryError;
     if (discovery.ok) {
       this.#discoveryError = undefined;
@@ -142,7 +142,7 @@ export class RunningTopology implements ConnectionOwner {
       for (const node of discovery.nodes) this.#endpoints.set(node, discovery.endpoints?.[node]);
       this.#wanted.answered(discovery.nodes, discovery.partial);
       for (const node of this.#endpoints.keys())
-        if (!this.#wanted.wanted.has(node)) this.#endpoints.delete(node);
+        if (connections.stateOf(node) === undefined) this.#endpoints.delete(node);
       return;
     }
     const { error } = discovery;
