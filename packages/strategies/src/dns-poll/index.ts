@@ -23,8 +23,8 @@ const search = (byDefault: boolean) =>
 
 const OPTIONS = {
   query: about(
-    "A name, several with commas, or a list of names and of `{ query, basename }`.",
-    parsed("a domain name, or a list of names or of { query, basename }", readQueries),
+    "A name, several with commas, or a list of names and of `{ query, basename }`. `ignore` finds no node.",
+    parsed("a domain name, several with commas, or a list of names or of { query, basename }", readQueries),
   ),
   nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
@@ -63,9 +63,11 @@ function create(options: OptionsOf<typeof OPTIONS>): Strategy {
   return dnsStrategy(sources, options, true);
 }
 
-/** The names can also be in one text, with commas between them. */
+/** The names can also be in one text. `ignore` turns dns_cluster off. */
 function readQueries(value: unknown): DnsPollQuery | readonly DnsPollQuery[] | undefined {
-  const all = typeof value === "string" ? value.split(/\s*,\s*/) : Array.isArray(value) ? value : [value];
+  if (typeof value === "string" && /^\s*:?ignore\s*$/.test(value)) return [];
+  const all: unknown[] =
+    typeof value === "string" ? (value.match(/[^\s,]([^,]*[^\s,])?/g) ?? []) : [value].flat();
   const queries = all.map(readQuery);
   return queries.length === 0 || queries.includes(undefined) ? undefined : (queries as DnsPollQuery[]);
 }

@@ -2,7 +2,8 @@ import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { on, once } from "node:events";
 import { connect, isIPv6 } from "node:net";
-import { type DecodedPacket, decode, encode, type Packet, RECURSION_DESIRED, streamEncode } from "dns-packet";
+import type { Answer, DecodedPacket, Packet, Question } from "dns-packet";
+import { decode, encode, RECURSION_DESIRED, streamEncode } from "dns-packet";
 
 /** The address of a name server. */
 export interface ServerAddress {
@@ -13,13 +14,13 @@ export interface ServerAddress {
 /** The reply of a name server. `rcode` is missing in the types of the package. */
 export type Reply = DecodedPacket & { readonly rcode: string };
 
-/** Longest answer over UDP that no usual path fragments (DNS flag day 2020). */
-const UDP_BYTES = 1232;
-const EDNS = { extendedRcode: 0, ednsVersion: 0, flags: 0, flag_do: false, options: [] };
+/** With the longest answer over UDP that no usual path fragments (DNS flag day 2020). */
+const EDNS = { type: "OPT", name: ".", udpPayloadSize: 1232 } as Answer;
 const TRUNCATED = 0x0200;
 const RCODE = 0x000f;
-/** FORMERR and NOTIMP. */
-const WITHOUT_EDNS = [1, 4];
+/** NOERROR and NXDOMAIN. */
+const ANSWERED = [0, 3];
+const HEADER_BYTES = 12;
 /** Consul leaves out what does not fit, and does not mark the answer as truncated. A longer one is asked for again over TCP. */
 const SURE_BYTES = 400;
 /** Some firewalls let no TCP through. */
@@ -27,48 +28,59 @@ const TCP_MS = 500;
 
 /**
  * Asks one name server: over UDP, and over TCP when the answer is longer. Without TCP the reply can be truncated.
+ * Servers without EDNS refuse it with any code, or are silent (RFC 8906): then the question is also sent without it.
+ * @param silenceMs how long a silence means that
  * @throws the error of the socket, or an `AbortError`
  */
 export async function askServer(
   server: ServerAddress,
-  name: string,
-  type: "A" | "AAAA" | "SRV",
+  question: Question,
   signal: AbortSignal,
-  withEdns = true,
+  silenceMs: number,
 ): Promise<Reply> {
-  const query: Packet = {
-    ...{ type: "query", id: randomInt(0x1_0000), flags: RECURSION_DESIRED },
-    questions: [{ name, type, class: "IN" }],
-    additionals: withEdns ? [{ type: "OPT", name: ".", udpPayloadSize: UDP_BYTES, ...EDNS }] : [],
-  };
+  const id = randomInt(0x1_0000);
+  const plain: Packet = { type: "query", id, flags: RECURSION_DESIRED, questions: [question] };
+  const extended: Packet = { ...plain, id: id ^ 0x8000, additionals: [EDNS] };
   const socket = createSocket(isIPv6(server.host) ? "udp6" : "udp4");
+  let silence: NodeJS.Timeout | undefined;
+  const askPlainIn = (ms: number): void => {
+    clearTimeout(silence);
+    silence = setTimeout(() => socket.send(encode(plain)), ms);
+  };
   try {
     // a connected socket checks the source, and reports a closed port
     socket.connect(server.port, server.host);
     await once(socket, "connect", { signal });
     const messages = on(socket, "message", { signal });
-    socket.send(encode(query));
+    socket.send(encode(extended));
+    askPlainIn(silenceMs);
     for await (const [bytes] of messages as AsyncIterable<[Buffer]>) {
-      if (bytes.length < 4 || bytes.readUInt16BE(0) !== query.id) continue;
+      const query = [extended, plain].find((one) => bytes.length >= 4 && bytes.readUInt16BE(0) === one.id);
+      if (query === undefined) continue;
       const flags = bytes.readUInt16BE(2);
-      // a server without EDNS, which often repeats no question (RFC 6891, section 7)
-      if (withEdns && WITHOUT_EDNS.includes(flags & RCODE))
-        return await askServer(server, name, type, signal, false);
       const reply = read(bytes, query);
-      if ((flags & TRUNCATED) !== 0) {
-        // its last record may be incomplete, which makes it unreadable
-        if (!reply?.answers?.length) break;
-        return await askAgain(server, query, signal).catch(() => reply);
+      const isBadVersion = reply?.additionals?.some((one) => one.type === "OPT" && one.extendedRcode > 0);
+      if (isBadVersion || !ANSWERED.includes(flags & RCODE)) {
+        // only the header, because a refusal often repeats no question
+        if (query === plain) return decode(Buffer.concat([bytes.subarray(0, 4)], HEADER_BYTES)) as Reply;
+        askPlainIn(0);
+        continue;
       }
-      if (reply === undefined) continue;
-      if (bytes.length <= SURE_BYTES) return reply;
-      const whole = askAgain(server, query, AbortSignal.any([signal, AbortSignal.timeout(TCP_MS)]));
-      return await whole.catch(() => reply);
+      const isCut = (flags & TRUNCATED) !== 0;
+      if (reply === undefined && !isCut) continue;
+      clearTimeout(silence);
+      // the last record of a cut answer may be incomplete, which makes it unreadable
+      if (reply === undefined || (isCut && !reply.answers?.length))
+        return await askAgain(server, query, signal);
+      if (!isCut && bytes.length <= SURE_BYTES) return reply;
+      const limit = isCut ? signal : AbortSignal.any([signal, AbortSignal.timeout(TCP_MS)]);
+      return await askAgain(server, query, limit).catch(() => reply);
     }
+    throw new Error("the socket is closed");
   } finally {
+    clearTimeout(silence);
     socket.close();
   }
-  return askAgain(server, query, signal);
 }
 
 /** Over TCP (RFC 7766). */
@@ -82,7 +94,7 @@ async function askAgain(server: ServerAddress, query: Packet, signal: AbortSigna
     const end = received.length < 2 ? 2 : 2 + received.readUInt16BE(0);
     if (received.length < end || end === 2) continue;
     const reply = read(received.subarray(2, end), query);
-    if (reply !== undefined) return reply;
+    if (reply !== undefined && ANSWERED.includes(reply.flags! & RCODE)) return reply;
     break;
   }
   throw new Error("the answer over TCP is invalid");

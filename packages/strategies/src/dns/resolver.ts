@@ -6,7 +6,7 @@ import type { Answer } from "dns-packet";
 import { strategiesError } from "../errors.ts";
 import { canonicalAddress } from "../node-names.ts";
 import { readTextFile } from "../text-file.ts";
-import { askServer, type ServerAddress } from "./ask-server.ts";
+import { askServer, type Reply, type ServerAddress } from "./ask-server.ts";
 
 /** The record types that strategies use. */
 export type DnsRecordType = "A" | "AAAA" | "SRV";
@@ -64,13 +64,12 @@ export function parseServerAddress(text: string): ServerAddress | undefined {
 
 /** A resolver without a cache, which uses the search list. */
 export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
-  const plain = new Set<string>();
   return {
     async resolve(query) {
       const text = query.search ? await readTextFile(options.resolvConf ?? "/etc/resolv.conf") : undefined;
       const found = searchNames(query.name, readSearchList(text ?? ""));
       const names = found.flatMap((name) => (query.port ? [`_${query.port}._tcp.${name}`, name] : [name]));
-      return firstFound(names, (name) => resolveName({ ...query, name }, options, plain));
+      return firstFound(names, (name) => resolveName({ ...query, name }, options));
     },
   };
 }
@@ -98,15 +97,8 @@ async function firstFound(
   return negative.find(({ outcome }) => outcome === "nodata") ?? negative[0]!;
 }
 
-/**
- * Looks up one absolute name: asks each server in turn, and all of them again when none has answered.
- * @param plain the servers that are asked without EDNS. Some drop such queries, or fail, so a failure changes the way to ask
- */
-async function resolveName(
-  query: DnsQuery,
-  options: ResolverOptions,
-  plain: Set<string>,
-): Promise<DnsAnswer> {
+/** Looks up one absolute name: asks each server in turn, and all of them again when none has answered. */
+async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<DnsAnswer> {
   const { name, type, signal } = query;
   // a new resolver of Node.js reads the present `resolv.conf`
   const { servers = new Resolver().getServers(), timeoutMs = 2000, attempts = 3 } = options;
@@ -116,10 +108,10 @@ async function resolveName(
       signal.throwIfAborted();
       const late = AbortSignal.timeout(timeoutMs);
       const limit = AbortSignal.any([signal, late]);
-      const withEdns = !plain.has(server);
       try {
-        const reply = await askServer(parseServerAddress(server)!, name, type, limit, withEdns);
-        const { rcode, answers = [], flag_tc: isCut } = reply;
+        const reply = await askServer(parseServerAddress(server)!, { name, type }, limit, timeoutMs / 4);
+        const { answers = [], flag_tc: isCut } = reply;
+        const rcode = isReferral(reply) ? "REFERRAL" : reply.rcode;
         if (rcode === "NXDOMAIN") return { outcome: "nxdomain", hosts: [] };
         const hosts = [...new Set(answers.flatMap((answer) => hostOf(answer, type)))];
         if (rcode === "NOERROR")
@@ -132,10 +124,15 @@ async function resolveName(
           ? dnsFailure(query, "TIMEOUT", `${server} did not answer within ${timeoutMs} ms`)
           : dnsFailure(query, code, `${server} failed (${message})`, cause);
       }
-      plain[withEdns ? "add" : "delete"](server);
     }
   }
   throw failure;
+}
+
+/** A server without recursion only names other servers. That is no empty answer (RFC 2308, section 2.2). */
+function isReferral({ rcode, flag_aa, flag_ra, answers = [], authorities = [] }: Reply): boolean {
+  const isEmpty = rcode === "NOERROR" && answers.length === 0 && !flag_aa && !flag_ra;
+  return isEmpty && authorities.length > 0 && authorities.every(({ type }) => type !== "SOA");
 }
 
 function hostOf(answer: Answer, type: DnsRecordType): string[] {

@@ -169,3 +169,15 @@ describe("dns-poll", () => {
     expect(poll.lines.map(({ fields }) => fields)).toContainEqual({ basename: "app", host: "not a host" });
   });
 });
+
+it.each([
+  ["a.test,b.test", ["a.test", "b.test"]],
+  [" a.test ,\tb.test,\r\n", ["a.test", "b.test"]],
+  ["ignore", []],
+  [":ignore", []],
+])("the query %j asks for %j", async (query, names) => {
+  const factory = await loadStrategy("dns-cluster");
+  const running = run(factory.from({ query, resolver: (name: string) => [name] }));
+  expect(await running.next()).toMatchObject({ ok: true, nodes: names.map((name) => `js@${name}`) });
+  await running.stop();
+});

@@ -10,6 +10,7 @@ const FORMERR = 1;
 const SERVFAIL = 2;
 const NXDOMAIN = 3;
 const REFUSED = 5;
+const BADVERS = { type: "OPT", name: ".", extendedRcode: 1 };
 
 let ends: (() => void)[] = [];
 afterEach(() => {
@@ -57,11 +58,21 @@ describe("the name servers", () => {
 
   it.each([
     ["refuse", "REFUSED", (query) => [answerTo(query, { flags: REFUSED })]],
+    [
+      "refuse with only a header",
+      "REFUSED",
+      (query) => [answerTo(query, { flags: REFUSED }).subarray(0, 12)],
+    ],
+    [
+      "only name other servers",
+      "REFERRAL",
+      (query) => [answerTo(query, { authorities: [{ type: "NS", name: ".", data: "a.root.test" }] })],
+    ],
     ["are silent", "TIMEOUT", () => []],
   ] as const satisfies readonly [string, string, Script][])(
     "that %s are a failure",
     async (_, reason, script) => {
-      const asked = resolve([await server(script)], { timeoutMs: 100, attempts: 1 });
+      const asked = resolve([await server(script)], { timeoutMs: 500, attempts: 1 });
       await expect(asked).rejects.toMatchObject({ code: "DISCOVERY_FAILED", context: { reason } });
     },
   );
@@ -158,12 +169,45 @@ describe("a name server", () => {
   it.each<[string, Script]>([
     ["answers NOTIMP", (query) => [answerTo(query, { flags: 4, questions: [] })]],
     ["answers SERVFAIL", (query) => [answerTo(query, { flags: SERVFAIL })]],
+    ["answers REFUSED", (query) => [answerTo(query, { flags: REFUSED })]],
+    ["answers BADVERS", (query) => [answerTo(query, { additionals: [BADVERS] })]],
     ["is silent", () => []],
   ])("that %s to EDNS is asked without", async (_, refusal) => {
     const old = await server((query) =>
       query.packet.additionals?.length ? refusal(query) : [addressesTo(query, ["10.0.0.1"])],
     );
-    expect(await resolve([old], { timeoutMs: 500 })).toEqual(found("10.0.0.1"));
+    expect(await resolve([old], { attempts: 1 })).toEqual(found("10.0.0.1"));
+  });
+
+  it("that has failed once is still asked with EDNS", async () => {
+    const shaky = await server((query) => [
+      shaky.queries.length === 1 ? answerTo(query, { flags: SERVFAIL }) : addressesTo(query, ["10.0.0.1"]),
+    ]);
+    const resolver = dnsResolver({ servers: [`127.0.0.1:${shaky.address.port}`] });
+    const query = { name: "a.test", type: "A", search: false, signal: new AbortController().signal } as const;
+    await resolver.resolve(query);
+    const before = shaky.queries.length;
+    await resolver.resolve(query);
+    expect(shaky.queries[before]!.packet.additionals).toMatchObject([{ type: "OPT" }]);
+  });
+
+  it("may answer in another case, and through aliases", async () => {
+    const answers = [
+      { type: "CNAME", name: "NODES.beam.TEST", data: "lb.test" },
+      { type: "A", name: "lb.test", data: "10.0.0.1" },
+    ] as const;
+    const questions = [{ type: "A", name: "NODES.beam.TEST" }] as const;
+    expect(await resolve([await server((query) => [answerTo(query, { questions, answers })])])).toEqual(
+      found("10.0.0.1"),
+    );
+  });
+
+  it("that truncates, and fails over TCP, gives a part", async () => {
+    const answers = [{ type: "A" as const, name: "nodes.beam.test", data: "10.0.0.1" }];
+    const small = await server((query) => [
+      answerTo(query, query.over === "udp" ? { flags: TRUNCATED, answers } : { flags: REFUSED }),
+    ]);
+    expect(await resolve([small])).toEqual({ ...found("10.0.0.1"), partial: true });
   });
 
   it("that truncates, and has no TCP, gives a part", async () => {
