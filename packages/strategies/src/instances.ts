@@ -9,7 +9,7 @@ import type { Endpoint, Strategy } from "./strategy.ts";
 export interface Instance {
   /** Undefined while it has no address. */
   readonly host: string | undefined;
-  /** The name of its node, if the platform knows it. */
+  /** The name of its node or its basename, if the platform knows it. */
   readonly node?: string | undefined;
   /** The port in its registration. */
   readonly port?: unknown;
@@ -47,35 +47,22 @@ const ROUND_TIMEOUT_MS = 60_000;
 export function instancesStrategy(
   options: InstancesOptions,
   wanted: string,
-  find: (signal: AbortSignal) => Promise<Instances>,
+  find: (signal: AbortSignal, logger: Logger) => Promise<Instances>,
 ): Strategy {
   if (options.nodeBasename !== undefined) nodeName(options.nodeBasename, "host");
   return pollingStrategy(({ self, logger }) => {
     const basename = options.nodeBasename ?? parseNodeName(self).name;
-    const warnIfEmpty = emptyWarner(logger, wanted);
     return {
       intervalMs: options.pollingInterval,
       timeoutMs: ROUND_TIMEOUT_MS,
+      wanted,
       async discover(signal) {
-        const { instances, partial } = await find(signal);
+        const { instances, partial } = await find(signal, logger);
         const found = nodesOf(instances, basename, options.usePort === true);
-        warnIfEmpty(found.nodes, instances.length);
-        return { ...found, ...(partial && { partial }) };
+        return { ...found, instances: instances.length, ...(partial && { partial }) };
       },
     };
   });
-}
-
-/** Returns a function that warns when a platform begins to have no node for `wanted`, which may be misspelled. */
-export function emptyWarner(
-  logger: Logger,
-  wanted: string,
-): (nodes: readonly string[], instances?: number) => void {
-  let wasEmpty = false;
-  return (nodes, instances) => {
-    if (nodes.length === 0 && !wasEmpty) logger.warn({ wanted, instances }, "no instance has an address");
-    wasEmpty = nodes.length === 0;
-  };
 }
 
 /** The nodes of instances; with `hasPorts` also where they listen. */
@@ -88,7 +75,8 @@ export function nodesOf(
   for (const instance of instances) {
     if (instance.host === undefined) continue;
     const host = canonicalAddress(instance.host);
-    const { node = `${basename}@${host}` } = instance;
+    const { node: name = basename } = instance;
+    const node = name.includes("@") ? name : `${name}@${host}`;
     if (isNodeName(node)) found.set(node, { host, port: accepted(port, instance.port) });
   }
   return { nodes: [...found.keys()], ...(hasPorts && { endpoints: Object.fromEntries(found) }) };

@@ -112,11 +112,6 @@ export const STRATEGIES_LOG = {
   "missing nodes kept": {
     meaning: "Nodes are missing in an answer. They are removed when the next answers confirm it.",
   },
-  "no instance has an address": {
-    meaning:
-      "A platform lists nothing for `wanted`, or only `instances` without an address of the wanted kind.",
-    cure: "Check the names in the options, health checks, and the rights of a token for Consul. Tasks of ECS need the network mode `awsvpc`.",
-  },
   "no node has a matching name": {
     meaning: "A host answers, and epmd there lists only the nodes in `nodes`. None matches the basename.",
     cure: "Correct the basename, or start the nodes with such a name.",
@@ -146,6 +141,11 @@ export const STRATEGIES_LOG = {
   "silent nodes removed": {
     meaning: "Nodes have sent no heartbeat for too long.",
   },
+  "source has no node": {
+    meaning:
+      "A source lists nothing for `wanted`, or only `instances` without an address of the wanted kind.",
+    cure: "Check the names in the options, health checks, and the rights of a token for Consul.",
+  },
   "strategy stop failed": {
     meaning: "A strategy threw an error when it was stopped.",
     cure: "Report it with the error.",
@@ -153,6 +153,10 @@ export const STRATEGIES_LOG = {
   "subscriber limit reached": {
     meaning: "Too many processes subscribe to cluster events.",
     cure: "Look for a process that subscribes in a loop, or raise the limit.",
+  },
+  "tasks without awsvpc skipped": {
+    meaning: "Tasks of ECS with the network mode `bridge` or `host` have no address of their own.",
+    cure: "Use the mode `awsvpc`, or the strategy `cloud-map` or `ec2`.",
   },
   "watch forbidden": {
     meaning: "The service account may not watch. The strategy polls instead.",

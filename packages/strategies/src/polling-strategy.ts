@@ -11,6 +11,8 @@ export interface PollAnswer {
   readonly endpoints?: Endpoints;
   /** Milliseconds until the next round instead of the interval. */
   readonly nextMs?: number;
+  /** How many machines or tasks the source lists, for the warning when none has a node. */
+  readonly instances?: number;
 }
 
 /** Options of {@link startPolling}. */
@@ -19,6 +21,8 @@ export interface PollOptions {
   readonly intervalMs: number;
   /** A round that takes longer is aborted and counts as failed. @default 15000 */
   readonly timeoutMs?: number;
+  /** What is asked for. With it there is a warning when answers begin to be empty, because it may be misspelled. */
+  readonly wanted?: string | undefined;
   /** Finds the nodes. A rejection is reported as a failure. */
   discover(signal: AbortSignal): Promise<PollAnswer>;
   /** A number in [0, 1). @default Math.random */
@@ -65,6 +69,7 @@ class PollLoop implements Polling {
   readonly #random: () => number;
   readonly #onAbort = (): void => void this.stop();
   #failures = 0;
+  #wasEmpty = false;
   #timer: Timer | undefined;
   #round: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   /** Whether `refresh` was called during the current round. */
@@ -114,7 +119,7 @@ class PollLoop implements Polling {
   }
 
   async #run(abort: AbortController): Promise<void> {
-    const { intervalMs, timeoutMs = DEFAULT_TIMEOUT_MS, discover } = this.#options;
+    const { intervalMs, timeoutMs = DEFAULT_TIMEOUT_MS, wanted, discover } = this.#options;
     const deadline = this.#context.clock.after(timeoutMs, () => {
       const message = `The source did not answer within ${timeoutMs} ms. Check that it runs and is reachable.`;
       abort.abort(strategiesError("DISCOVERY_FAILED", message, { context: { timeoutMs } }));
@@ -123,7 +128,10 @@ class PollLoop implements Polling {
     try {
       // `async` turns a throw into a rejection
       const answer = (async () => discover(abort.signal))();
-      const { nextMs, ...found } = await untilAborted(answer, abort.signal);
+      const { nextMs, instances, ...found } = await untilAborted(answer, abort.signal);
+      const isEmpty = wanted !== undefined && found.nodes.length === 0;
+      if (isEmpty && !this.#wasEmpty) this.#context.logger.warn({ wanted, instances }, "source has no node");
+      this.#wasEmpty = isEmpty;
       this.#failures = 0;
       delay = nextMs ?? intervalMs * (0.9 + 0.2 * this.#random());
       if (!this.#stopped) this.#context.report({ ok: true, ...found });

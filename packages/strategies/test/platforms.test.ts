@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { loadStrategy } from "@isthmus/strategies";
 import { cloudMap } from "@isthmus/strategies/cloud-map";
 import { consul } from "@isthmus/strategies/consul";
@@ -82,11 +83,15 @@ describe("ecs", () => {
       .toEqual(["app@10.0.0.2", "app@10.0.0.3"]);
   });
 
-  it("warns of tasks without an address of their own", async () => {
-    const { url } = await api([{ ...task(1), containers: [] }]);
-    const run = runStrategy(ecs({ cluster: "live", service: ["shop"], region: "eu-west-1", endpoint: url }));
-    await expect.poll(run.nodes).toEqual([]);
-    expect(run.logger.lines).toMatchObject([{ level: "warn", fields: { wanted: "shop", instances: 1 } }]);
+  it("warns once of tasks without an address of their own, also among others", async () => {
+    const { url } = await api([{ ...task(1), containers: [] }, task(2)]);
+    const where = { cluster: "live", service: ["shop"], region: "eu-west-1", endpoint: url };
+    const run = runStrategy(ecs({ ...where, pollingInterval: 100 }));
+    await expect.poll(() => run.reports.length).toBeGreaterThan(1);
+    expect(run.nodes()).toEqual(["me@10.0.0.2"]);
+    expect(run.logger.lines).toMatchObject([
+      { message: "tasks without awsvpc skipped", fields: { tasks: 1 } },
+    ]);
   });
 
   it.each([
@@ -202,17 +207,54 @@ describe("nomad", () => {
       { url: "/v1/service/shop?namespace=orders", headers: { authorization: "Bearer identity" } },
     ]);
   });
+});
 
-  it("waits as long as the service asks", async () => {
-    const { url, requests } = await jsonService(() => new Reply("Too many", 429, { "retry-after": "90" }));
+describe("Retry-After", () => {
+  const aws = { region: "eu-west-1", service: "shop" };
+  const SOURCES: Record<string, (url: string) => object> = {
+    "cloud-map": (endpoint) => ({ ...aws, endpoint, namespace: "a" }),
+    consul: (base_url) => ({ base_url, service: "shop" }),
+    custom: (url) => ({ url }),
+    digitalocean: (base_url) => ({ base_url, token: "t" }),
+    ec2: (endpoint) => ({ endpoint, region: "eu-west-1", tag_name: "a", tag_value: "b" }),
+    ecs: (endpoint) => ({ ...aws, endpoint, cluster: "a" }),
+    etcd: (endpoints) => ({ endpoints, prefix: "/a", announce: false }),
+    gce: (endpoint) => ({ endpoint, metadata_endpoint: endpoint, labels: { a: "b" } }),
+    kubernetes: (master) => ({ master, selector: "a=b", namespace: "a", node_basename: "a" }),
+    nomad: (base_url) => ({ base_url, service: "shop" }),
+    rancher: (base_url) => ({ base_url, node_basename: "a" }),
+  };
+  const later = () => new Date(Date.now() + 600_000).toUTCString();
+  const asctime = () => later().replace(/(\w+), (\d+) (\w+) (\d+) (\S+) GMT/, "$1 $3 $2 $5 $4");
+
+  async function obeys(name: string, answer: (asked: Asked) => unknown): Promise<void> {
+    const { url, requests } = await jsonService(answer);
     const clock = new FakeClock();
-    const run = runStrategy(nomad({ service: "shop", baseUrl: url }), { clock });
-    await expect.poll(() => run.failure()?.message).toMatch(/429: Too many/);
-    clock.advance(89_000);
-    expect(clock.pending).toBe(1);
-    clock.advance(1000);
-    await expect.poll(() => requests).toHaveLength(2);
+    const run = runStrategy((await loadStrategy(name)).from({ ...SOURCES[name]!(url) }), { clock });
+    await expect.poll(run.failure, { interval: 5 }).toBeDefined();
+    const before = requests.length;
+    run.strategy.refresh!();
+    clock.advance(500_000);
+    await sleep(30);
+    expect(requests).toHaveLength(before);
+    clock.advance(100_000);
+    await expect.poll(() => requests.length, { interval: 5 }).toBeGreaterThan(before);
+  }
+
+  it.each(Object.keys(SOURCES))("is obeyed by %s, in seconds and as a date", async (name) => {
+    await obeys(name, () => new Reply("Too many", 429, { "retry-after": "600" }));
+    await obeys(name, () => new Reply("Busy", 503, { "retry-after": later() }));
   });
+
+  it("is in GMT, also as a date without a zone", async () => {
+    vi.stubEnv("TZ", "Asia/Tokyo");
+    await obeys("nomad", () => new Reply("Busy", 503, { "retry-after": asctime() }));
+  });
+
+  it("is obeyed by kubernetes where only Endpoints may be listed", () =>
+    obeys("kubernetes", ({ url }) =>
+      url.includes("endpointslices") ? new Reply({}, 403) : new Reply({}, 429, { "retry-after": "600" }),
+    ));
 });
 
 it("consul has the ports of its instances", async () => {
@@ -223,6 +265,8 @@ it("consul has the ports of its instances", async () => {
 
 it.each<[string, (url: string) => object, unknown]>([
   ["consul", (base_url) => ({ base_url, service: "shpo" }), []],
+  ["rancher", (base_url) => ({ base_url, node_basename: "a", service: "shpo" }), { containers: [] }],
+  ["custom", (url) => ({ url, path: "nodes.*.shpo" }), { nodes: [{ shop: "a@h" }] }],
   ["digitalocean", (base_url) => ({ base_url, token: "t", tag_name: "shpo" }), { droplets: [] }],
   [
     "ec2",
@@ -240,6 +284,11 @@ it.each<[string, (url: string) => object, unknown]>([
 
 describe("custom", () => {
   const paths = { path: "*", namePath: "name", addressPath: "at.ip", portPath: "at.port" };
+
+  it("writes IPv6 addresses as node names have them", async () => {
+    const run = runStrategy(custom({ discover: () => ["FD00:0:0::0001"], nodeBasename: "shop" }));
+    await expect.poll(run.nodes).toEqual(["shop@fd00::1"]);
+  });
 
   it.each([
     [[{ name: "a@h", at: { ip: "10.0.0.1", port: "http" } }], /invalid address or port/],

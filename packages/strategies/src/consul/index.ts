@@ -14,13 +14,12 @@ import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { usePort } from "../instances.ts";
 import { isObject } from "../json.ts";
-import { MergedNodes } from "../merged-nodes.ts";
 import { type OptionsInput, type OptionsOf, readOptions } from "../options.ts";
-import type { Polling } from "../polling-strategy.ts";
+import { type Registration, registryStrategy } from "../registration.ts";
 import { about, flag, list, milliseconds, parsed, pollingInterval, port, text } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
 import { watchMultisite } from "./multisite.ts";
-import { type Registration, type RegistrationOptions, register } from "./registration.ts";
+import { serviceEntry } from "./registration.ts";
 import { access, type ListUsing, listUsing, readSources, SOURCE_OPTIONS } from "./sources.ts";
 import { watchLookup } from "./watch.ts";
 
@@ -66,34 +65,18 @@ export const consul = defineStrategy({
   create(options): Strategy {
     const { listUsing: entries, pollingInterval: intervalMs, waitTime: waitMs, emptyIsValid } = options;
     const { lookups, multisites } = readSources(entries, options);
-    const registration = registrationOptions(options);
     const watch = { intervalMs, waitMs, emptyIsValid, usePort: options.usePort };
-    let running: Polling[] = [];
-    let registered: Registration | undefined;
-    return {
-      start(context) {
-        const merged = new MergedNodes(context);
-        if (registration !== undefined && context.passive !== true) {
-          registered = register(merged.add([]).context, registration);
-        }
-        running = [
-          ...lookups.map((lookup) => watchLookup(merged.add().context, lookup, watch)),
-          ...multisites.map((multisite) => watchMultisite(merged, multisite, watch)),
-          ...(registered === undefined ? [] : [registered]),
-        ];
-      },
-      refresh() {
-        for (const one of running) one.refresh();
-      },
-      drain: () => registered?.drain(),
-      async stop() {
-        await Promise.all(running.splice(0).map((one) => one.stop()));
-      },
-    };
+    return registryStrategy(
+      (merged) => [
+        ...lookups.map((lookup) => watchLookup(merged.add().context, lookup, watch)),
+        ...multisites.map((multisite) => watchMultisite(merged, multisite, watch)),
+      ],
+      registrationOf(options),
+    );
   },
 });
 
-function registrationOptions(options: OptionsOf<typeof OPTIONS>): RegistrationOptions | undefined {
+function registrationOf(options: OptionsOf<typeof OPTIONS>): Registration | undefined {
   const { register: given, service } = options;
   if (given === false) return undefined;
   const name = typeof service === "object" && "name" in service ? service.name : service;
@@ -102,7 +85,7 @@ function registrationOptions(options: OptionsOf<typeof OPTIONS>): RegistrationOp
   }
   const own = given === true ? {} : given;
   const { ttl, ...rest } = readOptions("consul (register)", REGISTER_OPTIONS, own);
-  return { access: access(options), service: name, ...rest, ttlMs: ttl };
+  return serviceEntry({ access: access(options), service: name, ...rest, ttlMs: ttl });
 }
 
 function readRegister(value: unknown): boolean | ConsulRegisterOptions | undefined {

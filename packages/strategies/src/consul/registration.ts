@@ -1,8 +1,7 @@
-import { type Polling, startPolling } from "../polling-strategy.ts";
-import type { StrategyContext } from "../strategy.ts";
+import type { Registration } from "../registration.ts";
 import { askConsul, type ConsulAccess } from "./consul-api.ts";
 
-/** Options of {@link register}. */
+/** Options of {@link serviceEntry}. */
 export interface RegistrationOptions {
   readonly access: ConsulAccess;
   /** Name of the service. */
@@ -16,58 +15,35 @@ export interface RegistrationOptions {
   readonly ttlMs: number;
 }
 
-/** The registration of our node, which is renewed until it is stopped. */
-export interface Registration extends Polling {
-  /** Deregisters now. */
-  drain(): void;
-}
-
 /** The shortest time that Consul allows. */
 const DEREGISTER_AFTER = "1m";
-const DEREGISTER_MS = 2000;
 
-/**
- * Registers our node with the agent, renews its check three times in each TTL, registers it again when the agent has lost
- * it, and deregisters it at the end.
- */
-export function register(context: StrategyContext, options: RegistrationOptions): Registration {
-  const { access, service, ttlMs, tags, port } = options;
-  const id = `${service}-${context.self}`;
-  const body = {
-    ID: id,
-    Name: service,
-    Address: options.address ?? context.self.slice(context.self.indexOf("@") + 1),
-    Port: port,
-    Tags: tags,
-    Meta: { node: context.self },
-    Check: { TTL: `${ttlMs}ms`, Status: "passing", DeregisterCriticalServiceAfter: DEREGISTER_AFTER },
-  };
-  const put = (path: string, more: object): ReturnType<typeof askConsul> =>
+/** Our node as an instance of a service at the agent, with a check that it renews. */
+export function serviceEntry({
+  access,
+  service,
+  address,
+  ttlMs,
+  tags,
+  port,
+}: RegistrationOptions): Registration {
+  const put = (path: string, more: object) =>
     askConsul(access, { path: `/agent/${path}`, method: "PUT", ...more });
   // an unknown check or service: 500 up to Consul 1.10, 404 since
   const accept = [404, 500];
-  const polling = startPolling(context, {
-    intervalMs: Math.ceil(ttlMs / 3),
-    timeoutMs: Math.max(2000, ttlMs),
-    async discover(signal) {
+  return {
+    ttlMs,
+    async renew(self, signal) {
+      const id = `${service}-${self}`;
       const { status } = await put(`check/pass/${encodeURIComponent(`service:${id}`)}`, { accept, signal });
+      const body = {
+        ...{ ID: id, Name: service, Port: port, Tags: tags, Meta: { node: self } },
+        Address: address ?? self.slice(self.indexOf("@") + 1),
+        Check: { TTL: `${ttlMs}ms`, Status: "passing", DeregisterCriticalServiceAfter: DEREGISTER_AFTER },
+      };
       if (accept.includes(status)) await put("service/register", { body, signal });
-      return { nodes: [] };
     },
-  });
-  const leave = async (): Promise<void> => {
-    await polling.stop();
-    try {
-      await put(`service/deregister/${encodeURIComponent(id)}`, { accept, timeoutMs: DEREGISTER_MS });
-    } catch (err) {
-      // Consul removes the registration after its TTL
-      context.logger.warn({ err, service: id }, "deregistration failed");
-    }
+    withdraw: (self, signal) =>
+      put(`service/deregister/${encodeURIComponent(`${service}-${self}`)}`, { accept, signal }),
   };
-  let left: Promise<void> | undefined;
-  const stop = (): Promise<void> => {
-    left ??= leave();
-    return left;
-  };
-  return { refresh: () => polling.refresh(), drain: () => void stop(), stop };
 }

@@ -1,5 +1,4 @@
 import { strategiesError } from "../errors.ts";
-import { emptyWarner } from "../instances.ts";
 import { type PollAnswer, type Polling, startPolling } from "../polling-strategy.ts";
 import type { StrategyContext } from "../strategy.ts";
 import { type ConsulLookup, type LookupAnswer, longestQueryMs, lookUp } from "./lookup.ts";
@@ -21,11 +20,11 @@ const REST_MS = 200;
 /** Repeats one lookup, with blocking queries if possible, and reports its nodes to `context`. */
 export function watchLookup(context: StrategyContext, lookup: ConsulLookup, options: WatchOptions): Polling {
   const { intervalMs, waitMs, emptyIsValid, usePort } = options;
-  const { logger, clock, compat } = context;
+  const { clock, compat } = context;
   const basename = context.self.slice(0, context.self.indexOf("@"));
   let index: string | undefined;
   let known = 0;
-  const warnIfEmpty = emptyWarner(logger, "name" in lookup.service ? lookup.service.name : lookup.service.id);
+  const wanted = "name" in lookup.service ? lookup.service.name : lookup.service.id;
   /** Interrupts a blocking query. */
   let hurry = new AbortController();
 
@@ -52,15 +51,14 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
     const { nodes } = found;
     const wentBack = from !== undefined && next !== undefined && BigInt(next) < BigInt(from);
     if (waitMs > 0 && !wentBack) index = next;
-    if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup);
-    warnIfEmpty(nodes);
+    if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup.using, wanted);
     known = nodes.length;
     const waits = next !== undefined && (from !== next || clock.now() - startedAt >= waitMs / 2);
     return waitMs > 0 && waits ? { ...found, nextMs: REST_MS } : found;
   };
 
   const timeoutMs = longestQueryMs(waitMs) + 15_000;
-  const polling = startPolling(context, { intervalMs, timeoutMs, discover });
+  const polling = startPolling(context, { intervalMs, timeoutMs, wanted, discover });
   return {
     refresh() {
       index = undefined;
@@ -72,8 +70,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
 }
 
 /** Consul also answers without instances when a right is missing, or after the loss of its state. */
-function emptied({ using, service }: ConsulLookup): Error {
-  const which = "name" in service ? service.name : service.id;
+function emptied(using: string, which: string): Error {
   const message =
     `Consul (${using}) has no instance of ${which} any more. ` +
     "Check that the token has service:read and node:read, or set empty_is_valid if there may be none.";

@@ -1,8 +1,8 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid, strategiesError } from "../errors.ts";
+import { optionInvalid } from "../errors.ts";
 import { httpRequest, requireSuccess } from "../http/http-client.ts";
-import { eachPage } from "../http/pages.ts";
+import { eachPage, nextPage } from "../http/pages.ts";
 import { BASENAME, basenames } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
 import { type PollAnswer, pollingStrategy } from "../polling-strategy.ts";
@@ -155,11 +155,7 @@ async function pagesOf(
     const answer = await httpRequest(request);
     requireSuccess(request, answer);
     pages.push(answer.body);
-    const link = /<([^<>]*)>[^,<]*;\s*rel="?next\b/i.exec(String(answer.headers["link"]))?.[1];
-    if (link === undefined) return undefined;
-    if (URL.canParse(link, url) && new URL(link, url).origin === origin) return new URL(link, url).href;
-    const message = `The next page of ${origin} is on another server, which must not get the headers. Correct url.`;
-    throw strategiesError("HTTP_BODY_INVALID", message);
+    return nextPage(url, /<([^<>]*)>[^,<]*;\s*rel="?next\b/i.exec(String(answer.headers["link"]))?.[1]);
   });
   return pages;
 }
@@ -176,12 +172,11 @@ function fromModule(path: string, given: Options): Strategy {
   });
 }
 
-function poller({ pollingInterval: intervalMs, timeout }: Options, readNames: ReadNames): Strategy {
-  return pollingStrategy({
-    intervalMs,
-    timeoutMs: timeout,
-    discover: readNames,
-  });
+function poller(
+  { pollingInterval: intervalMs, timeout: timeoutMs, path }: Options,
+  discover: ReadNames,
+): Strategy {
+  return pollingStrategy({ intervalMs, timeoutMs, wanted: path, discover });
 }
 
 function invalid(name: string, message: string): Error {

@@ -2,6 +2,7 @@ import { isNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { strategiesError } from "../errors.ts";
 import type { JsonObject } from "../json.ts";
+import { canonicalAddress } from "../node-names.ts";
 import type { PollAnswer } from "../polling-strategy.ts";
 import { accepted, port } from "../schemas.ts";
 import type { Endpoint } from "../strategy.ts";
@@ -110,7 +111,7 @@ export function checkNames(value: unknown, source: string, basename?: string): s
   const names = new Set<string>();
   for (const one of value as readonly unknown[]) {
     const isHost = basename !== undefined && typeof one === "string" && !one.includes("@");
-    const name = isHost ? `${basename}@${one}` : one;
+    const name = isHost ? `${basename}@${canonicalAddress(one)}` : one;
     if (typeof name !== "string" || !isNodeName(name)) {
       const shown =
         typeof one === "string" ? JSON.stringify(one.slice(0, 100)) : `a value of type ${typeof one}`;

@@ -1,5 +1,6 @@
 import { strategiesError } from "../errors.ts";
-import { httpJson } from "../http/http-client.ts";
+import { httpJson, urlAt } from "../http/http-client.ts";
+import { eachPage, nextPage } from "../http/pages.ts";
 import { asObject, asObjects, asText } from "../json.ts";
 import { canonicalAddress } from "../node-names.ts";
 
@@ -25,8 +26,6 @@ export interface Droplet {
 
 /** Droplets of a page; the API allows no more. */
 const PER_PAGE = 200;
-/** Pages of one round, so that links in a circle end. */
-const MAX_PAGES = 100;
 
 /**
  * Lists all running droplets, those with a GPU too, which the API leaves out unless they are asked for.
@@ -52,14 +51,9 @@ async function addDroplets(
   signal: AbortSignal,
 ): Promise<void> {
   const { baseUrl, token, tagName, timeoutMs } = options;
-  const first = new URL(`${baseUrl.replace(/\/+$/, "")}/v2/droplets`);
-  first.searchParams.set("per_page", String(PER_PAGE));
-  for (const [key, value] of Object.entries(query))
-    if (value !== undefined) first.searchParams.set(key, value);
+  const first = urlAt(baseUrl, "/v2/droplets", { per_page: String(PER_PAGE), ...query }).href;
   const headers = { authorization: `Bearer ${token}` };
-  let url: URL | undefined = first;
-  for (let page = 0; url !== undefined; page++) {
-    if (page === MAX_PAGES) throw invalid(`it has more than ${MAX_PAGES} pages`);
+  await eachPage("DigitalOcean", async (url = first) => {
     const { droplets: found, links } = asObject(await httpJson({ url, headers, timeoutMs, signal }));
     if (!Array.isArray(found)) throw invalid("it has no droplets");
     for (const droplet of found.map(asObject)) {
@@ -73,11 +67,8 @@ async function addDroplets(
       const address = asText(all.find(({ type }) => type === options.network)?.["ip_address"]);
       droplets.set(id, { name: own, address: address && canonicalAddress(address) });
     }
-    const next = asText(asObject(asObject(links)["pages"])["next"]);
-    url = next === undefined ? undefined : URL.canParse(next, first.href) ? new URL(next, first) : first;
-    if (url !== undefined && (url === first || url.origin !== first.origin))
-      throw invalid("its next page is on another server, which must not get the token");
-  }
+    return nextPage(url, asText(asObject(asObject(links)["pages"])["next"]));
+  });
 }
 
 function invalid(what: string): Error {

@@ -1,7 +1,6 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
-import { emptyWarner } from "../instances.ts";
 import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
@@ -61,11 +60,11 @@ export const digitalocean = defineStrategy({
     if (nodeBasename !== undefined) nodeName(nodeBasename, "127.0.0.1");
     return pollingStrategy(({ compat, logger }) => {
       const { healthCheck } = options;
-      const warnIfEmpty = emptyWarner(logger, tagName ?? name ?? "all droplets");
       const checks = healthCheck && new HealthChecks({ ...healthCheck, ...(compat && { failures: 1 }) });
       return {
         intervalMs,
         timeoutMs: ROUND_TIMEOUT_MS,
+        wanted: tagName ?? name ?? "all droplets",
         async discover(signal) {
           const running = await listDroplets({ ...options, timeoutMs }, signal);
           const droplets = (await checks?.healthy(running, signal)) ?? running;
@@ -74,8 +73,7 @@ export const digitalocean = defineStrategy({
             logger.debug({ droplet }, "droplet without address skipped");
             return [];
           });
-          warnIfEmpty(nodes, running.length);
-          return { nodes: [...new Set(nodes)] };
+          return { nodes: [...new Set(nodes)], instances: running.length };
         },
       };
     });

@@ -12,7 +12,6 @@ import { isNodeName, type Logger } from "@isthmus/wire";
 import * as v from "valibot";
 import { AWS_OPTIONS } from "../aws/json-api.ts";
 import { defineStrategy } from "../define-strategy.ts";
-import { emptyWarner } from "../instances.ts";
 import { isObject } from "../json.ts";
 import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
@@ -75,17 +74,13 @@ export const ec2 = defineStrategy({
       options.metadataEndpoint ?? (fromEnvironment || "http://169.254.169.254"),
     );
     const discovery = new Ec2Discovery(options, metadata, (region) => ec2Api(region, endpoint));
-    const polling = pollingStrategy(({ logger }) => {
-      const warnIfEmpty = emptyWarner(logger, `the tag ${options.tagName}`);
-      return {
-        intervalMs,
-        async discover(signal) {
-          const nodes = validNames(ipToNodename(await discovery.addresses(signal), nodeBasename), logger);
-          warnIfEmpty(nodes);
-          return { nodes };
-        },
-      };
-    });
+    const polling = pollingStrategy(({ logger }) => ({
+      intervalMs,
+      wanted: `the tag ${options.tagName}`,
+      discover: async (signal) => ({
+        nodes: validNames(ipToNodename(await discovery.addresses(signal), nodeBasename), logger),
+      }),
+    }));
     return {
       ...polling,
       async stop() {

@@ -1,32 +1,19 @@
 import * as v from "valibot";
-import { AWS_OPTIONS } from "../aws/json-api.ts";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
 import { instancesStrategy } from "../instances.ts";
 import { asObjects, asText, type JsonObject } from "../json.ts";
 import { ownBasename } from "../node-names.ts";
 import type { OptionsInput } from "../options.ts";
-import { about, httpUrl, list, oneOf, pollingInterval, text } from "../schemas.ts";
-import { runningTasks } from "./tasks.ts";
+import { about, oneOf, pollingInterval } from "../schemas.ts";
+import { runningTasks, TASK_OPTIONS } from "./tasks.ts";
 
 const OPTIONS = {
-  cluster: about("Name or ARN of the cluster. Default: that of the own task.", v.optional(text), {
-    aliases: ["ecs_clustername"],
-  }),
-  service: about(
-    "The name of a service, or a list. `*` is a wildcard, for which all tasks of the cluster are listed. Default: that of the own task.",
-    v.optional(list(text)),
-    { aliases: ["service_name", "ecs_servicename"] },
-  ),
+  ...TASK_OPTIONS,
   nodeBasename: { ...ownBasename, aliases: ["app_prefix"] },
   host: about(
     "The host in names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
     v.optional(oneOf(["ipv4", "ipv6", "hostname"]), "ipv4"),
-  ),
-  ...AWS_OPTIONS,
-  metadataEndpoint: about(
-    "Where the own task is described. Default: `ECS_CONTAINER_METADATA_URI_V4`.",
-    v.optional(httpUrl()),
   ),
   // all nodes of an account share its requests
   pollingInterval: pollingInterval(10_000),
@@ -43,9 +30,19 @@ export const ecs = defineStrategy({
     if (options.service?.length === 0)
       throw optionInvalid("ecs", "service", "service of ecs is empty. Name a service.");
     const tasks = runningTasks(options);
-    return instancesStrategy(options, options.service?.join(", ") ?? "the own service", async (signal) => ({
-      instances: (await tasks(signal)).map((task) => ({ host: hostsOf(task)[options.host] })),
-    }));
+    let hasWarned = false;
+    return instancesStrategy(
+      options,
+      options.service?.join(", ") ?? "the own service",
+      async (signal, logger) => {
+        const all = (await tasks(signal)).map(hostsOf);
+        const skipped = all.filter(({ ipv4, ipv6 }) => !ipv4 && !ipv6).length;
+        const hint = "With the network mode bridge or host, use the strategy cloud-map or ec2.";
+        if (skipped > 0 && !hasWarned) logger.warn({ tasks: skipped, hint }, "tasks without awsvpc skipped");
+        hasWarned = skipped > 0;
+        return { instances: all.map((hosts) => ({ host: hosts[options.host] })) };
+      },
+    );
   },
 });
 

@@ -1,18 +1,30 @@
-import { type AwsCall, awsApi } from "../aws/json-api.ts";
+import * as v from "valibot";
+import { AWS_OPTIONS, awsApi } from "../aws/json-api.ts";
 import { strategiesError } from "../errors.ts";
 import { httpJson, urlAt } from "../http/http-client.ts";
 import { eachPage, notFrom } from "../http/pages.ts";
 import { asObject, asObjects, asText, type JsonObject } from "../json.ts";
 import { matchesAny } from "../node-names.ts";
+import type { OptionsOf } from "../options.ts";
+import { about, httpUrl, list, text } from "../schemas.ts";
 
-/** Which tasks to find. What is undefined is that of our own task. */
-export interface TaskSearch {
-  readonly cluster: string | undefined;
-  readonly service: readonly string[] | undefined;
-  readonly region: string | undefined;
-  readonly endpoint: string | undefined;
-  readonly metadataEndpoint: string | undefined;
-}
+/** Which tasks to find. */
+export const TASK_OPTIONS = {
+  cluster: about("Name or ARN of the cluster. Default: that of the own task.", v.optional(text), {
+    aliases: ["ecs_clustername"],
+  }),
+  service: about(
+    "The name of a service, or a list. `*` is a wildcard, for which all tasks of the cluster are listed. Default: that of the own task.",
+    v.optional(list(text)),
+    { aliases: ["service_name", "ecs_servicename"] },
+  ),
+  ...AWS_OPTIONS,
+  metadataEndpoint: about(
+    "Where the own task is described. Default: `ECS_CONTAINER_METADATA_URI_V4`.",
+    v.optional(httpUrl()),
+  ),
+};
+type TaskSearch = OptionsOf<typeof TASK_OPTIONS>;
 
 const ECS = { strategy: "ecs", name: "ecs", host: "ecs", target: "AmazonEC2ContainerServiceV20141113" };
 /** Tasks that one request can describe. */
@@ -31,11 +43,8 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
     const listed = new Set<unknown>();
     for (const serviceName of hasPattern ? [undefined] : services)
       await eachPage("ECS", async (nextToken) => {
-        const page = await call(
-          "ListTasks",
-          { cluster, serviceName, desiredStatus: "RUNNING", nextToken },
-          signal,
-        );
+        const question = { cluster, serviceName, desiredStatus: "RUNNING", nextToken };
+        const page = await call("ListTasks", question, signal);
         if (!Array.isArray(page["taskArns"])) throw notFrom("ECS", "endpoint");
         for (const arn of page["taskArns"]) listed.add(arn);
         return asText(page["nextToken"]);
@@ -53,24 +62,18 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
 }
 
 /** Completes a search by what our own task is. */
-async function locate(
-  search: TaskSearch,
-  signal: AbortSignal,
-): Promise<{ call: AwsCall; cluster: string; services: readonly string[] }> {
-  const { cluster, service: services, endpoint } = search;
+async function locate(search: TaskSearch, signal: AbortSignal) {
+  const { cluster, service: services, region, endpoint } = search;
+  const open = (arn: string) => awsApi(ECS, { region: region ?? arn.split(":")[3], endpoint });
   if (cluster !== undefined && services !== undefined)
-    return {
-      call: await awsApi(ECS, { region: search.region ?? regionOf(cluster), endpoint }),
-      cluster,
-      services,
-    };
+    return { call: await open(cluster), cluster, services };
   const metadata = search.metadataEndpoint ?? process.env["ECS_CONTAINER_METADATA_URI_V4"];
   if (!metadata) throw failed("This is no task of ECS: ECS_CONTAINER_METADATA_URI_V4 is not set.");
   const own = asObject(await httpJson({ url: urlAt(metadata, "/task"), timeoutMs: 2000, signal }));
   const [arn, ownCluster] = [asText(own["TaskARN"]), asText(own["Cluster"])];
   if (arn === undefined || ownCluster === undefined)
     throw notFrom("the task metadata of ECS", "metadata_endpoint");
-  const call = await awsApi(ECS, { region: search.region ?? regionOf(arn), endpoint });
+  const call = await open(arn);
   if (services !== undefined) return { call, cluster: ownCluster, services };
   // not every platform has the service in the metadata
   const { tasks } = await call("DescribeTasks", { cluster: ownCluster, tasks: [arn] }, signal);
@@ -81,10 +84,6 @@ async function locate(
 
 function serviceOf({ group }: JsonObject): string | undefined {
   return /^service:(.+)/.exec(String(group))?.[1];
-}
-
-function regionOf(arn: string): string | undefined {
-  return arn.split(":")[3];
 }
 
 function failed(what: string): Error {

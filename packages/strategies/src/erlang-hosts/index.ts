@@ -41,6 +41,7 @@ export const erlangHosts = defineStrategy({
       );
       return {
         intervalMs,
+        wanted: names?.join(", "),
         // longer than the deadlines of all hosts together
         timeoutMs: hostTimeout * Math.ceil(MAX_HOSTS / PARALLEL_HOSTS) + 15_000,
         async discover(signal) {

@@ -212,12 +212,19 @@ export function urlAt(
   return url;
 }
 
+/** Whether a service has refused the request itself, as each of its servers would. */
+export function isRefusal(error: unknown): boolean {
+  return isIsthmusError(error) && [400, 401, 403].includes(Number(error.context["status"]));
+}
+
 const LONGEST_RETRY_AFTER_MS = 3_600_000;
 
 /** How long a service wants no request after `error`, by its `Retry-After`: seconds, or a date. Milliseconds. */
 export function retryAfterMs(error: unknown): number {
   const given = isIsthmusError(error) ? String(error.context["retryAfter"] ?? "") : "";
-  const ms = /^\d+(\.\d+)?$/.test(given) ? Number(given) * 1000 : Date.parse(given) - Date.now();
+  // every date of HTTP is in GMT, also in the old form that does not say so
+  const until = Date.parse(given.replace(/(?<=:\d\d \d{4})$/, " GMT"));
+  const ms = /^\d+(\.\d+)?$/.test(given) ? Number(given) * 1000 : until - Date.now();
   return Number.isNaN(ms) ? 0 : Math.min(Math.max(0, ms), LONGEST_RETRY_AFTER_MS);
 }
 

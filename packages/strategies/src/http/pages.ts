@@ -21,6 +21,15 @@ export async function eachPage(
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
+/** The URL of the page that the one at `url` links to. @throws IsthmusError `HTTP_BODY_INVALID` when it is on another server */
+export function nextPage(url: string, link: string | undefined): string | undefined {
+  if (link === undefined) return undefined;
+  const { origin } = new URL(url);
+  if (URL.canParse(link, url) && new URL(link, url).origin === origin) return new URL(link, url).href;
+  const message = `The next page of ${origin} is on another server, which must not get the credentials. Correct the URL.`;
+  throw strategiesError("HTTP_BODY_INVALID", message);
+}
+
 /** The error for JSON that is not what a service documents. @param option the one with its address */
 export function notFrom(service: string, option: string): Error {
   const message = `The answer is not that of ${service}. Check ${option}: another service may answer there.`;

@@ -134,9 +134,9 @@ export class Follower {
       const listed = await list(api, { ...selection, lookup }, { cached, signal }, this.#read);
       if (lookup === "endpoints") this.#context.logger.info({ err: error }, "endpoint slices not readable");
       return listed;
-    } catch {
+    } catch (other) {
       this.#lookup = before;
-      throw error;
+      throw retryAfterMs(other) > 0 ? other : error;
     }
   }
 

@@ -74,9 +74,12 @@ function parse(line: string): unknown {
 }
 
 /** Converts the Status object of an ERROR event. */
-function failure({ code, message }: JsonObject): Error {
+function failure({ code, message, details }: JsonObject): Error {
   const why = asText(message)?.slice(0, 500) ?? "without a reason";
   return strategiesError("DISCOVERY_FAILED", `The Kubernetes API ended the watch: ${why}.`, {
-    context: { status: typeof code === "number" ? code : 500 },
+    context: {
+      status: typeof code === "number" ? code : 500,
+      retryAfter: asObject(details)["retryAfterSeconds"],
+    },
   });
 }

@@ -30,6 +30,7 @@ export const localEpmd = defineStrategy({
       const nodesHost = host ?? parseNodeName(self).host;
       return {
         intervalMs,
+        wanted: names?.join(", "),
         // the error of the epmd client says more, so it comes first
         timeoutMs: timeoutMs + 1000,
         discover: async (signal) => ({

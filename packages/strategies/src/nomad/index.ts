@@ -34,7 +34,7 @@ const OPTIONS = {
 /** Options of {@link nomad}. */
 export type NomadOptions = OptionsInput<typeof OPTIONS>;
 
-/** The tag of an instance that has the name of its node. */
+/** The tag of an instance that has the name of its node, or its basename. */
 const NODE_TAG = "node=";
 
 /** Nodes on the instances of a service in HashiCorp Nomad. */

@@ -35,6 +35,7 @@ export const rancher = defineStrategy({
     const url = `${baseUrl.replace(/\/+$/, "")}/${service.replace(/^\/+/, "")}`;
     return pollingStrategy(({ compat, logger }) => ({
       intervalMs,
+      wanted: compat ? undefined : service,
       async discover(signal) {
         try {
           const hosts = containerHosts(await httpJson({ url, timeoutMs, signal }), url);

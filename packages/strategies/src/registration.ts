@@ -1,0 +1,57 @@
+import { MergedNodes } from "./merged-nodes.ts";
+import { type Polling, startPolling } from "./polling-strategy.ts";
+import type { Strategy, StrategyContext } from "./strategy.ts";
+
+/** The entry of our own node in a registry. */
+export interface Registration {
+  /** The registry drops the entry after so many milliseconds without a renewal. */
+  readonly ttlMs: number;
+  /** Renews the entry, or writes it when the registry lacks it. */
+  renew(self: string, signal: AbortSignal): Promise<void>;
+  withdraw(self: string, signal: AbortSignal): Promise<unknown>;
+}
+
+const WITHDRAW_MS = 2000;
+
+/**
+ * A strategy with lookups in a registry. It renews `registration` three times in each TTL, until our node drains.
+ * @param lookUp starts the lookups, each as a part of `merged`
+ */
+export function registryStrategy(
+  lookUp: (merged: MergedNodes) => Polling[],
+  registration: Registration | undefined,
+): Strategy {
+  let lookups: Polling[] = [];
+  let own: Polling | undefined;
+  return {
+    start(context) {
+      const merged = new MergedNodes(context);
+      if (registration && !context.passive) own = register(merged.add([]).context, registration);
+      lookups = lookUp(merged);
+    },
+    refresh() {
+      for (const one of [...lookups, own]) one?.refresh();
+    },
+    drain: () => void own?.stop(),
+    async stop() {
+      await Promise.all([...lookups, own].map((one) => one?.stop()));
+    },
+  };
+}
+
+function register(context: StrategyContext, { ttlMs, renew, withdraw }: Registration): Polling {
+  const { self, logger } = context;
+  const polling = startPolling(context, {
+    intervalMs: Math.ceil(ttlMs / 3),
+    timeoutMs: Math.max(15_000, ttlMs),
+    discover: (signal) => renew(self, signal).then(() => ({ nodes: [] })),
+  });
+  const leave = async (): Promise<void> => {
+    await polling.stop();
+    await withdraw(self, AbortSignal.timeout(WITHDRAW_MS)).catch((err: unknown) =>
+      logger.warn({ err, node: self }, "deregistration failed"),
+    );
+  };
+  let left: Promise<void> | undefined;
+  return { refresh: () => polling.refresh(), stop: () => (left ??= leave()) };
+}
