@@ -1,7 +1,10 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { lookupPort } from "@isthmus/epmd-client";
+import { silentLogger } from "@isthmus/wire";
+import { startFormation } from "isthmus";
 import { expect, it, onTestFinished } from "vitest";
+import { parseFormConfig } from "../../packages/isthmus/src/form/config.ts";
 import { jsonService } from "../../packages/strategies/test/support/json-service.ts";
 import { BridgeCommands, command } from "../e2e/bridge-command.ts";
 import { startBeam } from "../support/beam.ts";
@@ -45,4 +48,26 @@ admin: { listen: { port: 0 } }
   await expect.poll(() => second.eval("lists:sort(nodes(hidden))")).toBe(both);
   expect(await second.eval("net_adm:ping('billing@127.0.0.1')")).toBe("pong");
   expect(await billing.eval("nodes(connected)")).not.toContain("shop@");
+});
+
+it("form says once that its node cannot use the ports of discovery", async () => {
+  const epmd = await startEpmd();
+  onTestFinished(() => epmd.stop());
+  const beam = await startBeam({ name: "shop@127.0.0.1", cookie: "biscuit", epmdPort: epmd.port });
+  onTestFinished(() => beam.stop());
+  const { url } = await jsonService(() =>
+    ["a", "b"].map((name) => ({ Address: "127.0.0.1", Port: 9100, Tags: [`node=${name}`] })),
+  );
+  const text = `node: { name: ${beam.node}, cookie: biscuit, epmd: { port: ${epmd.port} } }
+topologies: { main: { strategy: nomad, config: { base_url: "${url}", service: shop, use_port: true } } }
+`;
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (_: object, message: string) => void warnings.push(message) };
+  const formation = await startFormation(await parseFormConfig(text, { file: "form.yaml", env: {} }), {
+    logger,
+  });
+  onTestFinished(() => formation.stop());
+  await expect
+    .poll(() => warnings)
+    .toEqual(["discovered port or address not used", "cannot connect", "cannot connect"]);
 });

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, startEpmd } from "../support/epmd.ts";
 import { BridgeCommands } from "./bridge-command.ts";
@@ -9,16 +9,21 @@ import { until } from "./two-clusters.ts";
 
 const epmds: Epmd[] = [];
 const beams: Beam[] = [];
-const bridges = new BridgeCommands();
-const folder = mkdtempSync(join(tmpdir(), "isthmus-leaving-"));
+let bridges: BridgeCommands;
+let folder: string;
+beforeEach(() => {
+  bridges = new BridgeCommands();
+  folder = mkdtempSync(join(tmpdir(), "isthmus-leaving-"));
+});
 afterEach(async () => {
   rmSync(folder, { recursive: true });
   await bridges.stop();
-  for (const beam of beams) await beam.stop();
-  for (const epmd of epmds) await epmd.stop();
+  for (const beam of beams.splice(0)) await beam.stop();
+  for (const epmd of epmds.splice(0)) await epmd.stop();
 });
 
-it("nodes that their source no longer names keep their connections and get no new calls; a hung one is dropped", async () => {
+/** A bridge that finds three nodes in a file, and calls them in turn. @param more for its configuration */
+async function threeNodes(more = "") {
   epmds.push(await startEpmd(), await startEpmd());
   const start = async (name: string, i: number): Promise<Beam> => {
     const beam = await startBeam({ name: `${name}@127.0.0.1`, cookie: "biscuit", epmdPort: epmds[i]!.port });
@@ -44,6 +49,7 @@ it("nodes that their source no longer names keep their connections and get no ne
     discovery: { strategy: custom, config: { file: ${list}, polling_interval: 200 } }
 routes:
   - { from: shop, to: billing, name: orders, nodes: ["*@127.0.0.1"], balance: round_robin }
+${more}
 admin: { listen: { port: 0 } }
 `,
   );
@@ -60,7 +66,11 @@ admin: { listen: { port: 0 } }
     return nodes;
   };
   await until(async () => (await answered()).size === 3, "each node is called");
+  return { bridge, old, hung, fresh, named, peers, answered };
+}
 
+it("nodes that their source no longer names keep their connections and get no new calls; a hung one is dropped", async () => {
+  const { bridge, old, hung, fresh, named, peers, answered } = await threeNodes();
   await hung.pause();
   named("zoo");
   await until(() => bridge.output.includes("silent node disconnected"), "the hung node is dropped");
@@ -73,4 +83,14 @@ admin: { listen: { port: 0 } }
     "it is called if no other matches",
   );
   await hung.resume();
+});
+
+it("they get no new calls either where the bridge follows nodes() for visible mirrors", async () => {
+  const pairs = "pairs: [{ clusters: [shop, billing], trust: full, visible: true }]";
+  const { bridge, old, fresh, named, answered } = await threeNodes(pairs);
+  await fresh.eval(`net_adm:ping('${old.node}')`);
+  const members = 'isthmus_discovery_nodes{cluster="billing",topology="nodes()",connected="true"}';
+  await expect.poll(() => bridge.metric(members)).toBeGreaterThanOrEqual(2);
+  named("zoo");
+  await expect.poll(answered).toEqual(new Set(["zoo"]));
 });

@@ -3,7 +3,13 @@ import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import type { FragmentRoom } from "@isthmus/core/channel";
 import { FLAG, HIDDEN_FULL } from "@isthmus/dist-handshake";
-import { type EpmdServer, ensureEpmdServer, epmdResolver, startEpmdServer, staticResolver } from "@isthmus/epmd-client";
+import {
+  type EpmdServer,
+  ensureEpmdServer,
+  epmdResolver,
+  startEpmdServer,
+  staticResolver,
+} from "@isthmus/epmd-client";
 import { type Atom, atom, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import {

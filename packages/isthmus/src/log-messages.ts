@@ -20,6 +20,11 @@ export const ISTHMUS_LOG = {
       "The local node keeps its connections. `global:disconnect()` has failed, which OTP 25.1 and later have.",
     cure: "Stop the node, or update its release.",
   },
+  "discovered port or address not used": {
+    meaning:
+      "Discovery says where a node listens, which `isthmus form` cannot tell a BEAM: that connects to the host in the node's name, and asks epmd.",
+    cure: "Run epmd on each host, or start all nodes with the same `-erl_epmd_port`. Then remove `use_port`, `port_path` or `address_path`.",
+  },
   "cluster formation failed": {
     meaning: "`isthmus form` could not start its topologies.",
     cure: "Correct the topology that `err` names, then restart.",

@@ -164,19 +164,27 @@ export async function loadFormConfig(file?: string, env: Environment = process.e
 }
 
 function environmentConfig(topology: TopologySpecification, env: Environment): Promise<FormConfig> {
-  const { RELEASE_NODE, RELEASE_NAME, RELEASE_COOKIE, RELEASE_DISTRIBUTION: kind = "sname" } = env;
+  const {
+    RELEASE_NODE,
+    RELEASE_NAME,
+    RELEASE_COOKIE,
+    RELEASE_ROOT,
+    RELEASE_DISTRIBUTION: kind = "sname",
+  } = env;
   // as a release names its node
   const given = RELEASE_NODE || RELEASE_NAME || "";
   const name = given.includes("@") || kind !== "sname" ? given : `${given}@${hostname().split(".")[0]}`;
   const problem = !isNodeName(name)
     ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
-    : !RELEASE_COOKIE &&
+    : !(RELEASE_COOKIE || RELEASE_ROOT) &&
       "RELEASE_COOKIE must be the cookie of the local node, which a release has in releases/COOKIE.";
   if (problem) {
     const message = `Without ${DEFAULT_FILE}, the environment variable ${problem}`;
     throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
   }
-  const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
+  // a release sets RELEASE_COOKIE only after its env.sh
+  const cookie = RELEASE_COOKIE ? "${RELEASE_COOKIE}" : { file: "${RELEASE_ROOT}/releases/COOKIE" };
+  const node = { name: "${RELEASE_NODE}", cookie };
   // all JSON is YAML, and variables in it are expanded; those of the topology are not
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
   const text = `{ "node": ${JSON.stringify(node)}, "topologies": ${literal} }`;

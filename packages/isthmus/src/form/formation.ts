@@ -16,6 +16,7 @@ import type { BeamFacts } from "./beam-calls.ts";
 import type { FormConfig, FormFunctions } from "./config.ts";
 import { LocalNode } from "./local-node.ts";
 import { removeNode } from "./removal.ts";
+import { endpointWarner } from "./unused-endpoints.ts";
 
 /** Options of {@link startFormation}. */
 export interface FormationOptions {
@@ -73,6 +74,7 @@ export class Formation implements AsyncDisposable {
   readonly #local: LocalNode;
   readonly #link: Topology;
   readonly #hooks: ClusterHooks;
+  readonly #warnOfEndpoint: ReturnType<typeof endpointWarner>;
   /** Aborted when the local node is lost, and by {@link Formation.stop}. */
   #session = new AbortController();
   #cluster: Cluster | undefined;
@@ -93,6 +95,7 @@ export class Formation implements AsyncDisposable {
       { up: (facts) => this.#up(facts), down: (reason) => this.#down(reason) },
     );
     this.#hooks = this.#clusterHooks();
+    this.#warnOfEndpoint = endpointWarner(logger);
     this.#link = startTopology({
       name: "local node",
       strategy: epmd({ hosts: [name] }),
@@ -274,7 +277,10 @@ export class Formation implements AsyncDisposable {
     return {
       self: this.#config.node.name,
       epmdPort: this.#config.node.epmdPort,
-      connect: (node, signal) => local.connect(node, signal),
+      connect: (node, signal, endpoint) => {
+        this.#warnOfEndpoint(node, endpoint);
+        return local.connect(node, signal);
+      },
       disconnect: (node) => this.#remove(node),
       listNodes: () => [...local.connected],
       onNodeUp: (listener) => local.onChange((node, up) => up && listener(node)),

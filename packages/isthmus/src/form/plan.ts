@@ -5,6 +5,7 @@ import { isthmusError } from "../errors.ts";
 import { BeamCalls } from "./beam-calls.ts";
 import type { FormConfig } from "./config.ts";
 import { startLink } from "./formation.ts";
+import { endpointWarner } from "./unused-endpoints.ts";
 
 /** What `isthmus form` would do. */
 export interface Plan {
@@ -64,6 +65,8 @@ export async function makePlan(config: FormConfig, options: PlanOptions): Promis
       ),
     ]);
     const named = new Set(discovered.flatMap((discovery) => (discovery.ok ? discovery.nodes : [])));
+    const warn = endpointWarner(options.logger);
+    for (const one of discovered) if (one.ok) for (const node of one.nodes) warn(node, one.endpoints?.[node]);
     const up = new Set(connected);
     const topologies = Object.entries(config.topologies).map(([topology, { strategy }], i): TopologyPlan => {
       const discovery = discovered[i]!;

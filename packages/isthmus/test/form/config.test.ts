@@ -48,6 +48,9 @@ describe("the configuration of isthmus form", () => {
     await expect(loadFormConfig(undefined, { ...env, RELEASE_DISTRIBUTION: "name" })).rejects.toThrow(
       /RELEASE_NODE must be the full name/,
     );
+    await expect(
+      loadFormConfig(undefined, { ...env, RELEASE_COOKIE: "", RELEASE_ROOT: "/no/such/shop" }),
+    ).rejects.toThrow("/no/such/shop/releases/COOKIE");
     const named = await loadFormConfig(undefined, { ...env, RELEASE_NODE: "", RELEASE_NAME: "app" });
     expect(named.node.name).toBe(node.name);
     await expect(loadFormConfig(undefined, {})).rejects.toMatchObject({
