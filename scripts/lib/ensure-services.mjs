@@ -29,11 +29,17 @@ const services = [
     ),
     optional: true,
   },
+  {
+    name: "nomad",
+    program: "bin/nomad",
+    make: "micromamba create -y -p FOLDER -c conda-forge nomad=1.11".split(" "),
+    optional: true,
+  },
 ];
 
 /**
- * Makes sure that Consul, moto (a mock of AWS), a later systemd and a Kubernetes API server are there. A folder named by
- * `ISTHMUS_CONSUL`, `ISTHMUS_SYSTEMD`, `ISTHMUS_MOTO` or `ISTHMUS_KUBERNETES` is taken as it is. Tests with Kubernetes are skipped without it: it needs `micromamba`.
+ * Makes sure that Consul, moto (a mock of AWS), a later systemd, a Kubernetes API server and Nomad are there. A folder named by
+ * a variable such as `ISTHMUS_CONSUL` is taken as it is. Tests with Kubernetes and Nomad are skipped without them: they need `micromamba`.
  * @returns {Promise<Record<string, string>>} these variables for the tests
  */
 export async function ensureServices() {
