@@ -231,7 +231,7 @@ export class Membership implements Member {
       });
     }
     const wanted: Record<string, TopologySpecification> = {
-      [LISTED]: { strategy: epmd, config: { hosts } },
+      [LISTED]: { strategy: epmd, config: { hosts }, guard: { minimumNodes: 0 } },
       ...cluster.discovery,
       ...(hasVisible ? { [MEMBERS]: this.#allNodes } : {}),
     };

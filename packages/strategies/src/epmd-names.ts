@@ -21,6 +21,7 @@ const NAMELESS = "nonode@nohost";
 export function withEpmdNames(strategy: Strategy): Strategy {
   let polling: Polling | undefined;
   return {
+    isFixed: strategy.isFixed,
     start(context) {
       const expand = expansion(context);
       let latest: Discovery | undefined;

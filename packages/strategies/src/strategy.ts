@@ -50,6 +50,8 @@ export interface StrategyContext {
 
 /** A source of node names. `start` is called once; `refresh` and `stop` any number of times after it. */
 export interface Strategy {
+  /** Whether it reports what its options say, and asks no source that could be wrong. @default false */
+  readonly isFixed?: boolean | undefined;
   /** Starts discovery. An error or a rejection counts as a failed discovery. */
   start(context: StrategyContext): void | Promise<void>;
   /** Asks the source now. */

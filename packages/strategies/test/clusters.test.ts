@@ -178,6 +178,15 @@ describe("topologies that change at run time", () => {
     expect(dialed()).toEqual(["a@h", "b@h", "c@h"]);
   });
 
+  it("lose the last node of a fixed list that is replaced by an empty one", async () => {
+    const listed = (...hosts: string[]) => ({ strategy: epmd({ hosts }), removal: "when_lost" }) as const;
+    const cluster = await start({ shop: listed("a@h") });
+    await connectAll();
+    await cluster.replace("shop", listed());
+    await settled();
+    expect(hooks.disconnected).toEqual(["a@h"]);
+  });
+
   it("do not change after an invalid replacement", async () => {
     const strategy = new FakeStrategy(["a@h"]);
     const cluster = await start({ shop: { strategy } });

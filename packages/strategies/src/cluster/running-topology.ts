@@ -80,7 +80,7 @@ export class RunningTopology implements ConnectionOwner {
   async replace(settings: TopologySettings): Promise<void> {
     if (this.#stopped !== undefined) return;
     const previous = this.#discovery;
-    this.#wanted.replace(settings.rules);
+    this.#wanted.replace(settings.rules, settings.strategy.isFixed);
     this.#discoveryError = undefined;
     this.#discovery = this.#startDiscovery(settings);
     if (this.#options.connections.draining) this.#discovery.drain();

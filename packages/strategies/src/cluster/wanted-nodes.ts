@@ -50,6 +50,8 @@ export class WantedNodes {
   readonly #namedAt = new Map<string, number>();
   /** Since when another strategy answers, while there may be nodes that only the earlier one has named. */
   #replacedAt: number | undefined;
+  /** Whether even an empty answer of that strategy is a decision. */
+  #isFixed = false;
   /** The last answer of that strategy. */
   #last: ReadonlySet<string> | undefined;
 
@@ -100,7 +102,7 @@ export class WantedNodes {
     }
     // a partial answer counts as complete when it has been the same for a while
     const sureAt = (this.#replacedAt ?? Number.POSITIVE_INFINITY) + (isPartial ? PARTIAL_MS : 0);
-    if (answer.size > 0 && this.#options.clock.now() >= sureAt) this.#releaseLeaving();
+    if ((answer.size > 0 || this.#isFixed) && this.#options.clock.now() >= sureAt) this.#releaseLeaving();
   }
 
   /**
@@ -122,8 +124,9 @@ export class WantedNodes {
   }
 
   /** Another strategy will answer, with these rules. Running grace periods continue. */
-  replace(rules: RemovalRules): void {
+  replace(rules: RemovalRules, isFixed = false): void {
     this.#cancelConfirmation();
+    this.#isFixed = isFixed;
     this.#replacedAt = this.#options.clock.now();
     this.#namedAt.clear();
     this.#rules = rules;

@@ -34,7 +34,7 @@ export const SOURCE_OPTIONS = {
     v.optional(text),
     { secret: true },
   ),
-  dc: about("The datacenter. Default: the agent's.", v.optional(text)),
+  dc: about("The datacenter; for `health` and `catalog`. Default: the agent's.", v.optional(text)),
   filter: about(
     'An expression: `"live" in Service.Tags` for `health`, `"live" in Tags` for `agent`.',
     v.optional(text),

@@ -39,6 +39,7 @@ export const epmd = defineStrategy({
       throw optionInvalid("epmd", "hosts", message);
     }
     return {
+      isFixed: true,
       start: (context) => context.report({ ok: true, nodes }),
       stop: async () => undefined,
     };
