@@ -1,5 +1,6 @@
 import { Duplex } from "node:stream";
 import { type Clock, type IsthmusError, isIsthmusError, type Timer } from "@isthmus/wire";
+import type { CopyingStream } from "@isthmus/wire/internal";
 import { decodeGoodbye, decodeMessage, malformed } from "./codec.ts";
 import { trunkError } from "./errors.ts";
 import { KeepAlive } from "./keep-alive.ts";
@@ -64,13 +65,12 @@ export interface SessionOptions {
  * receiver ignores what it has. Data is acknowledged once the reader has taken it, and no more than the window is sent without
  * acknowledgement: this is the only flow control, so reading from the wire never stops.
  */
-export class Session extends Duplex {
+export class Session extends Duplex implements CopyingStream {
   readonly id: Buffer;
   readonly terms: SessionTerms;
   readonly counters: SessionCounters = {
     ...{ bytesSent: 0, bytesReceived: 0, resent: 0, repeated: 0 },
   };
-  /** As with a socket, the writer may use a buffer again once it is written. */
   readonly copiesWrites = true;
   readonly #owner: SessionOwner;
   readonly #clock: Clock;

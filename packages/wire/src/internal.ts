@@ -2,9 +2,11 @@
  * What only the other Isthmus packages use. It may change in any release.
  * @module @isthmus/wire/internal
  */
+export { type CopyingStream, copiesWrites } from "./copying-stream.ts";
 export { codesOf, type ErrorFact, type ErrorFacts, type LogFacts, WIRE_ERRORS } from "./facts.ts";
 export { WIRE_LOG } from "./log-messages.ts";
 export { plainNodeName } from "./node-name.ts";
+export { isNodeJs } from "./run-time.ts";
 export { limitAdvice, warnOfLimits } from "./system-limits.ts";
 export { decodeText, type EncodingProblem, invisibleCharacter } from "./text-file.ts";
 export { endWork, isTurnOver, type Job, runInTurns, runNow, startWork, TURN_MS } from "./turns.ts";

@@ -1,6 +1,6 @@
-import { Socket } from "node:net";
 import { FLAG } from "@isthmus/dist-handshake";
 import { TermWriter } from "@isthmus/etf";
+import { copiesWrites } from "@isthmus/wire/internal";
 import { free } from "../channel/free.ts";
 import { SignalWriter } from "../channel/signal-writer.ts";
 import type { ConnectionParts } from "./connection.ts";
@@ -28,7 +28,7 @@ export class Outgoing {
   readonly #parts: ConnectionParts;
   readonly #out: TermWriter;
   readonly #watch: StallWatch | undefined;
-  /** Whether sent bytes may be overwritten. A socket has copied them, and so has the session of a trunk; other streams may share them. */
+  /** Whether sent bytes may be overwritten. */
   readonly #isCopied: boolean;
   #flushing = false;
   /** Parts that wait for the stream: `#queue` from index `#next` on. */
@@ -51,7 +51,7 @@ export class Outgoing {
     this.#parts = parts;
     const { connection, stream, limits, clock } = parts;
     const { stallMs } = limits;
-    this.#isCopied = stream instanceof Socket || "copiesWrites" in stream;
+    this.#isCopied = copiesWrites(stream);
     if (stallMs !== undefined) {
       const give = (): void => parts.giveUp(stalled(connection.peer.text, this.backlog, stallMs));
       this.#watch = new StallWatch(this, stallMs, clock, give);

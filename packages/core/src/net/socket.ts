@@ -2,7 +2,7 @@ import { connect, createServer, Socket, type SocketConstructorOpts } from "node:
 import type { Duplex } from "node:stream";
 import { lookupHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import { limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
+import { isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 
 /** Address for an outgoing connection. */
@@ -117,8 +117,7 @@ const received = Buffer.allocUnsafeSlow(256 * 1024);
  */
 export function readShared(stream: Duplex, receive: (bytes: Buffer) => boolean): Duplex {
   const old = stream as Duplex & { _handle?: object | null; connecting?: boolean };
-  const { bun, deno } = process.versions;
-  const isPlain = old.constructor === (Socket as unknown) && !old.connecting && (bun ?? deno) === undefined;
+  const isPlain = old.constructor === (Socket as unknown) && !old.connecting && isNodeJs();
   if (!isPlain || !old._handle || stream.readableLength + stream.writableLength > 0) return stream;
   const options = {
     ...{ handle: old._handle, pauseOnCreate: true, readable: true, writable: true },

@@ -1,4 +1,5 @@
 import { setFlagsFromString } from "node:v8";
+import { isNodeJs } from "@isthmus/wire/internal";
 
 /**
  * Lets the heap grow to three times its live size between two full garbage collections; V8 itself chooses from 1.1 to 4.
@@ -8,6 +9,5 @@ import { setFlagsFromString } from "node:v8";
  * the CPU time.
  */
 export function leaveRoomForBuffers(): void {
-  const { bun, deno } = process.versions;
-  if ((bun ?? deno) === undefined) setFlagsFromString("--heap-growing-percent=200");
+  if (isNodeJs()) setFlagsFromString("--heap-growing-percent=200");
 }
