@@ -20,10 +20,12 @@ export class WebSocketWire implements Wire {
   readonly copies = true;
   events: WireEvents | undefined;
   readonly #webSocket: WebSocket;
+  readonly #socket: Socket | undefined;
 
   /** Takes over an open WebSocket and its socket, if that is known. */
   constructor(webSocket: WebSocket, socket: Socket | undefined) {
     this.#webSocket = webSocket;
+    this.#socket = socket;
     this.description = `websocket ${socket?.remoteAddress ?? "?"}:${socket?.remotePort ?? "?"}`;
     this.certificateNames = certificateNames(socket);
     let cause: Error | undefined;
@@ -43,7 +45,14 @@ export class WebSocketWire implements Wire {
   }
 
   send(message: Buffer): void {
-    if (this.#webSocket.readyState === this.#webSocket.OPEN) this.#webSocket.send(message);
+    if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
+    const socket = this.#socket;
+    // more follows a full frame: one write for all wakes the peer once
+    if (message.length === MAX_MESSAGE_BYTES && socket?.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    this.#webSocket.send(message);
   }
 
   close(): void {

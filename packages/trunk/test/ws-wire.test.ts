@@ -1,0 +1,29 @@
+import { once } from "node:events";
+import { expect, it, vi } from "vitest";
+import { WebSocket, WebSocketServer } from "ws";
+import { ending } from "../../../test/trunk/sites.ts";
+import { MAX_MESSAGE_BYTES } from "../src/protocol.ts";
+import { WebSocketWire } from "../src/ws-wire.ts";
+
+it("writes a short message at once, and full ones with what follows them in one go", async () => {
+  const server = ending(new WebSocketServer({ host: "127.0.0.1", port: 0 }), (one) => one.close());
+  await once(server, "listening");
+  const peer = ending(new WebSocket(`ws://127.0.0.1:${server.address().port}`), (one) => one.terminate());
+  const received = [];
+  peer.on("message", (message) => received.push(message.length));
+  const [webSocket, { socket }] = await once(server, "connection");
+  const wire = new WebSocketWire(webSocket, socket);
+  const writes = vi.spyOn(socket, "_writev");
+
+  wire.send(Buffer.alloc(1));
+  expect(writes).toHaveBeenCalledTimes(1);
+  const lengths = [MAX_MESSAGE_BYTES, MAX_MESSAGE_BYTES, 2];
+  for (const length of lengths) wire.send(Buffer.alloc(length));
+  await expect.poll(() => received).toEqual([1, ...lengths]);
+  expect(writes).toHaveBeenCalledTimes(2);
+
+  wire.send(Buffer.alloc(MAX_MESSAGE_BYTES));
+  wire.close();
+  await once(peer, "close");
+  expect(received).toEqual([1, ...lengths, MAX_MESSAGE_BYTES]);
+});
