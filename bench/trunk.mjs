@@ -5,7 +5,7 @@
 import { execFileSync } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { beam, bridge, cluster, compare, folder, HOST, options, print, ROWS } from "./measure.mjs";
+import { beam, bridge, cluster, compare, folder, HOST, measure, options, print, ROWS } from "./measure.mjs";
 import { freePort } from "./soak-node.mjs";
 
 const { messages, call, callers } = ROWS;
@@ -59,4 +59,9 @@ const subjects = await Promise.all(
     twoBridges("the same over TLS", 1, true),
   ],
 );
+// V8 optimizes a function by how often it ran: a few seconds of lone calls or long messages would measure cold code
+for (const subject of subjects) {
+  await source.ask(`up ${subject.way} 0`);
+  for (const command of [callers.command, "messages 140000"]) await measure(source, subject, command, 8000);
+}
 print(await compare(source, subjects, [messages, call, callers, binaries]));
