@@ -35,10 +35,17 @@ it("carries labels and the tokens of applications between clusters with full tru
     await a!.beam.eval(`seq_trace:set_token(label, own), There = erpc:call(${there}, seq_trace, get_token, [label]),
       apply(${echo(there)}), Here = seq_trace:get_token(label), seq_trace:set_token([]), {There, Here}`),
   ).toBe("{{label,own},{label,own}}");
+  // a label beyond the limit costs its call, not the connection
+  expect(
+    await a!.beam.eval(`seq_trace:set_token(label, lists:seq(1, 70000)),
+      {'EXIT', {Why, _}} = (catch gen_server:call({orders, ${there}}, {echo, 1})), seq_trace:set_token([]), Why`),
+  ).toBe("system_limit");
   await bridge.close();
   const named = (name: string) => collector.spans.filter((span) => span.name === name);
   expect(named("call orders").map(({ parentSpanId }) => parentSpanId)).toEqual([
     named("rpc gen_server:call/2")[0].spanId,
     undefined,
+    undefined,
   ]);
+  expect(named("call orders")[2].status.code).toBe(2);
 });
