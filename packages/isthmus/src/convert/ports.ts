@@ -1,43 +1,94 @@
-/** A strategy for libcluster whose options or defaults are not quite those of its counterpart. */
-export interface Port {
-  readonly strategy: string;
-  /** What it does when the options say nothing. */
-  readonly defaults?: Readonly<Record<string, unknown>>;
-  /** Its options that have another name here. */
-  readonly names?: Readonly<Record<string, string>>;
-  /** What the user should know, unless the option `unless` is given. */
-  readonly note?: string;
-  readonly unless?: string;
+/** The options of a strategy, as YAML has them. */
+export type Options = Record<string, unknown>;
+
+/** The multicast group of skycluster, and of libcluster before 3.3. */
+const OLD_GROUP = "230.1.1.251";
+
+/**
+ * The counterpart of a strategy for libcluster, with the options that make it do the same.
+ * @param old whether libcluster is older than 3.3
+ */
+export function port(module: string, options: Options, old?: boolean) {
+  const as = (strategy: string, options: Options, ...comments: string[]) => ({ strategy, options, comments });
+  switch (module) {
+    case "Cluster.Strategy.Epmd":
+      if ("hosts" in options) break;
+      return as(
+        "epmd",
+        { ...options, hosts: [] },
+        "The strategy has no hosts, so it connected nothing: name the nodes.",
+      );
+    case "Cluster.Strategy.Gossip": {
+      const { broadcast_only, ...others } = options;
+      if (broadcast_only === true && /^2[23]\d\./.test(String(options["multicast_addr"])))
+        return as(
+          "gossip",
+          others,
+          "With broadcast_only, libcluster sent to this group without joining it. This joins it.",
+        );
+      if (old === false || broadcast_only || "multicast_addr" in options) break;
+      if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
+      return as("gossip", options, `For libcluster before 3.3 set multicast_addr: ${OLD_GROUP}`);
+    }
+    case "DNSCluster":
+      if (!/^\$\{\w+\}$/.test(String(options["query"]))) break;
+      return as(
+        module,
+        options,
+        "dns_cluster does nothing where this variable is not set: remove the topology there.",
+      );
+    case "Cluster.EcsStrategy":
+    case "ClusterEcs.Strategy":
+    case "ClusterECS.Strategy.ServiceName": {
+      const { cluster_name, ...others } = options;
+      const comment =
+        "A service is named exactly here, or with *; not by a part of its name or a regular expression.";
+      return as(
+        "ecs",
+        { app_prefix: "app", ...(cluster_name ? { cluster: cluster_name } : {}), ...others },
+        comment,
+      );
+    }
+    case "ClusterDigitalOcean.TagStrategy":
+      return as("digitalocean", options);
+    // its nodes are named after their instances, before and after the @
+    case "ClusterGCE.Strategy.Labels":
+      return as("gce", { node_basename: "*", host: "hostname", ...options });
+    case "LibclusterEtcd.Strategy":
+      return as(
+        "etcd",
+        options,
+        "Nodes that still have libcluster use version 2 of etcd's API, and are not found.",
+      );
+    case "LibclusterPostgres.Strategy":
+    case "Cluster.Strategy.Postgres": {
+      const { ssl_opts, ...others } = options;
+      const ported = as("postgres", others);
+      if (others["ssl"] === true || typeof others["ssl"] === "object") {
+        const verify = !JSON.stringify([others["ssl"], ssl_opts]).includes('"verify_none"');
+        others["ssl"] = verify || { rejectUnauthorized: false };
+        if (verify) ported.comments.push("An authority of your own belongs in NODE_EXTRA_CA_CERTS.");
+      }
+      if (!("channel_name" in options))
+        ported.comments.push(
+          "libcluster_postgres takes the cookie as its channel: set channel_name on both sides.",
+        );
+      return ported;
+    }
+    case "Cluster.Strategy.Tailscale": {
+      const { tailnet, authkey, appname } = options;
+      if (tailnet === undefined) break;
+      const url = `https://api.tailscale.com/api/v2/tailnet/${tailnet}/devices`;
+      const headers = { authorization: `Bearer ${authkey}` };
+      const custom = {
+        url,
+        headers,
+        path: "devices.*.addresses.0",
+        node_basename: appname,
+        polling_interval: 30_000,
+      };
+      return as("custom", custom, "This dials the basename on every device, whatever its hostname.");
+    }
+  }
+  return as(module, options);
 }
-
-const ECS: Port = {
-  strategy: "ecs",
-  defaults: { app_prefix: "app" },
-  names: { cluster_name: "cluster" },
-  note: "A service is named exactly here, or with *; not by a part of its name or a regular expression.",
-};
-
-const POSTGRES: Port = {
-  strategy: "postgres",
-  note: "Nodes that still have libcluster_postgres use their cookie as the channel: set channel_name on both sides.",
-  unless: "channel_name",
-};
-
-/** By the name of the module. */
-export const PORTS: ReadonlyMap<string, Port> = new Map([
-  ["Cluster.EcsStrategy", ECS],
-  ["ClusterEcs.Strategy", ECS],
-  ["ClusterECS.Strategy.ServiceName", ECS],
-  ["ClusterDigitalOcean.TagStrategy", { strategy: "digitalocean" }],
-  // its nodes are named after their instances, before and after the @
-  ["ClusterGCE.Strategy.Labels", { strategy: "gce", defaults: { node_basename: "*", host: "hostname" } }],
-  [
-    "LibclusterEtcd.Strategy",
-    {
-      strategy: "etcd",
-      note: "This uses version 3 of etcd's API, and sees no keys of version 2: nodes that still have libcluster are not found.",
-    },
-  ],
-  ["LibclusterPostgres.Strategy", POSTGRES],
-  ["Cluster.Strategy.Postgres", POSTGRES],
-]);

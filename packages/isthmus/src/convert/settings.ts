@@ -19,10 +19,18 @@ export interface Settings {
   readonly version: string | undefined;
 }
 
-const SMALLER = "Give the variables that decide with --env, or ask a running node with --node.";
-
 /** The parts of the Elixir program, which starts in the last one. */
-const PARTS = ["value", "code", "project", "topologies"];
+const PARTS = [
+  "value",
+  "library",
+  "pattern",
+  "interpreter",
+  "project",
+  "configuration",
+  "supervision",
+  "strategy",
+  "topologies",
+];
 
 /**
  * Has `elixir` follow the application that a file belongs to.
@@ -42,7 +50,11 @@ export async function evaluate(given: string, env: readonly string[]): Promise<S
   const limits = { maxBuffer: 2 ** 26, timeout: 120_000, killSignal: "SIGKILL" } as const;
   const run = promisify(execFile)("elixir", arguments_, limits);
   const { stdout } = await run.catch((cause: ExecFileException) => {
-    if (cause.killed) throw isthmusError("ELIXIR_FAILED", `Following ${file} takes too long. ${SMALLER}`);
+    if (cause.killed)
+      throw isthmusError(
+        "ELIXIR_FAILED",
+        `Following ${file} takes too long. Give variables with --env, or ask a running node with --node.`,
+      );
     if (cause.code !== "ENOENT")
       throw isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
     const message =

@@ -174,7 +174,7 @@ three:
 #   three:
 #     strategy: local-epmd
 
-# When KIND is something else:
+# When KIND is set, but not to "gossip" or "dns" or "names":
 #   one:
 #     strategy: local-epmd
 #   two:
@@ -285,19 +285,16 @@ end`,
   });
 });
 
-it("reads a module as Elixir does: attributes where they stand, defaults, guards, delegates, structs, inner modules", async () => {
+it("reads a module as Elixir does: attributes where they stand, defaults, guards, inner modules", async () => {
   const { topologies } = await converted(`
 defmodule Shop do
   defmodule Host do
-    defstruct [:name, host: "h"]
-    def of(name), do: %__MODULE__{name: name}
+    def of(name), do: %{name: name, host: "h"}
   end
   @name "sh"
   @name @name <> "op"
-  defguardp is_production(env) when env == :prod
-  defdelegate host(name), to: Host, as: :of
   defp hosts, do: hosts(Mix.env())
-  defp hosts(env, name \\\\ @name) when is_production(env), do: [:"#{host(name).name}@#{host(name).host}"]
+  defp hosts(env, name \\\\ @name) when env == :prod, do: [:"#{Host.of(name).name}@#{Host.of(name).host}"]
   @name "wrong"
   def start(_, _), do: Cluster.Supervisor.start_link([%{shop: [strategy: Cluster.Strategy.Epmd, config: [hosts: hosts()]]}])
 end`);
@@ -336,8 +333,7 @@ defmodule Shop.Application do
   defp supervisor(topologies), do: [{Cluster.Supervisor, [topologies, [name: Shop.Cluster]]}]
 end`,
     });
-    expect(notes).toContain("# Shop.Settings.kind() decides about the topologies.");
-    expect(notes).toContain("# application.ex:9: Shop.Settings.kind() has no value here.");
+    expect(notes).toContain("# application.ex:9: Shop.Settings.kind() decides about the topologies.");
     expect(notes).toContain("# No topology is chosen.");
     expect(topologies).toBe(`\
 
@@ -459,8 +455,8 @@ end`);
     expect(form.topologies["a"]?.config).toEqual({ hosts: "shop@h, till@h" });
   });
 
-  it("follows functions that configure, shows each branch, and names a file that it did not read", async () => {
-    const { topologies, notes } = await converted({
+  it("follows functions that configure, and shows each branch, and the file that a release may read", async () => {
+    const { topologies } = await converted({
       "config/runtime.exs": "import Config\nShop.Settings.apply()",
       "mix.exs": "",
       "rel/etc/config.exs": `config :libcluster, topologies: [release: [${EPMD}]]`,
@@ -478,9 +474,9 @@ end`,
     });
     expect(topologies.match(/^(# When .*|[^#\n].*)/gm)).toEqual([
       "# When FIXED is set:",
-      "# When FIXED is not set and LOCAL is set:",
+      "# When LOCAL is set:",
+      expect.stringMatching(/^# When the release reads .*rel\/etc\/config.exs:$/),
     ]);
-    expect(notes).toContain("rel/etc/config.exs has topologies, and was not read");
   });
 
   it("follows a child specification, in an application of an umbrella, with a query from one of two variables", async () => {
@@ -532,11 +528,11 @@ config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
 
 it("has the values that Elixir has, where no variable is set", async () => {
   const expressions = String.raw`[
-    (for n <- 1..6//2, rem(n, 3) != 0, do: n), (for n <- [1, 1, 2], uniq: true, do: n), Enum.map(3..1//-1, & &1),
-    (for n <- [1, 2], reduce: 0 do sum -> sum + n end), ~W(a@h b@h)a, ~s(a\tb), List.to_atom(~c"a" ++ ~c"@h"), <<"a", 45>>,
-    (case {1, 2} do {a, a} -> :same; _ -> :other end), (case nil do s when byte_size(s) > 0 -> 1; _ -> 2 end),
+    (for {n, _} <- [a: 1], do: n), Enum.map(3..1//-1, & &1), (case 1.0 do 1 -> 1; _ -> 2 end), 1 == 1.0, 1 in [1.0],
+    (unless match?({_, 1}, {0, 1}), do: 1, else: 2), ~W(a@h b@h)a, ~s(a\tb), List.to_atom(~c"a" ++ ~c"@h"), <<"a", 45>>,
+    (case {1, 2} do {a, a} -> :same; _ -> :other end), (with [_ | n] <- [1, 2], m = hd(n), do: m),
     (case "x" do s when is_atom(s) when is_binary(s) -> 1; _ -> 2 end), (x = [a: [b: 1]]; put_in(x[:a][:b], 2)),
-    (try do 1 rescue _ -> 0 else n -> n + 1 end), (a = b = 2; a + b), apply(String, :upcase, ["a"]),
+    (try do 1 rescue _ -> 0 end), (a = b = 2; a + b),
     String.to_integer(System.get_env("UNSET_N", "5")) * 1000, String.to_integer(System.get_env("UNSET_N", "5")) > 9,
     Enum.any?(["UNSET"], &System.get_env/1), Enum.filter([System.get_env("UNSET"), "a"], & &1), :os.getenv(~c"UNSET") == false,
     String.trim(System.get_env("UNSET", "/a/"), "/"), Map.has_key?(%{"a" => 1}, System.get_env("UNSET", "a")),
@@ -547,8 +543,34 @@ it("has the values that Elixir has, where no variable is set", async () => {
   const { topologies } = await converted(`config :libcluster, topologies: [
     ours: [strategy: Shop, config: [values: ${expressions}]], elixir: [strategy: Shop, config: [values: ${stdout}]]]`);
   const { ours, elixir } = parse(topologies);
-  expect(elixir.config.values).toHaveLength(24);
+  expect(elixir.config.values).toHaveLength(25);
   expect(ours).toEqual(elixir);
+});
+
+it("what is not understood is named with its line, and has no value", async () => {
+  const { topologies, notes } =
+    await converted(`Config.config :libcluster, topologies: [a: [strategy: Shop, config: [
+    a: (for n <- [1, 2], n > 1, do: n), b: %Shop.Host{}, c: (try do 1 rescue _ -> 0 else _ -> 2 end), d: Enum.any?([nil]),
+    e: "a" <> Shop.name(), f: Stream.map([1], & &1)]]]`);
+  expect(parse(topologies)).toEqual({ a: { strategy: "Shop" } });
+  expect(notes.match(/^# runtime.exs:[23]: .* has no value here/gm)).toHaveLength(6);
+});
+
+it("offers the topologies of dev.exs if there are no others", async () => {
+  const { topologies } = await converted({
+    "mix.exs": "",
+    "config/config.exs": 'import Config\nimport_config "#{config_env()}.exs"',
+    "config/prod.exs": "",
+    "config/dev.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
+  });
+  expect(topologies).toMatch(/^\n# When the release reads .*config\/dev.exs:\n# {3}shop:\n/);
+});
+
+it("a variable that is given as itself is set, and stays a variable", async () => {
+  const elixir = `given = Enum.filter([secret: System.get_env("A"), port: System.get_env("B")], &(elem(&1, 1) != nil))
+    config :libcluster, topologies: [a: [strategy: Cluster.Strategy.Gossip, config: given]]`;
+  const { topologies } = await converted(elixir, ["A=${A}", "B=${B}"]);
+  expect(parse(topologies).a.config).toEqual({ secret: "${A}", port: "${B}" });
 });
 
 describe("errors", () => {

@@ -1,0 +1,103 @@
+// Strategies that an application has written itself, and options that need more than another name.
+import { beforeAll, describe, expect, it } from "vitest";
+import { parse } from "yaml";
+import { checkForm, converted, mixLock } from "./support.ts";
+
+const CONNECT = "Cluster.Strategy.connect_nodes(state.topology, state.connect, state.list_nodes, nodes)";
+
+/** A strategy that connects what an expression gives, round after round. */
+const polling = (name: string, nodes: string) => `
+defmodule ${name} do
+  use GenServer
+  def start_link(arguments), do: GenServer.start_link(__MODULE__, arguments)
+  def init([state]), do: {:ok, %Cluster.Strategy.State{state | meta: state.config[:name]}, {:continue, :round}}
+  def handle_continue(:round, state) do
+    nodes = ${nodes}
+    ${CONNECT}
+    Process.send_after(self(), :round, 1000)
+    {:noreply, state}
+  end
+end`;
+
+const LOOKUP = ':inet_res.lookup(~c"#{state.meta}", :in, :aaaa)';
+
+const STRATEGIES = [
+  polling(
+    "Shop.Dns",
+    `${LOOKUP} |> Enum.map(&:"shop-#{System.get_env("V", "1")}@#{:inet.ntoa(&1)}") |> Enum.reject(&(&1 == node()))`,
+  ),
+  polling("Shop.Fixed", 'System.get_env("PEERS", "") |> String.split(",") |> Enum.map(&String.to_atom/1)'),
+  polling("Shop.Renamed", `Enum.map(${LOOKUP}, &:"shop@host-#{elem(&1, 7)}")`),
+  polling(
+    "Shop.Checked",
+    `${LOOKUP} |> Enum.map(&:"shop@#{:inet.ntoa(&1)}") |> Enum.reject(&Shop.Health.ill?/1)`,
+  ),
+  polling("Shop.Asking", "[:seed@h] ++ case Shop.Inventory.get() do {:ok, all} -> all; _ -> [] end"),
+  `defmodule Shop.Wrapper do
+    def start_link([state]), do: Cluster.Strategy.Gossip.start_link([%{state | config: [port: 45_900] ++ state.config}])
+  end`,
+  `defmodule Shop.Notify do
+    alias Postgrex.Notifications
+    def start_link(arguments), do: GenServer.start_link(__MODULE__, arguments)
+    def init([state]) do
+      {:ok, listener} = Notifications.start_link(Shop.Repo.config())
+      Notifications.listen(listener, "nodes_" <> state.config[:name])
+      {:ok, state}
+    end
+  end`,
+];
+
+describe("strategies of the application", () => {
+  let all: Record<string, unknown>;
+  beforeAll(async () => {
+    const topology = (name: string) =>
+      `${name.toLowerCase()}: [strategy: Shop.${name}, config: [name: "shop"]]`;
+    const names = ["Dns", "Fixed", "Renamed", "Checked", "Asking", "Wrapper", "Notify"];
+    const { topologies } = await converted({
+      "config/runtime.exs": `
+        config :shop, Shop.Repo, url: System.fetch_env!("DATABASE_URL"), pool_size: 10
+        config :libcluster, topologies: [${names.map(topology).join(", ")}]`,
+      "mix.exs": "",
+      "lib/repo.ex": "defmodule Shop.Repo do\nuse Ecto.Repo, otp_app: :shop\nend",
+      "lib/strategies.ex": STRATEGIES.join("\n"),
+    });
+    all = parse(topologies);
+  });
+
+  it.each([
+    [
+      "dns",
+      "dns-poll",
+      { query: "shop", node_basename: "shop-${V:-1}", resource_types: ["aaaa"], search: true },
+    ],
+    ["fixed", "epmd", { hosts: "${PEERS:-}" }],
+    ["wrapper", "gossip", { port: 45_900 }],
+    ["notify", "postgres", { url: "${DATABASE_URL}", channel_name: "nodes_shop" }],
+  ])("%s is %s", (name, strategy, config) => expect(all[name]).toEqual({ strategy, config }));
+
+  it.each(["Renamed", "Checked", "Asking"])("%s is not guessed", (name) =>
+    expect(all[name.toLowerCase()]).toMatchObject({ strategy: `Shop.${name}` }),
+  );
+});
+
+it("gives options the meaning that they had", async () => {
+  const { yaml } = await converted({
+    "runtime.exs": `
+uri = URI.parse(System.get_env("URL"))
+[user, password] = String.split(uri.userinfo, ":")
+config :libcluster, topologies: [
+  cut: [strategy: LibclusterPostgres.Strategy, config: [hostname: uri.host, username: user, password: password,
+    port: uri.port || 5432, parameters: [], ssl: [verify: :verify_none], channel_name: "shop"]],
+  verified: [strategy: LibclusterPostgres.Strategy, config: [hostname: "db", ssl: [cacerts: :public_key.cacerts_get()]]],
+  group: [strategy: Cluster.Strategy.Gossip, config: [multicast_addr: "224.0.0.1", broadcast_only: true]],
+  tailnet: [strategy: Cluster.Strategy.Tailscale, config: [authkey: System.get_env("KEY"), tailnet: "-", hostname: "h", appname: "shop"]]]`,
+    ...mixLock("3.5.0"),
+  });
+  const { topologies } = await checkForm(yaml, { URL: "ecto://shop:hush@db/shop", KEY: "k" });
+  expect(Object.values(topologies).map(({ config }) => config)).toEqual([
+    { url: "ecto://shop:hush@db/shop", ssl: { rejectUnauthorized: false }, channel_name: "shop" },
+    { hostname: "db", ssl: true },
+    { multicast_addr: "224.0.0.1" },
+    expect.objectContaining({ headers: { authorization: "Bearer k" }, node_basename: "shop" }),
+  ]);
+});
