@@ -3,7 +3,7 @@
 defmodule Interpreter do
   import Value
   @definitions ~w(@ def defp defmodule)a
-  # options whose functions are shown as their source
+  # options that are functions, whose source a comment names
   @functions ~w(connect disconnect list_nodes resolver ec2_tagvalue ip_to_nodename)a
   # macros of Kernel that become what is understood here
   @expanded ~w(|> match? put_in sigil_c sigil_s sigil_S sigil_w sigil_W tap then unless update_in)a
