@@ -73,6 +73,8 @@ it.each([
   ["{ sample: 5 }", {}, "tracing.sample must be a percentage"],
   ["{ sample: -1% }", {}, "tracing.sample must be a percentage"],
   ['{ otlp: "user:hush@collector:4318" }', {}, "tracing.otlp must be an address with http://"],
+  ['{ otlp: "http://user:100%hush@c" }', {}, "In a password write % # / ? as %25"],
+  ['{ otlp: "http://user:hush#1@c" }', {}, "In a password write % # / ? as %25"],
   ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a header"],
   ['{ otlp: "http://c?hush", headers: "key=hush" }', {}, "tracing.headers must be a map"],
   ["{}", { OTEL_EXPORTER_OTLP_ENDPOINT: "hush" }, "OTEL_EXPORTER_OTLP_ENDPOINT, which must be an address"],

@@ -1,5 +1,6 @@
 import { validateHeaderName, validateHeaderValue } from "node:http";
 import type { SecureContextOptions } from "node:tls";
+import { urlToHttpOptions } from "node:url";
 import type { OptionPath } from "@isthmus/wire";
 
 /** Which calls become spans, and where these go. */
@@ -49,7 +50,12 @@ export function checkTracing(
 
 /** Why this is not the address of a collector: the rest of a sentence. */
 export function collectorProblem(url: string): string | undefined {
-  if (URL.canParse(url) && /^https?:$/.test(new URL(url).protocol)) return undefined;
+  try {
+    // as a request does, which decodes the password
+    if (/^https?:$/.test(urlToHttpOptions(new URL(url)).protocol!)) return undefined;
+  } catch {
+    if (/^https?:.*@/.test(url)) return "is not an address. In a password write % # / ? as %25 %23 %2F %3F.";
+  }
   return "must be an address with http:// or https://, such as http://collector:4318.";
 }
 

@@ -23,7 +23,7 @@ const MAX_QUEUE = 8192;
 const MAX_BATCH = 512;
 /** How long a span waits for others. */
 const BATCH_MS = 1000;
-/** A batch is sent once more after this time, or that which the collector asks for. */
+/** The pause after a failure is this to twice as long, or what the collector asks for. */
 const RETRY_MS = 1000;
 const MAX_RETRY_MS = 30_000;
 const CLOSE_MS = 1000;
@@ -114,6 +114,7 @@ export class OtlpExporter {
         result = await this.#send(batch);
       }
       this.#count(batch.length, result);
+      if (result.retryMs !== undefined) await pause(this.#clock, result.retryMs, this.#closing.signal);
     }
   }
 
@@ -140,7 +141,7 @@ export class OtlpExporter {
     } catch (error) {
       const { code = "ETIMEDOUT" } = error as NodeJS.ErrnoException;
       const problem = `the collector cannot be reached: ${code}${hintAt(code)}`;
-      return { lost: batch.length, problem, retryMs: RETRY_MS };
+      return { lost: batch.length, problem, retryMs: someTime() };
     }
   }
 
@@ -183,16 +184,32 @@ interface Answer {
   readonly text: string;
 }
 
-/** The usual mistake behind an error code or a status. */
+/** Bridges that lose a collector together must not come back together. */
+function someTime(): number {
+  return RETRY_MS * (1 + Math.random());
+}
+
+/** The usual mistakes behind error codes and statuses. */
+const HINTS = [
+  [/^40[13]$/, "Check tracing.headers"],
+  [/^40[45]$/, "Check the port and the path of its address"],
+  [/^415$/, "It must take JSON, not only protobuf"],
+  [/^EPROTO$/, "It may not speak TLS: try http://"],
+  [/SELF_SIGNED|^UNABLE_TO_/, "Name the file of its authority in OTEL_EXPORTER_OTLP_CERTIFICATE"],
+  [/^HPE_/, "It does not speak HTTP/1.1: this may be its port for gRPC"],
+] as const;
+
 function hintAt(what: string | number): string {
-  if (what === 401 || what === 403) return ". Check tracing.headers";
-  if (what === "EPROTO") return ". It may not speak TLS: try http://";
-  return String(what).startsWith("HPE_") ? ". It does not speak HTTP/1.1: is this its port for gRPC?" : "";
+  const hint = HINTS.find(([pattern]) => pattern.test(String(what)));
+  return hint === undefined ? "" : `. ${hint[1]}`;
 }
 
 /** The collector's own words are left out: they may repeat a header. */
 function resultOf({ response: { statusCode: status = 0, headers }, text }: Answer, spans: number): Result {
   if (status >= 200 && status < 300) {
+    // the pages of a viewer, or of a login, are there at every path
+    if (headers["content-type"]?.startsWith("text/html") && text.includes("<"))
+      return { lost: spans, problem: `the collector answers with a web page${hintAt(404)}` };
     const rejected = Math.min(spans, Number(/"rejected_?spans"\s*:\s*"?(\d+)/i.exec(text)?.[1] ?? 0));
     return rejected === 0 ? { lost: 0 } : { lost: rejected, problem: "the collector rejects some spans" };
   }
@@ -200,7 +217,7 @@ function resultOf({ response: { statusCode: status = 0, headers }, text }: Answe
   if (!RETRYABLE.includes(status)) return failed;
   const after = headers["retry-after"] ?? "";
   const asked = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();
-  return { ...failed, retryMs: asked > 0 ? Math.min(asked, MAX_RETRY_MS) : RETRY_MS };
+  return { ...failed, retryMs: asked > 0 ? Math.min(asked, MAX_RETRY_MS) : someTime() };
 }
 
 function encode({ traceId, spanId, call, time, ms, cause, hasParent, outcome, answerBytes }: Span): object {

@@ -1,6 +1,9 @@
+import { once } from "node:events";
+import { createServer } from "node:https";
 import { silentLogger } from "@isthmus/wire";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
+import { makeCertificates } from "../../../../test/trunk/certificates.ts";
 import { OtlpExporter } from "../../src/tracing/otlp.ts";
 import { startCollector } from "./collector.ts";
 
@@ -76,6 +79,10 @@ it("names the usual mistakes", async () => {
   // the first frame of a server of HTTP/2
   collector.intercept = (response) => response.socket.end(Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]));
   expect(await problemAt(collector.url)).toContain("gRPC");
+  collector.intercept = (response) => response.writeHead(415).end();
+  expect(await problemAt(collector.url)).toContain("JSON");
+  collector.intercept = (response) => response.writeHead(200, { "content-type": "text/html" }).end("<p>");
+  expect(await problemAt(collector.url)).toContain("a web page. Check the port");
 });
 
 it("loses nothing when the collector asks for another attempt", async () => {
@@ -85,6 +92,33 @@ it("loses nothing when the collector asks for another attempt", async () => {
     collector.requests.length === 1 && response.writeHead(429, { "retry-after": "3" }).end();
   add(3);
   expect(await settle()).toMatchObject({ exported: 3, problem: undefined });
+});
+
+it("waits as long as the collector asks also before the next batch", async () => {
+  await using collector = await startCollector();
+  const { exporter, clock, add, settle } = setUp(collector.url);
+  const times: number[] = [];
+  collector.intercept = (response) =>
+    times.push(clock.now()) < 3 && response.writeHead(429, { "retry-after": "30" }).end();
+  add(1024);
+  await settle();
+  expect(exporter.status()).toMatchObject({ exported: 512, lost: { unreachable: 512 } });
+  expect(times[2]! - times[1]!).toBeGreaterThanOrEqual(30_000);
+});
+
+it("sends over TLS with the password of the address, to a collector that it trusts", async () => {
+  const [{ cert, key, ca }] = makeCertificates("127.0.0.1");
+  await using server = createServer({ cert, key }, ({ headers }, response) =>
+    response.writeHead(headers.authorization === `Basic ${btoa("me:100%")}` ? 200 : 401).end(),
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const url = `https://me:100%25@127.0.0.1:${server.address().port}/v1/traces`;
+  const { exporter, add, settle } = setUp(url);
+  add(1);
+  expect((await settle()).problem).toContain("OTEL_EXPORTER_OTLP_CERTIFICATE");
+  exporter.configure({ url, tls: { ca }, timeoutMs: 3_600_000 });
+  add(1);
+  expect(await settle()).toMatchObject({ exported: 1, problem: undefined });
 });
 
 it("gives up on a collector that is away, or does not answer, also when it closes", async () => {
