@@ -40,12 +40,22 @@ it("carries labels and the tokens of applications between clusters with full tru
     await a!.beam.eval(`seq_trace:set_token(label, lists:seq(1, 70000)),
       {'EXIT', {Why, _}} = (catch gen_server:call({orders, ${there}}, {echo, 1})), seq_trace:set_token([]), Why`),
   ).toBe("system_limit");
+  // its answer goes to an alias that is not its monitor
+  expect(
+    await a!.beam.eval(`{gen_server:multi_call([${there}], orders, {echo, 1}), seq_trace:get_token()}`),
+  ).toBe(`{{[{${there},1}],[]},[]}`);
   await bridge.close();
   const named = (name: string) => collector.spans.filter((span) => span.name === name);
   expect(named("call orders").map(({ parentSpanId }) => parentSpanId)).toEqual([
     named("rpc gen_server:call/2")[0].spanId,
     undefined,
     undefined,
+    undefined,
   ]);
-  expect(named("call orders")[2].status.code).toBe(2);
+  expect(named("call orders").map(({ status }) => status?.message)).toEqual([
+    undefined,
+    undefined,
+    "system_limit",
+    undefined,
+  ]);
 });

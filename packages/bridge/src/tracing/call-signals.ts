@@ -17,6 +17,8 @@ const SYSTEM = atom("system");
 const ALIAS = atom("alias");
 const ERPC = atom("erpc");
 const EXECUTE_CALL = atom("execute_call");
+/** After the headers of a tuple and of a list. */
+const INNER_LIST_AT = 2 + 5;
 const HEAD = { maxElements: 16, maxDepth: 4 };
 /** Exit reasons that say why there was no answer. All others belong to the application, and no span shows them. */
 const REASONS: readonly string[] = ["noproc", "noconnection", "system_limit", "refused"];
@@ -48,10 +50,23 @@ function tagOf(signal: Signal): Reference | undefined {
   });
 }
 
-/** Whether a message is `{[alias|Ref], Answer}`, which only `gen:reply` sends. */
+/** Whether a message is `{[alias|Ref], Answer}` or that of `multi_call`, which only `gen:reply` sends. */
 export function isGenAnswer(signal: Signal): boolean {
+  const tag = answerTag(signal);
+  const first = tag?.elements[0];
+  return (first instanceof ImproperList ? first.elements[0] : first) === ALIAS;
+}
+
+/** The monitor in `{[[alias|Alias]|Monitor], Answer}`: `multi_call` has one alias for all nodes. One byte tells other answers apart. */
+export function multiCallMonitor(signal: Signal): Reference | undefined {
+  return signal.bytes[signal.bodyStart + INNER_LIST_AT] === TAG.LIST
+    ? referenceOf(answerTag(signal))
+    : undefined;
+}
+
+function answerTag(signal: Signal): ImproperList | undefined {
   const tag = readTuple(signal, HEAD, (terms, size) => (size === 2 ? terms.term() : undefined));
-  return tag instanceof ImproperList && tag.elements[0] === ALIAS;
+  return tag instanceof ImproperList ? tag : undefined;
 }
 
 /** @param mfa the function of a request that is not forwarded, if it is known */

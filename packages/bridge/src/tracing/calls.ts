@@ -20,6 +20,7 @@ import {
   functionOf,
   isGenAnswer,
   mayBeRequest,
+  multiCallMonitor,
   outcomeOfDown,
   requestReference,
   sizeOf,
@@ -177,7 +178,10 @@ export class Calls implements CallObserver {
 
   /** The open call that a message answers: by its alias, or as `{Ref, Answer}` to the caller. */
   #answered({ signal, direction, to, operation }: Delivery): OpenCall | undefined {
-    if (to instanceof Reference) return this.#find(direction.to, to);
+    if (to instanceof Reference) {
+      const monitor = multiCallMonitor(signal);
+      return this.#find(direction.to, monitor === undefined ? to : direction.translator.reference(monitor));
+    }
     if (!(to instanceof Pid) || this.#slots[to.id % SLOTS] === 0) return undefined;
     const tag =
       operation === OPERATION.REPLY || operation < 0 ? callerMonitor(signal, OPERATION.REPLY) : undefined;
