@@ -1,6 +1,11 @@
 # The configuration of the project, of which only what is asked for is evaluated.
 defmodule Configuration do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :env}, {Kernel, :config_env}, {Config, :config_env}], do: env()
+
+  def call(module, name, [], _, _) when {module, name} in [{Mix, :target}, {Kernel, :config_target}, {Config, :config_target}],
+    do: :host
+
+  def call(Application, :get_all_env, [app], _, _), do: of([app])[app] || []
   def call(_, :import_config, [path], _, scope), do: read(Path.expand(path, Path.dirname(scope.file)), scope)
   def call(Application, :put_env, [app, key, value | _], _, _), do: Process.put({:put, app, key}, [{app, [{key, value}]}])
 

@@ -2,7 +2,7 @@
 # `imports`, aliases, and `wanted`: which statements are evaluated for what they do.
 defmodule Interpreter do
   import Value
-  @definitions ~w(@ def defp defmodule)a
+  @definitions ~w(@ def defp defdelegate defguard defguardp defmodule defstruct)a
   # options that are functions, whose source a comment names
   @functions ~w(connect disconnect list_nodes resolver ec2_tagvalue ip_to_nodename)a
   # macros of Kernel that become what is understood here
@@ -41,6 +41,16 @@ defmodule Interpreter do
     for [{:do, body} | _] <- body, do: Project.define(name, {patterns, guard, body, scope})
   end
 
+  defp eval({type, meta, [{:when, _, [head, test]}]}, scope) when type in [:defguard, :defguardp],
+    do: eval({:def, meta, [head, [do: test]]}, scope)
+
+  defp eval({:defdelegate, meta, [{name, _, parameters} = head, options]}, scope) do
+    arguments = Enum.map(parameters || [], &with({:\\, _, [variable, _]} <- &1, do: variable))
+    eval({:def, meta, [head, [do: {{:., meta, [options[:to], options[:as] || name]}, meta, arguments}]]}, scope)
+  end
+
+  defp eval({:defstruct, meta, [fields]}, scope), do: eval({:def, meta, [{:__struct__, meta, []}, [do: fields]]}, scope)
+
   defp eval({:@, _, [{name, _, [code]}]}, scope) do
     value = lazy(code, Map.put(scope, :attributes, attributes(scope)))
     Process.put({:@, scope.module}, Map.put(attributes(scope), name, value))
@@ -48,11 +58,13 @@ defmodule Interpreter do
 
   defp eval({:@, _, [{name, _, _}]}, scope), do: attributes(scope)[name].()
   defp eval({:__MODULE__, _, _}, scope), do: scope.module
+  defp eval({:__DIR__, _, _}, scope), do: Path.dirname(scope.file)
   defp eval({:__aliases__, _, [first | rest]}, scope), do: Module.concat([scope[{:alias, first}] || value(first, scope) | rest])
   defp eval({name, _, context}, scope) when is_atom(context), do: scope[{:var, name, context}].()
   defp eval({name, _, [_, _]} = code, scope) when name in @expanded, do: code |> Macro.expand_once(__ENV__) |> eval(scope)
 
   defp eval({:=, _, [_, code]}, scope), do: value(code, scope)
+  defp eval({:^, _, [variable]}, scope), do: value(variable, scope)
   defp eval({:||, _, [left, right]}, scope), do: either(value(left, scope), lazy(right, scope))
   defp eval({name, _, [left, right]}, scope) when name in [:or, :when], do: true?(left, scope) || value(right, scope)
   defp eval({name, _, [left, right]}, scope) when name in [:&&, :and], do: true?(left, scope) && value(right, scope)
@@ -60,15 +72,28 @@ defmodule Interpreter do
   defp eval({:if, _, [test, branches]}, scope), do: branch([{test, branches[:do]}, {true, branches[:else]}], scope)
   defp eval({:cond, _, [[do: clauses]]}, scope), do: branch(for({:->, _, [[test], body]} <- clauses, do: {test, body}), scope)
   defp eval({:case, _, [code, [do: clauses]]}, scope), do: choose(clauses, assign(code, scope), [value(code, scope)])
-  defp eval({:try, _, [[do: body, rescue: _]]}, scope), do: value(body, scope)
+  defp eval({:try, _, [parts]}, scope), do: otherwise(value(parts[:do], scope), parts, scope)
 
   defp eval({:with, _, arguments}, scope) do
     {steps, parts} = Enum.split_while(arguments, &is_tuple/1)
     steps(steps, Enum.concat(parts), scope)
   end
 
-  defp eval({:for, meta, [{:<-, _, [item, all]}, [do: body]]} = code, scope),
+  # as Enum.map, which keeps a variable with several names
+  defp eval({:for, meta, [{:<-, _, [{_, _, nil} = item, all]}, [do: body]]} = code, scope),
     do: Library.call(Enum, :map, eval([all, {:fn, meta, [{:->, meta, [[item], body]}]}], scope), code)
+
+  defp eval({:for, _, arguments}, scope) do
+    {steps, parts} = Enum.split_while(arguments, &is_tuple/1)
+    {scopes, parts} = {each(steps, scope), Enum.concat(parts)}
+
+    if Keyword.has_key?(parts, :reduce) do
+      Enum.reduce(scopes, value(parts[:reduce], scope), &choose(parts[:do], &1, [&2]))
+    else
+      items = Enum.map(scopes, &value(parts[:do], &1))
+      Enum.into(if(parts[:uniq], do: Enum.uniq(items), else: items), value(parts[:into] || [], scope))
+    end
+  end
 
   defp eval({:fn, _, [{:->, _, [head, _]} | _] = clauses}, scope) do
     call = &choose(clauses, scope, &1)
@@ -90,8 +115,15 @@ defmodule Interpreter do
   defp eval({:<<>>, _, parts} = code, scope), do: Library.call(Kernel, :<>, eval(parts, scope), code)
   defp eval({:"::", _, [code, {:binary, _, _}]}, scope), do: value(code, scope)
   defp eval({name, _, ends} = code, scope) when name in [:.., :"..//"], do: Library.call(Range, :new, eval(ends, scope), code)
+  defp eval({:sigil_r, _, [text, options]}, scope), do: Regex.compile!(value(text, scope), to_string(options))
   defp eval({:{}, _, items}, scope), do: items |> eval(scope) |> List.to_tuple()
   defp eval({:%, _, [_, {:%{}, _, [{:|, _, _}]} = update]}, scope), do: eval(update, scope)
+
+  defp eval({:%, _, [name, map]}, scope) do
+    fields = Supervision.call(value(name, scope), :__struct__, [])
+    Map.merge(Map.new(fields, &if(is_atom(&1), do: {&1, nil}, else: &1)), eval(map, scope))
+  end
+
   defp eval({:%{}, _, [{:|, _, [map, pairs]}]}, scope), do: pairs |> eval(scope) |> Enum.into(value(map, scope)) |> harmless()
   defp eval({:%{}, _, pairs}, scope), do: pairs |> eval(scope) |> Map.new() |> harmless()
 
@@ -184,15 +216,21 @@ defmodule Interpreter do
 
   defp steps([{:<-, _, [pattern, code]} | rest], parts, scope) do
     found = value(code, scope)
-
-    cond do
-      inner = Pattern.bind(pattern, found, scope) -> steps(rest, parts, inner)
-      parts[:else] -> choose(parts[:else], scope, [found])
-      true -> found
-    end
+    if inner = Pattern.bind(pattern, found, scope), do: steps(rest, parts, inner), else: otherwise(found, parts, scope)
   end
 
   defp steps([other | rest], parts, scope), do: steps(rest, parts, statement(other, scope))
+  defp otherwise(value, parts, scope), do: if(parts[:else], do: choose(parts[:else], scope, [value]), else: value)
+
+  # the scopes in which the body of a `for` runs
+  defp each([], scope), do: [scope]
+
+  defp each([{:<-, _, [pattern, code]} | rest], scope) do
+    all = with %Names{} = names <- value(code, scope), do: known(names)
+    for item <- all, inner = Pattern.bind(pattern, item, scope), one <- each(rest, inner), do: one
+  end
+
+  defp each([test | rest], scope), do: if(true?(test, scope), do: each(rest, assign(test, scope)), else: [])
 
   defp choose(arrows, scope, values) do
     clauses = for {:->, _, [head, body]} <- arrows, {patterns, guard} = Pattern.guarded(head), do: {patterns, guard, body, scope}

@@ -5,11 +5,12 @@ defmodule Library do
   @only %{
     Macro => ~w(camelize underscore)a,
     Module => ~w(concat safe_concat)a,
-    erlang: ~w(element)a,
-    inet: ~w(ntoa parse_address parse_ipv4_address)a,
+    erlang: ~w(atom_to_binary atom_to_list binary_to_integer element list_to_atom list_to_binary)a,
+    inet: ~w(ntoa parse_address parse_ipv4_address parse_ipv6_address)a,
     timer: ~w(seconds minutes hours)a
   }
-  @pure [Atom, Base, Float, Integer, Kernel, Path, Range, String, URI, Version] ++ @containers ++ Map.keys(@only)
+  @pure [Atom, Base, Float, Integer, Kernel, Path, Range, Regex, String, URI, Version, :binary, :string] ++
+          @containers ++ Map.keys(@only)
   @impure ~w(apply exit send throw spawn spawn_link spawn_monitor struct struct! wildcard)a
   @by_key ~w(at delete drop fetch fetch! get get_lazy has_key? member? pop take)a
   @conversions ~w(to_atom to_existing_atom to_integer to_float)a
@@ -48,19 +49,26 @@ defmodule Library do
 
   # names stay one variable, as long as each name stays what it is
   def call(String, :split, ["${" <> _ = text, between | _], _) when between in [",", ", ", " "], do: %Names{text: text}
+  def call(String, :split, ["${" <> _ = text], _), do: %Names{text: text}
   def call(Enum, name, [%Names{} = names | _], _) when name in [:reject, :filter, :uniq], do: names
 
   def call(Enum, :map, [%Names{} = names, function] = arguments, code),
     do: if(function.("${_}") == "${_}", do: names, else: pure(Enum, :map, arguments, code))
 
+  def call(Stream, name, arguments, code), do: call(Enum, name, arguments, code)
+
   # Enum would take a variable that is not set for true
+  def call(Enum, name, [all], code) when name in [:any?, :all?], do: call(Enum, name, [all, & &1], code)
+
   def call(Enum, name, [all | test], code)
       when name in ~w(any? all? filter find find_value reject split_with)a or (name == :count and test != []) do
-    pure(Enum, name, [all, &known(hd(test).(&1))], code)
+    pure(Enum, name, [all | List.update_at(test, -1, fn test -> &known(test.(&1)) end)], code)
   end
 
   # YAML converts a variable itself; only a text cannot be false
   def call(module, name, [value], code) when name in [:to_charlist, :to_string, :trim | @conversions] and module in @pure do
+    if name in @conversions, do: Process.put({:converted, value}, name)
+
     cond do
       open?(value) and not (inspect(value) =~ ":-false}" and name in @conversions) -> value
       module == Kernel -> if name == :to_string, do: to_string(value), else: to_charlist(value)
@@ -95,7 +103,7 @@ defmodule Library do
   # the default of a variable is a text, also after String.to_integer: arithmetic needs the number
   defp operand(open, module) do
     value = known(open)
-    number? = module in [Kernel, Range, :timer] and value != open and inspect(value) =~ ~r/^"\d+"$/
-    if number?, do: String.to_integer(value), else: value
+    conversion = module in [Kernel, Range, :timer] and value != open and Process.get({:converted, open})
+    if conversion, do: apply(String, conversion, [value]), else: value
   end
 end

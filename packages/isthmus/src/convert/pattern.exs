@@ -34,7 +34,9 @@ defmodule Pattern do
 
   defp match({:when, _, [pattern, guard]}, value, scope) do
     inner = match(pattern, value, scope)
-    if inner && Interpreter.true?(guard, inner), do: inner
+    if inner && Interpreter.true?(guard, Map.put(inner, :guard, true)), do: inner
+  catch
+    :guard_fails -> nil
   end
 
   defp match({:=, _, [left, right]}, value, scope), do: match(right, value, match(left, value, scope))

@@ -6,6 +6,10 @@ defmodule Supervision do
     do: call(own, :init, [argument], code, scope)
 
   def call(Supervisor, :child_spec, [child, _], _, _), do: child
+
+  def call(Kernel, :apply, [module, name, arguments], code, scope) when is_atom(module),
+    do: call(module, name, arguments, code, scope)
+
   def call(Code, :ensure_compiled, [module], _, _), do: {:module, module}
 
   def call(module, name, arguments, code, caller) do
@@ -18,8 +22,10 @@ defmodule Supervision do
       clauses -> Pattern.choose(clauses, arguments, code)
     end
   rescue
-    # supervisors are among what cannot be called
-    _ ->
+    error ->
+      if caller[:guard] && is_struct(error, ArgumentError), do: throw(:guard_fails)
+
+      # supervisors are among what cannot be called
       if name in [:supervisor, :worker],
         do: children({hd(arguments), hd(Enum.at(arguments, 1))}),
         else: children([{module, List.first(arguments)} | Enum.reject(arguments, &is_atom/1)])

@@ -16,12 +16,14 @@ defmodule Reader do
     sides = for run <- Enum.uniq_by(runs, & &1.options) -- [main], run.whole, do: run
     deciding = for run <- runs, run.changed, {key, _} <- run.given, not is_map_key(given, key), uniq: true, do: key
     # that a variable is not set is the one answer that is taken although another one gives topologies, too
-    assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or not is_binary(&1)))
+    assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
     undecided? = Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
     decisions =
       for key <- deciding do
-        {subject, advice} = if is_binary(key), do: {key, "; else add --env #{key}=VALUE"}, else: {"#{key.place}: #{key.source}", ""}
+        {subject, advice} =
+          if is_binary(key), do: {key, "; else add --env #{key}=VALUE"}, else: {"#{key.place && "#{key.place}: "}#{key.source}", ""}
+
         chosen = if main.filled and not undecided?, do: " These are for when it #{condition(key, main)}#{advice}."
         "#{subject} decides about the topologies.#{chosen}"
       end

@@ -109,7 +109,7 @@ defmodule Value do
 
   # a struct would bring the code of its module, as File.Stream does to Enum
   def harmless(value) do
-    nil = Enum.find(parts(value), &(is_struct(&1) and &1.__struct__ not in [MapSet, Names, Range, Unknown, URI]))
+    nil = Enum.find(parts(value), &(is_struct(&1) and &1.__struct__ not in [MapSet, Names, Range, Regex, Unknown, URI]))
     value
   end
 

@@ -285,16 +285,19 @@ end`,
   });
 });
 
-it("reads a module as Elixir does: attributes where they stand, defaults, guards, inner modules", async () => {
+it("reads a module as Elixir does: attributes where they stand, defaults, guards, delegates, structs, inner modules", async () => {
   const { topologies } = await converted(`
 defmodule Shop do
   defmodule Host do
-    def of(name), do: %{name: name, host: "h"}
+    defstruct [:name, host: "h"]
+    def of(name), do: %__MODULE__{name: name}
   end
   @name "sh"
   @name @name <> "op"
+  defguardp is_production(env) when env == :prod
+  defdelegate host(name), to: Host, as: :of
   defp hosts, do: hosts(Mix.env())
-  defp hosts(env, name \\\\ @name) when env == :prod, do: [:"#{Host.of(name).name}@#{Host.of(name).host}"]
+  defp hosts(env, name \\\\ @name) when is_production(env), do: [:"#{host(name).name}@#{host(name).host}"]
   @name "wrong"
   def start(_, _), do: Cluster.Supervisor.start_link([%{shop: [strategy: Cluster.Strategy.Epmd, config: [hosts: hosts()]]}])
 end`);
@@ -532,7 +535,11 @@ it("has the values that Elixir has, where no variable is set", async () => {
     (unless match?({_, 1}, {0, 1}), do: 1, else: 2), ~W(a@h b@h)a, ~s(a\tb), List.to_atom(~c"a" ++ ~c"@h"), <<"a", 45>>,
     (case {1, 2} do {a, a} -> :same; _ -> :other end), (with [_ | n] <- [1, 2], m = hd(n), do: m),
     (case "x" do s when is_atom(s) when is_binary(s) -> 1; _ -> 2 end), (x = [a: [b: 1]]; put_in(x[:a][:b], 2)),
-    (try do 1 rescue _ -> 0 end), (a = b = 2; a + b),
+    (try do 1 rescue _ -> 0 else n -> n + 1 end), (a = b = 2; a + b), apply(String, :upcase, ["a"]),
+    (for n <- 1..6//2, rem(n, 3) != 0, do: n), (for n <- [1, 1, 2], uniq: true, do: n), (for {:ok, n} <- [:error, ok: 1], do: n),
+    (for n <- [1, 2], reduce: 0 do sum -> sum + n end), (case nil do s when byte_size(s) > 0 -> 1; _ -> 2 end),
+    (k = :a; case :b do ^k -> 1; _ -> 2 end), String.split("a;b", ~r/[,;]/), Enum.to_list(Stream.map([1], &(&1 + 1))),
+    byte_size(System.get_env("UNSET_S", "")) > 0, is_atom(String.to_atom(System.get_env("UNSET_A", "a"))), Enum.any?([nil]),
     String.to_integer(System.get_env("UNSET_N", "5")) * 1000, String.to_integer(System.get_env("UNSET_N", "5")) > 9,
     Enum.any?(["UNSET"], &System.get_env/1), Enum.filter([System.get_env("UNSET"), "a"], & &1), :os.getenv(~c"UNSET") == false,
     String.trim(System.get_env("UNSET", "/a/"), "/"), Map.has_key?(%{"a" => 1}, System.get_env("UNSET", "a")),
@@ -543,17 +550,25 @@ it("has the values that Elixir has, where no variable is set", async () => {
   const { topologies } = await converted(`config :libcluster, topologies: [
     ours: [strategy: Shop, config: [values: ${expressions}]], elixir: [strategy: Shop, config: [values: ${stdout}]]]`);
   const { ours, elixir } = parse(topologies);
-  expect(elixir.config.values).toHaveLength(25);
+  expect(elixir.config.values).toHaveLength(37);
   expect(ours).toEqual(elixir);
 });
 
 it("what is not understood is named with its line, and has no value", async () => {
   const { topologies, notes } =
     await converted(`Config.config :libcluster, topologies: [a: [strategy: Shop, config: [
-    a: (for n <- [1, 2], n > 1, do: n), b: %Shop.Host{}, c: (try do 1 rescue _ -> 0 else _ -> 2 end), d: Enum.any?([nil]),
-    e: "a" <> Shop.name(), f: Stream.map([1], & &1)]]]`);
+    a: File.cwd!(), b: %Shop.Host{}, c: (receive do n -> n end),
+    d: "a" <> Shop.name()]]]`);
   expect(parse(topologies)).toEqual({ a: { strategy: "Shop" } });
-  expect(notes.match(/^# runtime.exs:[23]: .* has no value here/gm)).toHaveLength(6);
+  expect(notes.match(/^# runtime.exs:[23]: .* has no value here/gm)).toHaveLength(4);
+});
+
+it("a question that only another side asks leaves the choice as it is", async () => {
+  const { topologies } = await converted(`kind = System.get_env("KIND", "")
+    strategy = if byte_size(kind) > 0, do: Cluster.Strategy.Gossip, else: Cluster.Strategy.LocalEpmd
+    config :libcluster, topologies: [a: [strategy: strategy]]`);
+  expect(parse(topologies)).toEqual({ a: { strategy: "local-epmd" } });
+  expect(topologies).toContain("#     strategy: gossip");
 });
 
 it("offers the topologies of dev.exs if there are no others", async () => {
