@@ -35,11 +35,18 @@ const services = [
     make: "micromamba create -y -p FOLDER -c conda-forge nomad=1.11".split(" "),
     optional: true,
   },
+  // a viewer that has the receiver of the OpenTelemetry Collector
+  {
+    name: "collector",
+    program: "bin/otel-tui",
+    make: "micromamba create -y -p FOLDER -c conda-forge otel-tui=0.7".split(" "),
+    optional: true,
+  },
 ];
 
 /**
- * Makes sure that Consul, moto (a mock of AWS), a later systemd, a Kubernetes API server and Nomad are there. A folder named by
- * a variable such as `ISTHMUS_CONSUL` is taken as it is. Tests with Kubernetes and Nomad are skipped without them: they need `micromamba`.
+ * Makes sure that these programs are there; moto is a mock of AWS. A folder named by a variable such as `ISTHMUS_CONSUL` is taken as
+ * it is. The optional ones need `micromamba`, and their tests are skipped without them.
  * @returns {Promise<Record<string, string>>} these variables for the tests
  */
 export async function ensureServices() {

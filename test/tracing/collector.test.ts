@@ -1,5 +1,4 @@
 // The receiver of the real OpenTelemetry Collector, in otel-tui: a build of it that shows in a terminal what it has decoded.
-import { existsSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { startBridge } from "@isthmus/bridge";
@@ -13,7 +12,7 @@ const program = join(folder, "bin/otel-tui");
 const ends = new Ends();
 afterAll(() => ends.run());
 
-it.skipIf(!existsSync(program))("a real Collector takes spans with parents, links and errors", async () => {
+it.skipIf(folder === "none")("a real Collector takes spans with parents, links and errors", async () => {
   const [http, grpc] = [await freePort(), await freePort()];
   const flags = `--host 127.0.0.1 --http ${http} --grpc ${grpc} --disable-internal-metrics`;
   const collector = await OwnedProcess.start(
