@@ -5,15 +5,19 @@ defmodule Configuration do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :target}, {Kernel, :config_target}, {Config, :config_target}],
     do: :host
 
+  def call(System, name, ["MIX_ENV" | _], _, _) when name in [:get_env, :fetch_env!], do: to_string(env())
   def call(Application, :get_all_env, [app], _, _), do: of([app])[app] || []
   def call(_, :import_config, [path], _, scope), do: read(Path.expand(path, Path.dirname(scope.file)), scope)
   def call(Application, :put_env, [app, key, value | _], _, _), do: Process.put({:put, app, key}, [{app, [{key, value}]}])
 
-  def call(Application, name, [app, key | default], code, _)
+  def call(Application, name, [app, key | default], code, scope)
       when name in ~w(get_env fetch_env fetch_env! compile_env compile_env!)a do
     [first | _] = keys = List.wrap(key)
-    found = get_in(Process.get({:put, app, first}) || of([app, first]), [app | keys])
+    running = get_in(Process.get({:put, app, first}) || of([app, first]), [app | keys])
+    compiling? = scope[:compiling] || name in [:compile_env, :compile_env!]
+    found = if compiling?, do: get_in(of([app, first], :compiled), [app | keys]), else: running
     source = Value.source(code)
+    if found != running, do: Run.note("#{Value.place(code)}: #{source} is compiled in, so what is set at run time does not count.")
     if found == nil and source =~ ~r/cluster|topolog/i, do: Run.note("#{source} has no value here.", "topologies: []")
 
     cond do
@@ -39,11 +43,11 @@ defmodule Configuration do
 
   def env do
     named = Path.basename(Run.given()[:also] || Project.file(), ".exs")
-    String.to_atom(Run.given()["MIX_ENV"] || if(named in ~w(dev test staging), do: named, else: "prod"))
+    String.to_atom(Enum.find([Run.given()["MIX_ENV"], named in ~w(dev test staging) && named, "prod"], &is_binary/1))
   end
 
   # The configuration, as far as it has to do with `keys`: an application, and a key of it. Without keys, with clusters.
-  def of(keys) do
+  def of(keys, phase \\ :running) do
     names = Enum.map(keys, &Project.last/1)
 
     wanted = fn
@@ -52,8 +56,10 @@ defmodule Configuration do
       code -> Project.names?(code, :configures)
     end
 
-    Run.once({:config, keys}, fn -> for path <- paths(), do: read(path, %{config: {:config, keys}, wanted: wanted}) end)
-    Run.all({:config, keys})
+    config = {phase, keys}
+    paths = Enum.reject(paths(), &(phase == :compiled and Path.basename(&1) in ~w(runtime.exs releases.exs)))
+    Run.once(config, fn -> for path <- paths, do: read(path, %{config: config, wanted: wanted}) end)
+    Run.all(config)
   end
 
   defp paths do

@@ -52,7 +52,7 @@ defmodule Interpreter do
   defp eval({:defstruct, meta, [fields]}, scope), do: eval({:def, meta, [{:__struct__, meta, []}, [do: fields]]}, scope)
 
   defp eval({:@, _, [{name, _, [code]}]}, scope) do
-    value = lazy(code, Map.put(scope, :attributes, attributes(scope)))
+    value = lazy(code, Map.merge(scope, %{attributes: attributes(scope), compiling: true}))
     Process.put({:@, scope.module}, Map.put(attributes(scope), name, value))
   end
 

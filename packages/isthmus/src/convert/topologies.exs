@@ -19,14 +19,7 @@ defmodule Reader do
     assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
     undecided? = Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
-    decisions =
-      for key <- deciding do
-        {subject, advice} =
-          if is_binary(key), do: {key, "; else add --env #{key}=VALUE"}, else: {"#{key.place && "#{key.place}: "}#{key.source}", ""}
-
-        chosen = if main.filled and not undecided?, do: " These are for when it #{condition(key, main)}#{advice}."
-        "#{subject} decides about the topologies.#{chosen}"
-      end
+    decisions = for key <- deciding, do: decision(key, if(main.filled and not undecided?, do: main))
 
     shown =
       for run <- if(undecided?, do: [main | sides], else: sides) do
@@ -35,7 +28,45 @@ defmodule Reader do
       end
 
     notes = Enum.flat_map(if(main.filled, do: [main | sides], else: runs), & &1.notes)
-    {:ok, if(undecided?, do: [], else: main.options), Enum.uniq(decisions ++ notes), shown ++ elsewhere(main, given)}
+    options = if undecided?, do: [], else: without_unset(main, deciding)
+    others = shown ++ elsewhere(main, given)
+    script = if main.filled or others != [], do: script_notes([options, others, deciding]), else: []
+    {:ok, options, Enum.uniq(decisions ++ notes ++ script), others}
+  end
+
+  defp decision(%Unknown{} = key, main) do
+    chosen = main && " These are for when it #{condition(key, main)}."
+    "#{key.place && "#{key.place}: "}#{key.source} decides about the topologies.#{chosen}"
+  end
+
+  defp decision(name, main) do
+    other = if main[:given][name] == :set, do: "#{name} for the case that it is not", else: "#{name}=VALUE"
+    "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; else add --env #{other}."}"
+  end
+
+  # a variable that counts as not set must not be needed by what is written
+  defp without_unset(main, deciding) do
+    text = inspect(main.options, limit: :infinity)
+
+    unset =
+      for name when is_binary(name) <- deciding,
+          main.given[name] == nil,
+          text =~ ~r/(?<!:-)\$\{#{name}\}/,
+          into: %{},
+          do: {name, nil}
+
+    run = if unset == %{}, do: main, else: best(runs(Map.merge(main.given, unset)))
+    if run.whole, do: run.options, else: main.options
+  end
+
+  # what the start script of a release sets, a program beside it does not have
+  defp script_notes(written) do
+    used = ["RELEASE_NODE", "RELEASE_COOKIE" | String.split(inspect(written, limit: :infinity), ~r/\W+/)]
+
+    for path <- Project.files("rel/env.sh.eex"),
+        set = Regex.scan(~r/^\s*export +(\w+)=/m, File.read!(path), capture: [1]),
+        [_ | _] = names <- [for([name] <- set, name in used, uniq: true, do: name)],
+        do: "rel/env.sh.eex sets #{Enum.join(names, ", ")}: start isthmus form from there, or give it the same values."
   end
 
   # the first of those with topologies that connect something
@@ -47,7 +78,12 @@ defmodule Reader do
         not (Path.basename(path) =~ if(main.whole, do: ~r/dev|test/, else: "test")),
         run = best(runs(Map.put(given, :also, path))),
         run.filled and run.options != main.options,
-        do: {"the release reads #{Path.relative_to_cwd(path)}", run.options[:topologies]}
+        condition =
+          if([path] == Project.files("config/dev.exs"),
+            do: "MIX_ENV is dev",
+            else: "the release reads #{Path.relative_to_cwd(path)}"
+          ),
+        do: {condition, run.options[:topologies]}
   end
 
   defp condition(key, run) do
@@ -61,9 +97,16 @@ defmodule Reader do
 
   # from the start of the application; if that leads to no topologies, from the pieces that there are
   defp runs(given) do
-    first = [{given, %{options: nil, asked: []}}]
-    runs = explore(&application/0, first, [])
-    if Enum.any?(runs, & &1.filled), do: runs, else: runs ++ explore(&pieces/0, first, [])
+    from = &explore(&1, [{&2, %{options: nil, asked: []}}], [])
+    filled? = &Enum.any?(&1, fn run -> run.filled end)
+    runs = from.(&application/0, given)
+    fewer = Map.take(given, ["MIX_ENV", :also])
+
+    cond do
+      filled?.(runs) -> runs
+      fewer != given and filled?.(from.(&application/0, fewer)) -> [%{hd(runs) | notes: ["With these variables it starts none."]}]
+      true -> runs ++ from.(&pieces/0, given)
+    end
   end
 
   # runs with more and more answers, first after those that changed something

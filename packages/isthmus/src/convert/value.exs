@@ -88,7 +88,9 @@ defmodule Value do
     end
   end
 
+  # as in every release
   defp set?("RELEASE_NODE", _), do: true
+  defp set?(name, []) when name in ~w(RELEASE_NAME RELEASE_ROOT RELEASE_VSN), do: true
 
   defp set?(question, answers) do
     for answer <- answers ++ [:set], do: Run.add(:asked, {question, answer})

@@ -571,6 +571,60 @@ it("a question that only another side asks leaves the choice as it is", async ()
   expect(topologies).toContain("#     strategy: gossip");
 });
 
+describe("a release", () => {
+  const application = (children: string, attributes = "") => ({
+    "mix.exs": "",
+    "lib/application.ex": `defmodule Shop.Application do
+  use Application
+  ${attributes}
+  def start(_, _), do: Supervisor.start_link(${children}, strategy: :one_for_one)
+end`,
+  });
+  const cluster = (hosts: string) =>
+    `{Cluster.Supervisor, [[a: [strategy: Cluster.Strategy.Epmd, config: [hosts: ${hosts}]]]]}`;
+
+  it("has in attributes what was configured when it was compiled", async () => {
+    const attributes =
+      "@a Application.get_env(:shop, :hosts)\n@b Application.compile_env(:shop, :more, [:c@h])";
+    const { topologies, notes } = await converted({
+      ...application(`[${cluster("@a ++ @b ++ Application.get_env(:shop, :hosts)")}]`, attributes),
+      "config/config.exs": "config :shop, hosts: [:a@h]",
+      "config/runtime.exs": "config :shop, hosts: [:b@h], more: [:d@h]",
+    });
+    expect(parse(topologies).a.config.hosts).toEqual(["a@h", "c@h", "b@h"]);
+    expect(notes).toContain("application.ex:3: Application.get_env(:shop, :hosts) is compiled in");
+  });
+
+  it("has its name and its environment, and the variables of its script", async () => {
+    const hosts = `if(System.get_env("RELEASE_NAME") && System.get_env("MIX_ENV") == "prod", do: [System.get_env("SEED")], else: [:dev@h])`;
+    const { topologies, notes } = await converted({
+      ...application(`[${cluster(hosts)}]`),
+      "rel/env.sh.eex":
+        "export RELEASE_NODE=shop@$IP\r\n  export SEED=a@h\nexport OTHER=1\n# export RELEASE_COOKIE=c",
+    });
+    expect(topologies).toBe("a:\n  strategy: epmd\n  config:\n    hosts:\n      - ${SEED}\n");
+    expect(notes).toContain("rel/env.sh.eex sets RELEASE_NODE, SEED: ");
+  });
+
+  it("needs no variable that is taken as not set", async () => {
+    const dns = '{DNSCluster, query: System.get_env("QUERY") || :ignore}';
+    const { topologies } = await converted(
+      application(`[${dns}] ++ if(System.get_env("QUERY"), do: [], else: [${cluster("[:a@h]")}])`),
+    );
+    expect(Object.keys(parse(topologies))).toEqual(["a"]);
+    expect(topologies).toContain("# When QUERY is set:");
+  });
+
+  it("has no topologies with variables that turn its cluster off", async () => {
+    const supervisor = "{Cluster.Supervisor, [Application.get_env(:libcluster, :topologies)]}";
+    const files = {
+      ...application(`if(System.get_env("ALONE"), do: [], else: [${supervisor}])`),
+      "config/config.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
+    };
+    await expect(converted(files, ["ALONE=1"])).rejects.toThrow("With these variables it starts none.");
+  });
+});
+
 it("offers the topologies of dev.exs if there are no others", async () => {
   const { topologies } = await converted({
     "mix.exs": "",
@@ -578,7 +632,7 @@ it("offers the topologies of dev.exs if there are no others", async () => {
     "config/prod.exs": "",
     "config/dev.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
   });
-  expect(topologies).toMatch(/^\n# When the release reads .*config\/dev.exs:\n# {3}shop:\n/);
+  expect(topologies).toMatch(/^\n# When MIX_ENV is dev:\n# {3}shop:\n/);
 });
 
 it("a variable that is given as itself is set, and stays a variable", async () => {
