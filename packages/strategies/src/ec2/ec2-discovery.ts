@@ -16,7 +16,7 @@ export interface Ec2Search {
   readonly tagName: string;
   /** @default the value on our own instance */
   readonly tagValue: TagValue | undefined;
-  readonly ipType: "private" | "public" | "ipv6";
+  readonly ipType: "private" | "public" | "ipv6" | "ip_name";
   readonly filters: Ec2Filters;
   /** @default that of the environment, or of our own instance */
   readonly region: string | undefined;
@@ -86,6 +86,7 @@ function filter([name, values]: [string, string | readonly string[]]): Ec2Filter
 
 function address(instance: Ec2Instance, type: Ec2Search["ipType"]): string | undefined {
   if (type === "private") return instance.PrivateIpAddress;
+  if (type === "ip_name") return instance.PrivateIpAddress?.replace(/^/, "ip-").replaceAll(".", "-");
   if (type === "public") return instance.PublicIpAddress;
   const all = (instance.NetworkInterfaces ?? []).flatMap(({ Ipv6Addresses }) => Ipv6Addresses ?? []);
   return all.find(({ Ipv6Address }) => Ipv6Address)?.Ipv6Address;

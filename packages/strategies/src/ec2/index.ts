@@ -36,8 +36,8 @@ const OPTIONS = {
   ),
   nodeBasename: about(BASENAME, v.optional(basenames, "app"), { aliases: ["app_prefix"] }),
   ipType: about(
-    "The address in names: `private`, `public` or `ipv6`.",
-    v.optional(oneOf(["private", "public", "ipv6"]), "private"),
+    "The address in names: `private`, `public` or `ipv6`; or `ip_name`, the private one as a short host name: `ip-10-0-0-1`.",
+    v.optional(oneOf(["private", "public", "ipv6", "ip_name"]), "private"),
   ),
   ipToNodename: about(
     "In programs: a function that makes names of addresses and basename.",

@@ -174,6 +174,7 @@ describe("addresses", () => {
   it.each([
     [{}, ["app@10.0.0.2", "app@10.0.0.3"]],
     [{ nodeBasename: "shop", ipType: "public" as const }, ["shop@203.0.113.2"]],
+    [{ ipType: "ip_name" as const }, ["app@ip-10-0-0-2", "app@ip-10-0-0-3"]],
     [{ ipType: "ipv6" as const }, ["app@2001:db8::2"]],
     [
       {
