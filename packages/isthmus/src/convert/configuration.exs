@@ -5,14 +5,13 @@ defmodule Configuration do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :target}, {Kernel, :config_target}, {Config, :config_target}],
     do: :host
 
-  def call(System, name, ["MIX_ENV" | _], _, _) when name in [:get_env, :fetch_env!], do: to_string(env())
   def call(Application, :get_all_env, [app], _, _), do: of([app])[app] || []
   def call(_, :import_config, [path], _, scope), do: read(Path.expand(path, Path.dirname(scope.file)), scope)
   def call(Application, :put_env, [app, key, value | _], _, _), do: Process.put({:put, app, key}, [{app, [{key, value}]}])
 
   def call(Application, name, [app, key | default], code, scope)
       when name in ~w(get_env fetch_env fetch_env! compile_env compile_env!)a do
-    [first | _] = keys = List.wrap(key)
+    [first | _] = keys = Enum.map(List.wrap(key), &key/1)
     running = get_in(Process.get({:put, app, first}) || of([app, first]), [app | keys])
     compiling? = scope[:compiling] || name in [:compile_env, :compile_env!]
     found = if compiling?, do: get_in(of([app, first], :compiled), [app | keys]), else: running
@@ -40,6 +39,14 @@ defmodule Configuration do
   end
 
   def call(module, name, arguments, code, _), do: Library.call(module, name, arguments, code)
+
+  # a variable may choose it
+  defp key(text) when is_binary(text) do
+    false = Value.open?(Value.known(text))
+    String.to_atom(Value.known(text))
+  end
+
+  defp key(key) when not is_struct(key), do: key
 
   def env do
     named = Path.basename(Run.given()[:also] || Project.file(), ".exs")

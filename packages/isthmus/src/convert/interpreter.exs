@@ -4,7 +4,7 @@ defmodule Interpreter do
   import Value
   @definitions ~w(@ def defp defdelegate defguard defguardp defmodule defstruct)a
   # options that are functions, whose source a comment names
-  @functions ~w(connect disconnect list_nodes resolver ec2_tagvalue ip_to_nodename)a
+  @functions ~w(connect disconnect list_nodes resolver ec2_tagvalue)a
   # macros of Kernel that become what is understood here
   @expanded ~w(|> match? put_in sigil_c sigil_s sigil_S sigil_w sigil_W tap then unless update_in)a
 
@@ -148,6 +148,12 @@ defmodule Interpreter do
   defp eval({name, _, arguments} = code, scope) when is_atom(name) do
     has? = &(Project.clauses(&1, name) != [] or function_exported?(&1, name, length(arguments)))
     Supervision.call(Enum.find([scope.module | scope.imports], Kernel, has?), name, eval(arguments, scope), code, scope)
+  end
+
+  # what it makes of one address tells the usual function of this option from others
+  defp eval({:ip_to_nodename, {name, _, _} = function}, scope) when name in [:fn, :&] do
+    names = value({{:., [], [function]}, [], [["192.0.2.1"], "app"]}, scope)
+    {:ip_to_nodename, if(names == [:"app@ip-192-0-2-1"], do: :ip_name, else: unknown(function))}
   end
 
   defp eval({option, {name, _, _} = function}, _) when option in @functions and name in [:fn, :&], do: {option, unknown(function)}

@@ -30,13 +30,16 @@ export function port(module: string, options: Options, old?: boolean) {
       if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
       return as("gossip", options, `For libcluster before 3.3 set multicast_addr: ${OLD_GROUP}`);
     }
-    case "DNSCluster":
-      if (!/^\$\{\w+\}$/.test(String(options["query"]))) break;
-      return as(
-        module,
-        options,
-        "dns_cluster does nothing where this variable is not set: remove the topology there.",
-      );
+    case "ClusterEC2.Strategy.Tags": {
+      const { show_debug: _, ...all } = options;
+      const { ip_to_nodename: naming, ...others } = all;
+      if (naming === undefined) return as("ec2", all);
+      if (naming === "ip_name" && all["ip_type"] !== "public")
+        return as("ec2", { ...others, ip_type: naming });
+      const comment =
+        "Names here are like app@10.0.0.1, or app@ip-10-0-0-1 with ip_type: ip_name; others need the strategy custom.";
+      return as("ec2", all, comment);
+    }
     case "Cluster.EcsStrategy":
     case "ClusterEcs.Strategy":
     case "ClusterECS.Strategy.ServiceName": {

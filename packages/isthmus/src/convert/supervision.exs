@@ -58,7 +58,7 @@ defmodule Supervision do
           query != :ignore,
           do: with({basename, query} <- query, do: %{query: query, basename: basename})
 
-    query = with [text] when is_binary(text) <- queries, do: String.replace(text, ":-ignore}", "}")
+    query = with [text] when is_binary(text) <- queries, do: text
     config = [{:query, query} | Keyword.drop(options, [:name, :log, :query])]
     if query == [], do: [], else: [dns_cluster: [strategy: DNSCluster, config: config]]
   end

@@ -17,18 +17,19 @@ defmodule Reader do
     deciding = for run <- runs, run.changed, {key, _} <- run.given, not is_map_key(given, key), uniq: true, do: key
     # that a variable is not set is the one answer that is taken although another one gives topologies, too
     assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
-    undecided? = Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
+    undecided? = main.idle or Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
     decisions = for key <- deciding, do: decision(key, if(main.filled and not undecided?, do: main))
 
     shown =
       for run <- if(undecided?, do: [main | sides], else: sides) do
         keys = if run == main, do: assumed, else: Enum.filter(deciding, &is_map_key(run.given, &1))
-        {Enum.map_join(keys, " and ", &"#{with %Unknown{} <- &1, do: &1.source} #{condition(&1, run)}"), run.options[:topologies]}
+        conditions = Enum.map(keys, &"#{with %Unknown{} <- &1, do: &1.source} #{condition(&1, run)}")
+        {Enum.join(if(run.idle, do: ["something starts these" | conditions], else: conditions), " and "), run.options[:topologies]}
       end
 
     notes = Enum.flat_map(if(main.filled, do: [main | sides], else: runs), & &1.notes)
-    options = if undecided?, do: [], else: without_unset(main, deciding)
+    options = if undecided?, do: [], else: main.options
     others = shown ++ elsewhere(main, given)
     script = if main.filled or others != [], do: script_notes([options, others, deciding]), else: []
     {:ok, options, Enum.uniq(decisions ++ notes ++ script), others}
@@ -42,21 +43,6 @@ defmodule Reader do
   defp decision(name, main) do
     other = if main[:given][name] == :set, do: "#{name} for the case that it is not", else: "#{name}=VALUE"
     "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; else add --env #{other}."}"
-  end
-
-  # a variable that counts as not set must not be needed by what is written
-  defp without_unset(main, deciding) do
-    text = inspect(main.options, limit: :infinity)
-
-    unset =
-      for name when is_binary(name) <- deciding,
-          main.given[name] == nil,
-          text =~ ~r/(?<!:-)\$\{#{name}\}/,
-          into: %{},
-          do: {name, nil}
-
-    run = if unset == %{}, do: main, else: best(runs(Map.merge(main.given, unset)))
-    if run.whole, do: run.options, else: main.options
   end
 
   # what the start script of a release sets, a program beside it does not have
@@ -75,7 +61,7 @@ defmodule Reader do
   # the topologies of files that were not read; those for development only if there are no others
   defp elsewhere(main, given) do
     for path <- Configuration.others(),
-        not (Path.basename(path) =~ if(main.whole, do: ~r/dev|test/, else: "test")),
+        not (Path.basename(path) =~ if(main.whole and not main.idle, do: ~r/dev|test/, else: "test")),
         run = best(runs(Map.put(given, :also, path))),
         run.filled and run.options != main.options,
         condition =
@@ -87,7 +73,7 @@ defmodule Reader do
   end
 
   defp condition(key, run) do
-    case {run.given[key], for({^key, other} when other != :set <- run.asked, do: inspect(other))} do
+    case {run.given[key], for({^key, other} when other != :set <- run.asked, do: inspect("#{other}"))} do
       {nil, _} -> if is_binary(key), do: "is not set", else: "is false"
       {:set, []} -> if is_binary(key), do: "is set", else: "is true"
       {:set, others} -> "is set, but not to #{Enum.join(others, " or ")}"
@@ -144,6 +130,7 @@ defmodule Reader do
       options: options,
       filled: Enum.any?(options, &(elem(&1, 1) != [])),
       whole: Enum.any?(options, &connects?/1) and not raises?,
+      idle: Process.get(:idle, false),
       asked: Run.all(:asked),
       notes: for({about, note} <- Run.all(:notes), text =~ about, do: note)
     }
@@ -187,12 +174,13 @@ defmodule Reader do
     topologies = flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies))
     started = Enum.filter(flat(Run.all(:topologies)), &is_tuple/1)
 
-    if applications() != [] or script,
-      do:
-        Run.note(
-          "No call was found that starts these with MIX_ENV=#{Configuration.env()}; only libcluster before 3 needs none.",
-          "strategy:"
-        )
+    if started == [] and (applications() != [] or script) do
+      # libcluster before 3, and skycluster, start themselves
+      later? = Enum.any?(Project.files("mix.{exs,lock}"), &(File.read!(&1) =~ ~r/:libcluster, "[~>= ]*[3-9]/))
+      Process.put(:idle, Project.root() != nil and applications() != [] and (own == [] or later?))
+      exception = if own != [] and not later?, do: "; libcluster before 3 needs none"
+      Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
+    end
 
     if started == [], do: [{:topologies, topologies} | options], else: [topologies: started]
   end

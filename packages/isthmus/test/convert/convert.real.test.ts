@@ -373,7 +373,7 @@ end`,
     const from = ({ "lib/shop/application.ex": application, ...others }: typeof project) =>
       converted({ "lib/shop/application.ex": application, ...others });
     expect((await from(project)).topologies).toContain(
-      `dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: \${QUERY}\nshop:\n${AS_YAML}`,
+      `dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: \${QUERY:-ignore}\nshop:\n${AS_YAML}`,
     );
   });
 
@@ -595,8 +595,8 @@ end`,
     expect(notes).toContain("application.ex:3: Application.get_env(:shop, :hosts) is compiled in");
   });
 
-  it("has its name and its environment, and the variables of its script", async () => {
-    const hosts = `if(System.get_env("RELEASE_NAME") && System.get_env("MIX_ENV") == "prod", do: [System.get_env("SEED")], else: [:dev@h])`;
+  it("has its name, and the variables of its script", async () => {
+    const hosts = `if(System.get_env("RELEASE_NAME"), do: [System.get_env("SEED")], else: [:dev@h])`;
     const { topologies, notes } = await converted({
       ...application(`[${cluster(hosts)}]`),
       "rel/env.sh.eex":
@@ -606,13 +606,48 @@ end`,
     expect(notes).toContain("rel/env.sh.eex sets RELEASE_NODE, SEED: ");
   });
 
-  it("needs no variable that is taken as not set", async () => {
+  it("needs no query of dns_cluster, if the application does not", async () => {
     const dns = '{DNSCluster, query: System.get_env("QUERY") || :ignore}';
+    const { yaml } = await converted(application(`[${dns}, ${cluster("[:a@h]")}]`));
+    expect(Object.keys((await checkForm(yaml)).topologies)).toEqual(["dns_cluster", "a"]);
+  });
+
+  it("does not start what is only configured", async () => {
+    const { topologies, notes } = await converted({
+      ...application("[{Cluster.Supervisor, [Application.get_env(:libcluster, :topologies, [])]}]"),
+      "config/runtime.exs": 'config :shop, dns_cluster_query: System.get_env("QUERY")',
+      "config/dev.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
+    });
+    expect(notes).toContain("No call was found that starts these with MIX_ENV=prod.");
+    expect(topologies.match(/^(# When .*|[^#\n].*)/gm)).toEqual([
+      "# When something starts these:",
+      "# When MIX_ENV is dev:",
+    ]);
+  });
+
+  it("may choose a key of its configuration by a variable", async () => {
+    const chosen = 'Application.fetch_env!(:shop, String.to_atom(System.get_env("KIND", "listed")))';
+    const { topologies, notes } = await converted({
+      ...application(`[{Cluster.Supervisor, [${chosen}]}]`),
+      "config/config.exs": `config :shop, listed: [shop: [${EPMD}]], near: [near: [strategy: Cluster.Strategy.Gossip]]`,
+    });
+    expect(topologies).toBe(`shop:\n${AS_YAML}`);
+    expect(notes).toContain("KIND decides about the topologies.");
+  });
+
+  it.each([
+    ['String.replace(ip, ".", "-")', "ip_name"],
+    ['String.replace(ip, ".", "-") <> ".internal"', undefined],
+  ])("on EC2 names its nodes by ip-%s", async (host, type) => {
+    const config = '[ec2_tagname: "role", ip_to_nodename: &names/2]';
     const { topologies } = await converted(
-      application(`[${dns}] ++ if(System.get_env("QUERY"), do: [], else: [${cluster("[:a@h]")}])`),
+      application(
+        `[{Cluster.Supervisor, [[a: [strategy: ClusterEC2.Strategy.Tags, config: ${config}]]]}]`,
+        `defp names(all, prefix), do: Enum.map(all, fn ip -> :"#{prefix}@ip-#{${host}}" end)`,
+      ),
     );
-    expect(Object.keys(parse(topologies))).toEqual(["a"]);
-    expect(topologies).toContain("# When QUERY is set:");
+    expect(parse(topologies).a.config).toEqual({ ec2_tagname: "role", ip_type: type });
+    expect(topologies.includes("only the application has ip_to_nodename: &names/2")).toBe(type === undefined);
   });
 
   it("has no topologies with variables that turn its cluster off", async () => {
