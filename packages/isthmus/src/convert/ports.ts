@@ -12,7 +12,7 @@ export function port(module: string, options: Options, old?: boolean) {
   const as = (strategy: string, options: Options, ...comments: string[]) => ({ strategy, options, comments });
   switch (module) {
     case "Cluster.Strategy.Epmd":
-      if ("hosts" in options) break;
+      if (String(options["hosts"] ?? "") !== "") break;
       return as(
         "epmd",
         { ...options, hosts: [] },

@@ -41,8 +41,8 @@ defmodule Reader do
   end
 
   defp decision(name, main) do
-    other = if main[:given][name] == :set, do: "#{name} for the case that it is not", else: "#{name}=VALUE"
-    "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; else add --env #{other}."}"
+    advice = if main[:given][name] == :set, do: "if it is not, add --env #{name}", else: "else add --env #{name}=VALUE"
+    "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; #{advice}."}"
   end
 
   # what the start script of a release sets, a program beside it does not have
@@ -60,7 +60,7 @@ defmodule Reader do
 
   # the topologies of files that were not read; those for development only if there are no others
   defp elsewhere(main, given) do
-    for path <- Configuration.others(),
+    for path <- Enum.uniq(Configuration.others() ++ Project.files("config/dev.exs")),
         not (Path.basename(path) =~ if(main.whole and not main.idle, do: ~r/dev|test/, else: "test")),
         run = best(runs(Map.put(given, :also, path))),
         run.filled and run.options != main.options,
@@ -142,7 +142,7 @@ defmodule Reader do
   defp connects?({:topologies, all}), do: Enum.any?(all, &connects?/1)
 
   defp connects?({_, [{:strategy, Cluster.Strategy.Epmd} | more]}),
-    do: is_binary(more[:config]) or more[:config][:hosts] not in [nil, []]
+    do: is_binary(more[:config]) or Enum.any?(List.wrap(more[:config][:hosts]))
 
   defp connects?(_), do: true
 
@@ -176,10 +176,13 @@ defmodule Reader do
 
     if started == [] and (applications() != [] or script) do
       # libcluster before 3, and skycluster, start themselves
-      later? = Enum.any?(Project.files("mix.{exs,lock}"), &(File.read!(&1) =~ ~r/:libcluster, "[~>= ]*[3-9]/))
-      Process.put(:idle, Project.root() != nil and applications() != [] and (own == [] or later?))
-      exception = if own != [] and not later?, do: "; libcluster before 3 needs none"
-      Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
+      has? = &Enum.any?(Project.files("mix.{exs,lock}"), fn path -> File.read!(path) =~ ~r/:libcluster, "[~>= ]*#{&1}/ end)
+      needs_call? = own == [] or has?.("[3-9]")
+      Process.put(:idle, Project.root() != nil and applications() != [] and needs_call?)
+      exception = unless needs_call?, do: "; libcluster before 3 needs none"
+
+      if needs_call? or not has?.("[0-2]"),
+        do: Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
     end
 
     if started == [], do: [{:topologies, topologies} | options], else: [topologies: started]

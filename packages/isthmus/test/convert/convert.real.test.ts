@@ -625,6 +625,15 @@ end`,
     ]);
   });
 
+  it("without hosts says so, and offers those for development", async () => {
+    const { topologies } = await converted({
+      ...application(`[${cluster("Application.get_env(:shop, :peers)")}]`),
+      "config/config.exs": 'config :shop, peers: []\nif config_env() == :dev, do: import_config("dev.exs")',
+      "config/dev.exs": "config :shop, peers: [:b@h]",
+    });
+    expect(topologies).toMatch(/^# The strategy has no hosts.*# When MIX_ENV is dev:.*- b@h/s);
+  });
+
   it("may choose a key of its configuration by a variable", async () => {
     const chosen = 'Application.fetch_env!(:shop, String.to_atom(System.get_env("KIND", "listed")))';
     const { topologies, notes } = await converted({
