@@ -42,8 +42,9 @@ defmodule Configuration do
 
   # a variable may choose it
   defp key(text) when is_binary(text) do
-    false = Value.open?(Value.known(text))
-    String.to_atom(Value.known(text))
+    name = Value.known(text)
+    false = Value.open?(name)
+    String.to_atom(name)
   end
 
   defp key(key) when not is_struct(key), do: key
@@ -64,12 +65,13 @@ defmodule Configuration do
     end
 
     config = {phase, keys}
-    paths = Enum.reject(paths(), &(phase == :compiled and Path.basename(&1) in ~w(runtime.exs releases.exs)))
-    Run.once(config, fn -> for path <- paths, do: read(path, %{config: config, wanted: wanted}) end)
+    Run.once(config, fn -> for path <- paths(phase), do: read(path, %{config: config, wanted: wanted}) end)
     Run.all(config)
   end
 
-  defp paths do
+  defp paths(:compiled), do: Enum.reject(paths(:running), &(Path.basename(&1) in ~w(runtime.exs releases.exs)))
+
+  defp paths(:running) do
     usual = if env() == :prod, do: ~w(config runtime releases), else: ~w(config runtime)
     Enum.flat_map(usual, &Project.files("config/#{&1}.exs")) ++ [Project.file() | List.wrap(Run.given()[:also])]
   end

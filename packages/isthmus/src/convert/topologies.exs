@@ -60,15 +60,13 @@ defmodule Reader do
 
   # the topologies of files that were not read; those for development only if there are no others
   defp elsewhere(main, given) do
-    for path <- Enum.uniq(Configuration.others() ++ Project.files("config/dev.exs")),
+    development = Project.files("config/dev.exs")
+
+    for path <- Enum.uniq(Configuration.others() ++ development),
         not (Path.basename(path) =~ if(main.whole and not main.idle, do: ~r/dev|test/, else: "test")),
         run = best(runs(Map.put(given, :also, path))),
         run.filled and run.options != main.options,
-        condition =
-          if([path] == Project.files("config/dev.exs"),
-            do: "MIX_ENV is dev",
-            else: "the release reads #{Path.relative_to_cwd(path)}"
-          ),
+        condition = if(path in development, do: "MIX_ENV is dev", else: "the release reads #{Path.relative_to_cwd(path)}"),
         do: {condition, run.options[:topologies]}
   end
 
@@ -174,18 +172,19 @@ defmodule Reader do
     topologies = flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies))
     started = Enum.filter(flat(Run.all(:topologies)), &is_tuple/1)
 
-    if started == [] and (applications() != [] or script) do
-      # libcluster before 3, and skycluster, start themselves
-      has? = &Enum.any?(Project.files("mix.{exs,lock}"), fn path -> File.read!(path) =~ ~r/:libcluster, "[~>= ]*#{&1}/ end)
-      needs_call? = own == [] or has?.("[3-9]")
-      Process.put(:idle, Project.root() != nil and applications() != [] and needs_call?)
-      exception = unless needs_call?, do: "; libcluster before 3 needs none"
-
-      if needs_call? or not has?.("[0-2]"),
-        do: Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
-    end
-
+    if started == [] and (applications() != [] or script), do: note_no_call(own)
     if started == [], do: [{:topologies, topologies} | options], else: [topologies: started]
+  end
+
+  # libcluster before 3, and skycluster, start themselves; `own` is their configuration
+  defp note_no_call(own) do
+    has? = &Enum.any?(Project.files("mix.{exs,lock}"), fn path -> File.read!(path) =~ ~r/:libcluster, "[~>= ]*#{&1}/ end)
+    needs_call? = own == [] or has?.("[3-9]")
+    Process.put(:idle, Project.root() != nil and applications() != [] and needs_call?)
+    exception = unless needs_call?, do: "; libcluster before 3 needs none"
+
+    if needs_call? or not has?.("[0-2]"),
+      do: Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
   end
 
   defp results(module) do
