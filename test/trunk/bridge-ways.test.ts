@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, describe, expect, it } from "vitest";
-import type { SiteOptions } from "../../packages/bridge/src/sites/options.ts";
+import type { SiteOptions } from "../../packages/bridge/src/plan/trunk-options.ts";
 import { natsDialer } from "../../packages/trunk/src/nats-dialer.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { freePort } from "../support/epmd.ts";

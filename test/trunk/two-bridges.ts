@@ -1,5 +1,5 @@
 import { type Bridge, type BridgeOptions, type RouteOptions, startBridge } from "@isthmus/bridge";
-import type { SiteOptions, TrunkOptions } from "../../packages/bridge/src/sites/options.ts";
+import type { SiteOptions, TrunkOptions } from "../../packages/bridge/src/plan/trunk-options.ts";
 import type { TrunkLimits } from "../../packages/trunk/src/limits.ts";
 import type { TrunkStatus } from "../../packages/trunk/src/link.ts";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";

@@ -2,21 +2,20 @@
  * The bridge as a library: links Erlang and Elixir clusters without merging them. The command `isthmus run` uses it.
  * @module @isthmus/bridge
  */
-export { Bridge, startBridge } from "./bridge.ts";
-export type { BridgeStatus, ClusterStatus, NodeStatus } from "./bridge-status.ts";
-export {
-  checkOptions,
-  nodeProblem,
-  type OptionProblem,
-} from "./check-options.ts";
+
 export { dialledNodes } from "./connections/dialled-nodes.ts";
 export type { DirectConnection } from "./connections/isolation-watch.ts";
 export { BRIDGE_ERROR_CODES, type BridgeErrorCode } from "./errors.ts";
 export type { GroupStatus } from "./groups/group-entry.ts";
 export { type PhoenixPubSubGroups, phoenixPubSub } from "./groups/phoenix-pubsub.ts";
-export { withImplied } from "./implied-entries.ts";
 export type { MirrorStatus } from "./mirror/mirror-entry.ts";
-export type { CheckedOptions } from "./option-warnings.ts";
+export {
+  checkOptions,
+  nodeProblem,
+  type OptionProblem,
+} from "./plan/check-options.ts";
+export { withImplied } from "./plan/implied-entries.ts";
+export type { CheckedOptions } from "./plan/option-warnings.ts";
 export {
   type Balance,
   type BridgeLimits,
@@ -36,11 +35,13 @@ export {
   type RemoteClusterOptions,
   type RouteOptions,
   type TakeoverOptions,
-} from "./options.ts";
+} from "./plan/options.ts";
+export type { OtlpOptions, TracingOptions } from "./plan/tracing-options.ts";
+export type { SiteOptions, TrunkOptions } from "./plan/trunk-options.ts";
 export type { RuleCount } from "./policy/policy.ts";
-export type { RouteNameStatus } from "./router/route-names.ts";
-export type { SiteOptions, TrunkOptions } from "./sites/options.ts";
-export type { OtlpOptions, TracingOptions } from "./tracing/options.ts";
+export type { RouteNameStatus } from "./router/targets/route-names.ts";
+export { Bridge, startBridge } from "./runtime/bridge.ts";
+export type { BridgeStatus, ClusterStatus, NodeStatus } from "./runtime/bridge-status.ts";
 export type { ExportStatus } from "./tracing/otlp.ts";
 export type { CallPart, SlowCall } from "./tracing/slowest.ts";
 export type { CallFacts, Outcome } from "./tracing/span.ts";

@@ -4,4 +4,4 @@
  */
 export { BRIDGE_ERRORS } from "./errors.ts";
 export { BRIDGE_LOG } from "./log-messages.ts";
-export { collectorProblem, DEFAULT_SAMPLE, headerProblem } from "./tracing/options.ts";
+export { collectorProblem, DEFAULT_SAMPLE, headerProblem } from "./plan/tracing-options.ts";

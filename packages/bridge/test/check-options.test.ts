@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { checkOptions } from "../src/check-options.ts";
 import { startBridge } from "../src/index.ts";
-import type { CheckedOptions } from "../src/option-warnings.ts";
+import { checkOptions } from "../src/plan/check-options.ts";
+import type { CheckedOptions } from "../src/plan/option-warnings.ts";
 
 const own = (node: string) => ({ node, cookie: "a-long-cookie-of-20", epmd: false }) as const;
 const ROUTE = { from: "shop", to: "billing", name: "orders", nodes: ["billing1@h"] };

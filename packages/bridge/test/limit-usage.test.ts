@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { limitUsage } from "../src/limit-usage.ts";
-import { DEFAULT_BRIDGE_LIMITS } from "../src/options.ts";
+import { DEFAULT_BRIDGE_LIMITS } from "../src/plan/options.ts";
+import { limitUsage } from "../src/runtime/limit-usage.ts";
 import { startTwoClusters } from "./router/two-clusters.ts";
 
 it("shows the longest message for some minutes, and then the longest since", async () => {

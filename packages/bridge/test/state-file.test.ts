@@ -17,8 +17,8 @@ import { type Clock, silentLogger, systemClock } from "@isthmus/wire";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 import { type ClusterNames, Translator } from "../src/identity/translator.ts";
-import type { TakeoverOptions } from "../src/options.ts";
-import { StateFile } from "../src/state-file.ts";
+import type { TakeoverOptions } from "../src/plan/options.ts";
+import { StateFile } from "../src/runtime/state-file.ts";
 
 /** Why no file can be written. */
 let trouble: string | undefined;

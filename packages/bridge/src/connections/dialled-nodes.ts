@@ -1,4 +1,4 @@
-import type { ReloadOptions } from "../options.ts";
+import type { ReloadOptions } from "../plan/options.ts";
 
 /**
  * The nodes of a cluster that a bridge dials without discovery: those in `hosts`, and the literal nodes of routes, mirrors and

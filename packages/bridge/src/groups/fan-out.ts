@@ -2,7 +2,7 @@ import type { Connection, HiddenNode, PgScope, Process } from "@isthmus/core";
 import { LONG_TERM_BYTES, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, Pid, type Term } from "@isthmus/etf";
 import { endWork, isTurnOver, runInTurns, runNow, startWork } from "@isthmus/wire/internal";
-import { MAX_BACKLOG_BYTES } from "../options.ts";
+import { MAX_BACKLOG_BYTES } from "../plan/options.ts";
 import { RESERVED_NAMES } from "../policy/reserved-names.ts";
 import { egressOf } from "../router/delivery.ts";
 import type { GroupMessage, Router } from "../router/router.ts";

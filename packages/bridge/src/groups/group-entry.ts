@@ -1,5 +1,5 @@
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import type { GroupOptions } from "../options.ts";
+import type { GroupOptions } from "../plan/options.ts";
 import { anyMatches, groupPattern, type Pattern } from "../policy/pattern.ts";
 
 /** The default of {@link GroupOptions.maxMembers}. */

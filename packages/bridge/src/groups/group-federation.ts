@@ -1,7 +1,7 @@
 import { type PgScope, startPg } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
-import type { GroupOptions } from "../options.ts";
+import type { GroupOptions } from "../plan/options.ts";
 import type { RouterContext } from "../router/context.ts";
 import type { Router } from "../router/router.ts";
 import { GroupEntry, type GroupStatus } from "./group-entry.ts";

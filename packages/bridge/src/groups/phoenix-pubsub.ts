@@ -1,6 +1,6 @@
 import { PHOENIX_PUBSUB_SCOPE } from "@isthmus/core";
 import { atom, inspectTerm } from "@isthmus/etf";
-import type { GroupOptions } from "../options.ts";
+import type { GroupOptions } from "../plan/options.ts";
 
 /** Options of {@link phoenixPubSub}. */
 export interface PhoenixPubSubGroups {

@@ -1,7 +1,7 @@
 import type { Atom } from "@isthmus/etf";
 import { IDENTIFIER, type RawIdentifier } from "@isthmus/etf/raw";
 import { bridgeError } from "../errors.ts";
-import { NODE_SHARE } from "../options.ts";
+import { NODE_SHARE } from "../plan/options.ts";
 import { Seal } from "./seal.ts";
 
 /** Old encodings have creations of two bits, and 0 is any creation. */

@@ -3,16 +3,16 @@ import { FLAG } from "@isthmus/dist-handshake";
 import { internWeakly } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, isNodeName, type Logger, parseNodeName } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
-import { BRIDGE_FLAGS, nodeOptions } from "../membership.ts";
 import {
   type BridgeLimits,
   DEFAULT_MAX_MIRRORS,
   type MirrorOptions,
   OWN_NAMES,
   type OwnClusterOptions,
-} from "../options.ts";
+} from "../plan/options.ts";
 import { anyMatches, type Pattern, pattern } from "../policy/pattern.ts";
 import type { Router } from "../router/router.ts";
+import { BRIDGE_FLAGS, nodeOptions } from "../runtime/membership.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { hold } from "./hold.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";

@@ -1,6 +1,6 @@
 import { FOUND } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
-import type { PolicyRule } from "../options.ts";
+import type { PolicyRule } from "../plan/options.ts";
 import type { CompiledRule } from "./rule.ts";
 
 /** Results of {@link Decision.judge}. */

@@ -1,5 +1,5 @@
 import { functionName, registeredName } from "@isthmus/wire";
-import type { PolicyRule } from "../options.ts";
+import type { PolicyRule } from "../plan/options.ts";
 import { functionPattern } from "./mfa.ts";
 
 /** Reports what a key of a rule gives away: the rest of a sentence that starts with the key. */

@@ -1,6 +1,6 @@
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
-import type { BridgeOptions, PolicyRule } from "../options.ts";
+import type { BridgeOptions, PolicyRule } from "../plan/options.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import { Decision } from "./decision.ts";
 import { OPERATION, OPERATIONS, type Operation } from "./operation.ts";

@@ -1,5 +1,5 @@
 import { registeredName } from "@isthmus/wire";
-import type { PolicyRule } from "../options.ts";
+import type { PolicyRule } from "../plan/options.ts";
 import { type FunctionPattern, functionPattern, matchesFunction } from "./mfa.ts";
 import { OPERATIONS, type Operation } from "./operation.ts";
 import { anyMatches, groupPattern, type Pattern, pattern } from "./pattern.ts";

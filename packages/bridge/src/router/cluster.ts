@@ -5,14 +5,14 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { Endpoint } from "@isthmus/strategies";
 import type { CreationMap } from "../identity/creation-map.ts";
 import { type ClusterNames, Translator } from "../identity/translator.ts";
-import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../options.ts";
+import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
 import type { DirectionPolicy, Policy } from "../policy/policy.ts";
 import type { UnnamedTraffic } from "../traffic/traffic.ts";
 import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
-import type { RegisteredName } from "./registered-name.ts";
+import type { RegisteredName } from "./targets/registered-name.ts";
 
 /** The part of the common state that a {@link Cluster} needs. */
 interface Common {

@@ -4,14 +4,14 @@ import type { Atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers, type TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import { OPERATION } from "../policy/operation.ts";
-import { Barriers } from "./barriers.ts";
-import { callerMonitor } from "./caller-monitor.ts";
 import type { Cluster, Direction } from "./cluster.ts";
 import type { Delivery } from "./delivery.ts";
-import type { ExportedName } from "./exports.ts";
-import { FlowControl } from "./flow-control.ts";
+import { Barriers } from "./flow/barriers.ts";
+import { FlowControl } from "./flow/flow-control.ts";
 import type { NameBudget } from "./name-budget.ts";
-import type { NameMonitor } from "./registered-name.ts";
+import { callerMonitor } from "./relations/caller-monitor.ts";
+import type { ExportedName } from "./targets/exports.ts";
+import type { NameMonitor } from "./targets/registered-name.ts";
 
 /**
  * The links, monitors and requests between the node of one connection and other clusters, like the dist entry of a BEAM. When the

@@ -3,7 +3,7 @@ import type { Signal, TokenSource } from "@isthmus/core/channel";
 import type { TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
-import { type BridgeLimits, NODE_SHARE, OWN_SHARE } from "../options.ts";
+import { type BridgeLimits, NODE_SHARE, OWN_SHARE } from "../plan/options.ts";
 import type { Policy } from "../policy/policy.ts";
 import type { Outcome } from "../tracing/span.ts";
 import type { AuditLog } from "../traffic/audit.ts";

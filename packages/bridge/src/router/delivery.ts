@@ -6,8 +6,8 @@ import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
-import type { ExportedName } from "./exports.ts";
 import { required } from "./required.ts";
+import type { ExportedName } from "./targets/exports.ts";
 
 /**
  * One signal on its way to another cluster. A router has one delivery and reuses it for each signal; a signal that must wait is

@@ -5,12 +5,12 @@ import { isIsthmusError } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
 import type { Outcome } from "../tracing/span.ts";
-import { callerMonitor } from "./caller-monitor.ts";
 import type { Cluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import type { Delivery } from "./delivery.ts";
-import type { ClusterMonitors } from "./monitors.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
+import { callerMonitor } from "./relations/caller-monitor.ts";
+import type { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn } from "./required.ts";
 
 /** Signals of one cluster that are not delivered: logs them if they are denied, and answers them so that no sender waits. */

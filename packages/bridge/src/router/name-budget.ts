@@ -1,7 +1,7 @@
 import type { Atom } from "@isthmus/etf";
 import { KnownNames, type NAME } from "@isthmus/etf/raw";
 import { bridgeError } from "../errors.ts";
-import { NODE_SHARE } from "../options.ts";
+import { NODE_SHARE } from "../plan/options.ts";
 
 /** A BEAM crashes when its table of 1,048,576 atoms or 524,288 functions is full, and never removes an entry. */
 export const MAX_NAMES: readonly [atoms: number, functions: number] = [100_000, 10_000];

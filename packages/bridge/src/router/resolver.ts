@@ -3,15 +3,15 @@ import { Atom, atom, Pid, type Reference } from "@isthmus/etf";
 import { openProxy } from "../identity/translator.ts";
 import { classify } from "../policy/classify.ts";
 import { OPERATION } from "../policy/operation.ts";
-import { BARRIER } from "./barriers.ts";
-import { leaderOfLog } from "./caller-monitor.ts";
 import type { Cluster, MirroredNode } from "./cluster.ts";
 import { ANY_TARGET, CopiedTerm } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
-import { type ExportedName, Exports } from "./exports.ts";
 import type { FailedSignals } from "./failed-signals.ts";
-import { type ForwardedRpc, REX, readCall } from "./forwarded-rpc.ts";
+import { BARRIER } from "./flow/barriers.ts";
 import { NOCONNECTION, NOPROC } from "./reasons.ts";
+import { leaderOfLog } from "./relations/caller-monitor.ts";
+import { type ExportedName, Exports } from "./targets/exports.ts";
+import { type ForwardedRpc, REX, readCall } from "./targets/forwarded-rpc.ts";
 
 /** The process that gets the log events of functions whose group leader is on another node. */
 const LOGGER_PROXY = atom("logger_proxy");

@@ -45,23 +45,23 @@ import { classify } from "../policy/classify.ts";
 import { type Decision, isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
 import { AnnouncedNodes } from "../sites/node-names.ts";
-import { BARRIER } from "./barriers.ts";
 import { Cluster, type MirroredNode } from "./cluster.ts";
 import { ConnectionState, relationKey } from "./connection-state.ts";
 import { chargeNames, type RouterContext } from "./context.ts";
 import { belongsTo, Delivery, isLate } from "./delivery.ts";
-import type { ClusterRoute } from "./exports.ts";
 import { FailedSignals } from "./failed-signals.ts";
-import { ForwardedRpc } from "./forwarded-rpc.ts";
-import { ClusterLinks } from "./links.ts";
-import { LongCopies } from "./long-copies.ts";
-import { ClusterMonitors } from "./monitors.ts";
+import { BARRIER } from "./flow/barriers.ts";
+import { LongCopies } from "./flow/long-copies.ts";
+import { Pending } from "./flow/pending.ts";
 import { NameBudget } from "./name-budget.ts";
-import { Pending } from "./pending.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
+import { ClusterLinks } from "./relations/links.ts";
+import { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn, required } from "./required.ts";
 import { Resolver } from "./resolver.ts";
-import { type RouteNameStatus, RouteNames } from "./route-names.ts";
+import type { ClusterRoute } from "./targets/exports.ts";
+import { ForwardedRpc } from "./targets/forwarded-rpc.ts";
+import { type RouteNameStatus, RouteNames } from "./targets/route-names.ts";
 
 /** Forwards signals of one cluster to others. The top of this file explains how. */
 export class Router extends Cluster implements SignalRouter {

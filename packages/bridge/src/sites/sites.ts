@@ -3,8 +3,8 @@ import type { OpenWire, TrunkLink, TrunkStatus } from "@isthmus/trunk";
 import { dialTrunk, startNatsListener, startWebSocketListener, TrunkAcceptor } from "@isthmus/trunk";
 import type { Clock, Logger } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
-import { linkName } from "./joined-clusters.ts";
-import type { TrunkOptions } from "./options.ts";
+import { linkName } from "../plan/joined-clusters.ts";
+import type { TrunkOptions } from "../plan/trunk-options.ts";
 import type { RemoteCluster } from "./remote-cluster.ts";
 
 /** What {@link Sites} needs. */

@@ -6,7 +6,7 @@ import { hostname } from "node:os";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { type Clock, type Logger, pause, type Timer } from "@isthmus/wire";
-import type { OtlpOptions } from "./options.ts";
+import type { OtlpOptions } from "../plan/tracing-options.ts";
 import type { Span } from "./span.ts";
 
 /** What became of the spans, since the start of the bridge. */

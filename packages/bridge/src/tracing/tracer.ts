@@ -15,8 +15,8 @@
 import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
+import { DEFAULT_SAMPLE, type TracingOptions } from "../plan/tracing-options.ts";
 import type { Cluster } from "../router/cluster.ts";
-import { DEFAULT_SAMPLE, type TracingOptions } from "./options.ts";
 import { OtherWork, type Receiver } from "./other-work.ts";
 import { type ExportStatus, OtlpExporter } from "./otlp.ts";
 import { MAX_PARTS, type SlowCall, Slowest } from "./slowest.ts";

@@ -6,7 +6,7 @@ import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { bridgeError } from "../../src/errors.ts";
 import { GroupEntry } from "../../src/groups/group-entry.ts";
 import { ScopeShare } from "../../src/groups/scope-share.ts";
-import type { GroupOptions } from "../../src/options.ts";
+import type { GroupOptions } from "../../src/plan/options.ts";
 import { Policy, type PolicyOptions } from "../../src/policy/policy.ts";
 import type { Router } from "../../src/router/router.ts";
 import { AuditLog } from "../../src/traffic/audit.ts";

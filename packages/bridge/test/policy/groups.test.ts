@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import { explain } from "../../src/explain.ts";
-import type { PolicyRule } from "../../src/options.ts";
+import type { PolicyRule } from "../../src/plan/options.ts";
+import { explain } from "../../src/policy/explain.ts";
 import { Policy } from "../../src/policy/policy.ts";
 
 const GROUPS = [{ from: "shop", to: "billing", groups: ["orders", "{room,*}"] }];

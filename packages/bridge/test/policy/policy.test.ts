@@ -2,7 +2,7 @@ import { atom } from "@isthmus/etf";
 import { FOUND } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import type { PolicyRule } from "../../src/options.ts";
+import type { PolicyRule } from "../../src/plan/options.ts";
 import { VERDICT } from "../../src/policy/decision.ts";
 import { OPERATIONS, type Operation } from "../../src/policy/operation.ts";
 import { Policy } from "../../src/policy/policy.ts";

@@ -3,8 +3,8 @@ import { SIGNAL, Signal } from "@isthmus/core/channel";
 import { Atom, atom, Pid } from "@isthmus/etf";
 import fc from "fast-check";
 import { afterEach, expect, it, vi } from "vitest";
-import { BARRIER } from "../../src/router/barriers.ts";
-import { DelayQueue } from "../../src/router/delay-queue.ts";
+import { BARRIER } from "../../src/router/flow/barriers.ts";
+import { DelayQueue } from "../../src/router/flow/delay-queue.ts";
 
 const pid = (id: number): Pid => new Pid(atom("shop1@shop"), id, 0, 1);
 const [ONE, TWO, THREE] = [pid(1), pid(2), pid(3)];

@@ -3,7 +3,7 @@ import { runInNewContext } from "node:vm";
 import { atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { expect, it } from "vitest";
-import { type ClusterRoute, Exports } from "../../src/router/exports.ts";
+import { type ClusterRoute, Exports } from "../../src/router/targets/exports.ts";
 
 it("names that peers invent for a pattern do not stay in memory", async () => {
   setFlagsFromString("--expose-gc");

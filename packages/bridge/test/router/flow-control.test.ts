@@ -2,9 +2,9 @@ import type { Connection } from "@isthmus/core";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { OPERATION } from "../../src/policy/operation.ts";
-import type { Barriers } from "../../src/router/barriers.ts";
 import type { Delivery } from "../../src/router/delivery.ts";
-import { FlowControl } from "../../src/router/flow-control.ts";
+import type { Barriers } from "../../src/router/flow/barriers.ts";
+import { FlowControl } from "../../src/router/flow/flow-control.ts";
 
 const MIB = 2 ** 20;
 

@@ -4,7 +4,7 @@ import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import type { RouterContext } from "../../src/router/context.ts";
 import type { Delivery } from "../../src/router/delivery.ts";
-import { Pending } from "../../src/router/pending.ts";
+import { Pending } from "../../src/router/flow/pending.ts";
 
 const LIMIT = 2_000_000;
 const TARGET = atom("billing1@billing");

@@ -5,7 +5,7 @@ import { atom, type Pid, type Term, tuple } from "@isthmus/etf";
 import { silentLogger, systemClock } from "@isthmus/wire";
 import { expect, it } from "vitest";
 import type { Bridge, BridgeOptions } from "../../src/index.ts";
-import { BRIDGE_FLAGS } from "../../src/membership.ts";
+import { BRIDGE_FLAGS } from "../../src/runtime/membership.ts";
 import { SiteNodes } from "../../src/sites/site-nodes.ts";
 import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 import { failure, startTwoClusters } from "../router/two-clusters.ts";

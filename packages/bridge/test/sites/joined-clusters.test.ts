@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { BridgeOptions } from "../../src/options.ts";
-import { joinedClusters, linkName } from "../../src/sites/joined-clusters.ts";
+import { joinedClusters, linkName } from "../../src/plan/joined-clusters.ts";
+import type { BridgeOptions } from "../../src/plan/options.ts";
 
 const own = { node: "bridge@h", cookie: "c" };
 const trunk = (site: string, ...sites: string[]): NonNullable<BridgeOptions["trunk"]> => ({

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { ClusterOptions } from "../../../bridge/src/options.ts";
+import type { ClusterOptions } from "../../../bridge/src/plan/options.ts";
 import { Metrics } from "../../src/admin/metrics.ts";
 import { readiness } from "../../src/admin/readiness.ts";
 import type { DaemonStatus } from "../../src/admin/status.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { OwnClusterOptions } from "../../../bridge/src/options.ts";
+import type { OwnClusterOptions } from "../../../bridge/src/plan/options.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, parseConfig } from "../../src/config/config.ts";
 import { ownCluster, refusalOf } from "./support.ts";

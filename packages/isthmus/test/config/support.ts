@@ -1,5 +1,5 @@
 import { isIsthmusError } from "@isthmus/wire";
-import type { OwnClusterOptions } from "../../../bridge/src/options.ts";
+import type { OwnClusterOptions } from "../../../bridge/src/plan/options.ts";
 import type { BridgeConfig } from "../../src/config/config.ts";
 
 /** The message with which a configuration is refused; empty when it is taken. */

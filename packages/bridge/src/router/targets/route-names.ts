@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Timer } from "@isthmus/wire";
-import type { Cluster } from "./cluster.ts";
-import type { RouterContext } from "./context.ts";
+import type { Cluster } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
 import type { ExportedName } from "./exports.ts";
 import { RegisteredName } from "./registered-name.ts";
 

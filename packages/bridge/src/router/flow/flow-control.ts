@@ -1,10 +1,10 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock, Timer } from "@isthmus/wire";
-import { MAX_BACKLOG_BYTES } from "../options.ts";
-import { OPERATION } from "../policy/operation.ts";
+import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import type { Delivery } from "../delivery.ts";
+import { required } from "../required.ts";
 import type { Barriers } from "./barriers.ts";
-import type { Delivery } from "./delivery.ts";
-import { required } from "./required.ts";
 
 /** The queue is measured after this much traffic, by a barrier. */
 const BARRIER_BYTES = 64 * 1024;

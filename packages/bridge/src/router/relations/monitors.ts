@@ -2,12 +2,12 @@ import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
-import type { Direction } from "./cluster.ts";
-import { type ClusterMonitor, type ConnectionState, endAll } from "./connection-state.ts";
-import { checkRoom, countRelation, type RouterContext } from "./context.ts";
-import { belongsTo, type Delivery, egressOf } from "./delivery.ts";
-import { NOCONNECTION, type Reason } from "./reasons.ts";
-import { referenceIn } from "./required.ts";
+import type { Direction } from "../cluster.ts";
+import { type ClusterMonitor, type ConnectionState, endAll } from "../connection-state.ts";
+import { checkRoom, countRelation, type RouterContext } from "../context.ts";
+import { belongsTo, type Delivery, egressOf } from "../delivery.ts";
+import { NOCONNECTION, type Reason } from "../reasons.ts";
+import { referenceIn } from "../required.ts";
 import { sendReason } from "./send-reason.ts";
 
 /** Monitors between clusters. */

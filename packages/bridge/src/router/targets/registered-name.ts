@@ -2,7 +2,7 @@ import type { Connection, HiddenNode } from "@isthmus/core";
 import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
-import type { Barriers } from "./barriers.ts";
+import type { Barriers } from "../flow/barriers.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
 /** The third word of references for monitors of exported names. No proxy and no other reference of our node has it. */

@@ -22,9 +22,9 @@ import {
   type TopologyStatus,
 } from "@isthmus/strategies";
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
-import { ClusterMembers } from "./connections/cluster-members.ts";
-import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "./options.ts";
-import type { Router } from "./router/router.ts";
+import { ClusterMembers } from "../connections/cluster-members.ts";
+import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
+import type { Router } from "../router/router.ts";
 
 /** All that a hidden node can do, and the mark of a bridge. */
 export const BRIDGE_FLAGS: bigint = HIDDEN_FULL | FLAG.BRIDGE;

@@ -9,8 +9,8 @@ import {
 } from "@isthmus/core/channel";
 import { Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
+import type { MirroredNode } from "../cluster.ts";
 import { BARRIER } from "./barriers.ts";
-import type { MirroredNode } from "./cluster.ts";
 import { sizeOf } from "./pending.ts";
 
 /** A connection is paused when more than this waits behind a long message. */

@@ -6,9 +6,9 @@
 // 3. Add it to `LimitUsage`, for the metrics, and if users can set it to `DEFAULT_BRIDGE_LIMITS`, for the configuration.
 
 import { internWeakly } from "@isthmus/etf/raw";
-import { type BridgeLimits, MAX_BACKLOG_BYTES } from "./options.ts";
-import { MAX_NAMES } from "./router/name-budget.ts";
-import type { Router } from "./router/router.ts";
+import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
+import { MAX_NAMES } from "../router/name-budget.ts";
+import type { Router } from "../router/router.ts";
 
 /** The used part of each limit of one cluster, from 0 to 1; see `docs/operations.md`. */
 export interface LimitUsage {

@@ -2,9 +2,9 @@ import type { NodeOptions, NodeTls } from "@isthmus/core";
 import type { NodeResolver } from "@isthmus/epmd-client";
 import type { TopologySpecification } from "@isthmus/strategies";
 import type { Clock, Logger } from "@isthmus/wire";
-import type { Operation } from "./policy/operation.ts";
-import type { TrunkOptions } from "./sites/options.ts";
-import type { TracingOptions } from "./tracing/options.ts";
+import type { Operation } from "../policy/operation.ts";
+import type { TracingOptions } from "./tracing-options.ts";
+import type { TrunkOptions } from "./trunk-options.ts";
 
 /** The bridge's node in one cluster. */
 export interface OwnClusterOptions {

@@ -4,9 +4,9 @@ import { setImmediate } from "node:timers/promises";
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, type Logger, silentLogger, type Timer } from "@isthmus/wire";
-import { CreationMap, FIRST_INDEX, LAST_INDEX, type RemoteNode } from "./identity/creation-map.ts";
-import type { ClusterNames } from "./identity/translator.ts";
-import type { TakeoverOptions } from "./options.ts";
+import { CreationMap, FIRST_INDEX, LAST_INDEX, type RemoteNode } from "../identity/creation-map.ts";
+import type { ClusterNames } from "../identity/translator.ts";
+import type { TakeoverOptions } from "../plan/options.ts";
 import {
   FORMAT,
   KEY_BYTES,

@@ -1,12 +1,18 @@
 import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { atom, type Pid, Reference } from "@isthmus/etf";
-import { OPERATION } from "../policy/operation.ts";
-import { type ClusterLink, type ConnectionState, endAll, type LinkEnd, linkKey } from "./connection-state.ts";
-import { checkRoom, countRelation, type RouterContext } from "./context.ts";
-import type { Delivery } from "./delivery.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import {
+  type ClusterLink,
+  type ConnectionState,
+  endAll,
+  type LinkEnd,
+  linkKey,
+} from "../connection-state.ts";
+import { checkRoom, countRelation, type RouterContext } from "../context.ts";
+import type { Delivery } from "../delivery.ts";
+import { NOCONNECTION } from "../reasons.ts";
 import type { ClusterMonitors } from "./monitors.ts";
-import { NOCONNECTION } from "./reasons.ts";
 import { sendReason } from "./send-reason.ts";
 
 /** The third word of references for monitors of links. No proxy and no other reference of our node has it. */

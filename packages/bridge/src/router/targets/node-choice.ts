@@ -1,9 +1,9 @@
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
-import type { Balance } from "../options.ts";
-import { pattern } from "../policy/pattern.ts";
-import type { ConnectedNodes } from "./connected-nodes.ts";
+import type { Balance } from "../../plan/options.ts";
+import { pattern } from "../../policy/pattern.ts";
+import type { ConnectedNodes } from "../connected-nodes.ts";
 
 /** Maximum number of callers whose request may still follow its ended monitor. */
 const MAX_ENDED = 1000;

@@ -1,13 +1,13 @@
 import type { Connection } from "@isthmus/core";
 import { addJob, type BodySource, LONG_TERM_BYTES } from "@isthmus/core/channel";
 import { isIsthmusError } from "@isthmus/wire";
-import { keepKindOfCrash } from "../policy/crash-reason.ts";
-import { REASONS, VERDICT } from "../policy/decision.ts";
-import { OPERATION } from "../policy/operation.ts";
-import { chargeNames, type RouterContext } from "./context.ts";
-import { CopiedTerm } from "./copied-term.ts";
-import type { Delivery } from "./delivery.ts";
-import { REFUSED } from "./reasons.ts";
+import { keepKindOfCrash } from "../../policy/crash-reason.ts";
+import { REASONS, VERDICT } from "../../policy/decision.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import { chargeNames, type RouterContext } from "../context.ts";
+import { CopiedTerm } from "../copied-term.ts";
+import type { Delivery } from "../delivery.ts";
+import { REFUSED } from "../reasons.ts";
 
 /** An exit or DOWN signal from the connection `source` to `target`. */
 type ExitSignal = Pick<Delivery, "direction" | "source" | "signal"> & { readonly target: Connection };

@@ -10,7 +10,10 @@ import {
   pathText,
   registeredName,
 } from "@isthmus/wire";
-import { bridgeError } from "./errors.ts";
+import { bridgeError } from "../errors.ts";
+import { functionPattern } from "../policy/mfa.ts";
+import { RESERVED_NAMES } from "../policy/reserved-names.ts";
+import { joinedClusters, joinedWith, linkName } from "./joined-clusters.ts";
 import { type CheckedOptions, findWarnings, type Report, type ValidOptions } from "./option-warnings.ts";
 import {
   type BridgeOptions,
@@ -22,10 +25,7 @@ import {
   type PolicyRule,
   type RouteOptions,
 } from "./options.ts";
-import { functionPattern } from "./policy/mfa.ts";
-import { RESERVED_NAMES } from "./policy/reserved-names.ts";
-import { joinedClusters, joinedWith, linkName } from "./sites/joined-clusters.ts";
-import { checkTracing } from "./tracing/options.ts";
+import { checkTracing } from "./tracing-options.ts";
 
 /** One thing that is wrong with the options of a bridge. */
 export interface OptionProblem {

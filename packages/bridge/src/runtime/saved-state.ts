@@ -1,7 +1,7 @@
 // The format of the state file. Files of format 1 are read by all later releases.
 
 import { readFileSync, statSync } from "node:fs";
-import { bridgeError } from "./errors.ts";
+import { bridgeError } from "../errors.ts";
 
 export const KEY_BYTES = 32;
 export const FORMAT = "isthmus state 1";

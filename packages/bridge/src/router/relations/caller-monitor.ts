@@ -1,8 +1,8 @@
 import type { Signal } from "@isthmus/core/channel";
 import { atom, ImproperList, Pid, Reference, type Term, TermMap, TermReader, Tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
-import { TAG } from "../policy/canonical-term.ts";
-import { OPERATION } from "../policy/operation.ts";
+import { TAG } from "../../policy/canonical-term.ts";
+import { OPERATION } from "../../policy/operation.ts";
 
 const IO_REQUEST = atom("io_request");
 const LOG = atom("log");

@@ -1,10 +1,10 @@
 import { type Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { registeredName } from "@isthmus/wire";
-import type { RouteOptions } from "../options.ts";
-import { nameByPattern } from "../policy/pattern.ts";
-import type { Traffic } from "../traffic/traffic.ts";
-import type { Cluster } from "./cluster.ts";
+import type { RouteOptions } from "../../plan/options.ts";
+import { nameByPattern } from "../../policy/pattern.ts";
+import type { Traffic } from "../../traffic/traffic.ts";
+import type { Cluster } from "../cluster.ts";
 import { NodeChoice, type Reachable } from "./node-choice.ts";
 import type { RegisteredName } from "./registered-name.ts";
 

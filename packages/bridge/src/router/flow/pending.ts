@@ -1,10 +1,10 @@
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import type { Atom } from "@isthmus/etf";
-import { bridgeError } from "../errors.ts";
-import { OWN_SHARE } from "../options.ts";
-import type { RouterContext } from "./context.ts";
-import { type Delivery, isLate } from "./delivery.ts";
+import { bridgeError } from "../../errors.ts";
+import { OWN_SHARE } from "../../plan/options.ts";
+import type { RouterContext } from "../context.ts";
+import { type Delivery, isLate } from "../delivery.ts";
 
 /** The memory of a waiting signal besides its bytes. */
 const SIGNAL_BYTES = 500;

@@ -1,4 +1,4 @@
-import { type BridgeOptions, isRemote } from "../options.ts";
+import { type BridgeOptions, isRemote } from "./options.ts";
 
 /**
  * A cluster of ours and one of another site. For both bridges they are a cluster of two nodes, the bridges, which have the same

@@ -1,12 +1,12 @@
 import type { Connection } from "@isthmus/core";
 import { addJob, runSlice, type Signal } from "@isthmus/core/channel";
 import type { TermTarget } from "@isthmus/etf/raw";
-import type { MirroredNode } from "./cluster.ts";
-import { chargeNames, type RouterContext } from "./context.ts";
-import { CopiedTerm } from "./copied-term.ts";
+import type { MirroredNode } from "../cluster.ts";
+import { chargeNames, type RouterContext } from "../context.ts";
+import { CopiedTerm } from "../copied-term.ts";
+import { type Delivery, isLate } from "../delivery.ts";
+import type { FailedSignals } from "../failed-signals.ts";
 import { DelayQueue } from "./delay-queue.ts";
-import { type Delivery, isLate } from "./delivery.ts";
-import type { FailedSignals } from "./failed-signals.ts";
 
 /** Dependencies of {@link LongCopies}. */
 export interface LongCopiesParts {

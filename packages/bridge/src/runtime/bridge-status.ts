@@ -1,24 +1,24 @@
 import { internWeakly } from "@isthmus/etf/raw";
 import type { TopologyStatus } from "@isthmus/strategies";
 import type { TrunkStatus } from "@isthmus/trunk";
-import type { DirectConnection, IsolationWatch } from "./connections/isolation-watch.ts";
-import type { GroupStatus } from "./groups/group-entry.ts";
-import type { GroupFederation } from "./groups/group-federation.ts";
+import type { DirectConnection, IsolationWatch } from "../connections/isolation-watch.ts";
+import type { GroupStatus } from "../groups/group-entry.ts";
+import type { GroupFederation } from "../groups/group-federation.ts";
+import type { MirrorStatus } from "../mirror/mirror-entry.ts";
+import type { Mirrors } from "../mirror/mirrors.ts";
+import type { BridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
+import type { RuleCount } from "../policy/policy.ts";
+import type { RouterContext } from "../router/context.ts";
+import type { Router } from "../router/router.ts";
+import type { RouteNameStatus } from "../router/targets/route-names.ts";
+import type { Sites } from "../sites/sites.ts";
+import type { Tracer, TracingStatus } from "../tracing/tracer.ts";
+import { type AdvisedDenial, advise } from "../traffic/advise.ts";
+import type { DenialCount } from "../traffic/denials.ts";
+import { DURATION_BOUNDS, type TrafficStatus } from "../traffic/traffic.ts";
 import { type LimitUsage, limitUsage } from "./limit-usage.ts";
 import type { Member } from "./membership.ts";
-import type { MirrorStatus } from "./mirror/mirror-entry.ts";
-import type { Mirrors } from "./mirror/mirrors.ts";
-import type { BridgeOptions, PolicyMode, RouteOptions } from "./options.ts";
-import type { RuleCount } from "./policy/policy.ts";
-import type { RouterContext } from "./router/context.ts";
-import type { RouteNameStatus } from "./router/route-names.ts";
-import type { Router } from "./router/router.ts";
-import type { Sites } from "./sites/sites.ts";
 import type { StateFile } from "./state-file.ts";
-import type { Tracer, TracingStatus } from "./tracing/tracer.ts";
-import { type AdvisedDenial, advise } from "./traffic/advise.ts";
-import type { DenialCount } from "./traffic/denials.ts";
-import { DURATION_BOUNDS, type TrafficStatus } from "./traffic/traffic.ts";
 
 /** A node that is connected to the bridge. */
 export interface NodeStatus {

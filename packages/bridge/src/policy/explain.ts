@@ -8,7 +8,7 @@ import {
   systemClock,
   writtenName,
 } from "@isthmus/wire";
-import { withImplied } from "./implied-entries.ts";
+import { withImplied } from "../plan/implied-entries.ts";
 import type {
   GroupOptions,
   MirrorOptions,
@@ -16,14 +16,14 @@ import type {
   PolicyMode,
   PolicyRule,
   RouteOptions,
-} from "./options.ts";
-import { OPERATIONS, type Operation } from "./policy/operation.ts";
-import { anyMatches, groupPattern, pattern } from "./policy/pattern.ts";
-import { Policy } from "./policy/policy.ts";
-import { FUNCTION, firstFor, type Question, type Subject } from "./policy/rule.ts";
-import { Exports } from "./router/exports.ts";
-import { advise } from "./traffic/advise.ts";
-import { Traffic } from "./traffic/traffic.ts";
+} from "../plan/options.ts";
+import { Exports } from "../router/targets/exports.ts";
+import { advise } from "../traffic/advise.ts";
+import { Traffic } from "../traffic/traffic.ts";
+import { OPERATIONS, type Operation } from "./operation.ts";
+import { anyMatches, groupPattern, pattern } from "./pattern.ts";
+import { Policy } from "./policy.ts";
+import { FUNCTION, firstFor, type Question, type Subject } from "./rule.ts";
 
 /** The part of a configuration that {@link explain} needs. */
 export interface Explained {

@@ -1,11 +1,11 @@
 import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, nearest, type OptionPath, registeredName, writtenName } from "@isthmus/wire";
-import { deniedRoutes } from "./explain.ts";
+import { findEffects, isSupervisor } from "../policy/effects.ts";
+import { deniedRoutes } from "../policy/explain.ts";
+import { anyMatches, pattern } from "../policy/pattern.ts";
+import { RESERVED_NAMES } from "../policy/reserved-names.ts";
 import { type BridgeOptions, isRemote, type OwnClusterOptions } from "./options.ts";
-import { findEffects, isSupervisor } from "./policy/effects.ts";
-import { anyMatches, pattern } from "./policy/pattern.ts";
-import { RESERVED_NAMES } from "./policy/reserved-names.ts";
 
 /** OTP makes cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;

@@ -10,16 +10,14 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
-import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
-import { requireValid } from "./check-options.ts";
-import { clusterLogger } from "./cluster-logger.ts";
-import { dialledNodes } from "./connections/dialled-nodes.ts";
-import { IsolationWatch } from "./connections/isolation-watch.ts";
-import { bridgeError } from "./errors.ts";
-import { GroupFederation } from "./groups/group-federation.ts";
-import { withImplied } from "./implied-entries.ts";
-import { fixedOptions, type Member, startMembership } from "./membership.ts";
-import { Mirrors } from "./mirror/mirrors.ts";
+import { dialledNodes } from "../connections/dialled-nodes.ts";
+import { IsolationWatch } from "../connections/isolation-watch.ts";
+import { bridgeError } from "../errors.ts";
+import { GroupFederation } from "../groups/group-federation.ts";
+import { Mirrors } from "../mirror/mirrors.ts";
+import { requireValid } from "../plan/check-options.ts";
+import { withImplied } from "../plan/implied-entries.ts";
+import { type JoinedClusters, joinedClusters } from "../plan/joined-clusters.ts";
 import {
   type BridgeOptions,
   type ClusterOptions,
@@ -29,20 +27,22 @@ import {
   type PolicyRule,
   type ReloadOptions,
   type RouteOptions,
-} from "./options.ts";
-import { Policy } from "./policy/policy.ts";
-import type { RouterContext } from "./router/context.ts";
-import type { ClusterRoute } from "./router/exports.ts";
-import { Router } from "./router/router.ts";
-import { type JoinedClusters, joinedClusters } from "./sites/joined-clusters.ts";
-import { RemoteCluster, startRemoteCluster } from "./sites/remote-cluster.ts";
-import { Sites } from "./sites/sites.ts";
+} from "../plan/options.ts";
+import { Policy } from "../policy/policy.ts";
+import type { RouterContext } from "../router/context.ts";
+import { Router } from "../router/router.ts";
+import type { ClusterRoute } from "../router/targets/exports.ts";
+import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
+import { Sites } from "../sites/sites.ts";
+import { Calls } from "../tracing/calls.ts";
+import { Tracer } from "../tracing/tracer.ts";
+import { AuditLog } from "../traffic/audit.ts";
+import { TrafficMeter } from "../traffic/meter.ts";
+import type { TapOptions } from "../traffic/tap.ts";
+import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
+import { clusterLogger } from "./cluster-logger.ts";
+import { fixedOptions, type Member, startMembership } from "./membership.ts";
 import { StateFile } from "./state-file.ts";
-import { Calls } from "./tracing/calls.ts";
-import { Tracer } from "./tracing/tracer.ts";
-import { AuditLog } from "./traffic/audit.ts";
-import { TrafficMeter } from "./traffic/meter.ts";
-import type { TapOptions } from "./traffic/tap.ts";
 
 /**
  * Starts a bridge: a hidden node in each cluster, which forwards the signals that routes and rules allow. If a node cannot start,
