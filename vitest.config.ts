@@ -18,9 +18,16 @@ const essential = [
   "test/e2e/policy.test.ts", // what no rule allows is denied
   "test/attacks/connections.test.ts", // strangers and broken frames
 ];
-/** What takes long and is left to `npm test -- --nightly`, which also lengthens test/fuzz. */
-const nightly = ["test/trunk/lease-kubernetes.test.ts", "test/deploy/release.test.ts"];
+/** Slow tests that rarely find anything. They run with `npm test -- --nightly`, or when you name the file. */
+const nightly = [
+  "**/*.nightly.test.ts",
+  "**/*.nightly.real.test.ts",
+  "test/trunk/lease-kubernetes.test.ts",
+  "test/deploy/release.test.ts",
+];
+/** "essential" or "all", set by scripts/test.mjs. Without it, no test is left out. */
 const tests = process.env["ISTHMUS_TESTS"];
+const leftOut = tests === undefined ? [] : nightly;
 
 const shared = { resolve: { conditions }, ssr: { resolve: { conditions, externalConditions: conditions } } };
 
@@ -34,7 +41,7 @@ export default defineConfig({
         test: {
           name: "unit",
           include: ["packages/*/test/**/*.test.ts", "test/documentation/*.test.ts"],
-          exclude: ["**/*.real.test.ts"],
+          exclude: ["**/*.real.test.ts", ...leftOut],
           expect: expectations,
           // they share modules: reading these takes half of the time. A test puts back what it changes in a module or the process
           isolate: false,
@@ -50,7 +57,7 @@ export default defineConfig({
           name: "real",
           include:
             tests === "essential" ? essential : ["packages/*/test/**/*.real.test.ts", "test/**/*.test.ts"],
-          exclude: ["test/documentation/**", ...(tests === "all" ? nightly : [])],
+          exclude: ["test/documentation/**", ...leftOut],
           globalSetup: ["./test/support/global-setup.ts"],
           expect: expectations,
           testTimeout: 180_000,

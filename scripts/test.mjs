@@ -2,7 +2,7 @@
 // lists them). The last line is the summary "N passed, N failed, N skipped".
 //   npm test -- --unit          the unit tests only: needs no Erlang
 //   npm test -- --all           all tests: services, other OTP releases, faults, attacks; and the packed packages
-//   npm test -- --nightly       also what takes long: millions of random inputs, leases of Kubernetes
+//   npm test -- --nightly       also the slow tests (*.nightly.test.ts), and many more random inputs and histories
 //   npm test -- ARGUMENT ...    passed on to vitest, for instance a file name or -t NAME
 import { randomUUID } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -23,15 +23,13 @@ const vitestArgs = wanted.filter((arg) => !["--unit", "--all", "--nightly"].incl
 const unitOnly = wanted.includes("--unit");
 const nightly = wanted.includes("--nightly");
 const all = nightly || wanted.includes("--all");
-/** Random inputs of the nightly run: some minutes. */
-const FUZZ_INPUTS = 4_000_000;
 /** More failed files are no accident of a busy machine. */
 const MAX_UNSTEADY_FILES = 5;
 
 await main(async () => {
   const started = performance.now();
   await ensureInstalled();
-  const peers = unitOnly ? {} : await ensurePeers();
+  const peers = { ...(unitOnly ? {} : await ensurePeers()), ...selection() };
   const problems = await check();
   const report = await runVitest(peers, problems);
   if (all && vitestArgs.length === 0) {
@@ -48,19 +46,20 @@ await main(async () => {
   return problems.length === 0 && report.failed.length === 0 ? 0 : 1;
 });
 
-/** @returns {Promise<Record<string, string>>} variables for the tests: where the peers are, and which tests run */
+/** @returns {Record<string, string>} environment variables that say which tests run, and for how long */
+function selection() {
+  if (nightly) return { ISTHMUS_FUZZ_INPUTS: "4000000", ISTHMUS_HISTORIES: "100000" };
+  if (vitestArgs.length > 0) return {};
+  return { ISTHMUS_TESTS: all ? "all" : "essential" };
+}
+
+/** @returns {Promise<Record<string, string>>} environment variables that tell the tests where the peers are */
 async function ensurePeers() {
   const essential = !all && vitestArgs.length === 0;
   await ensureDebianPackages({ all: !essential });
   await requireOtpInPath();
-  if (essential) return { ISTHMUS_TESTS: "essential" };
-  return {
-    ...(await ensureOtp()),
-    ...(await ensureServices()),
-    ISTHMUS_REQUIRE_PEERS: "1",
-    ...(nightly ? { ISTHMUS_FUZZ_INPUTS: String(FUZZ_INPUTS) } : {}),
-    ...(nightly || vitestArgs.length > 0 ? {} : { ISTHMUS_TESTS: "all" }),
-  };
+  if (essential) return {};
+  return { ...(await ensureOtp()), ...(await ensureServices()), ISTHMUS_REQUIRE_PEERS: "1" };
 }
 
 /** Lint and types. @returns {Promise<string[]>} what failed */
