@@ -3,6 +3,23 @@
  * @module @isthmus/core
  */
 
+// so that a program needs no other package to build messages and to recognize errors
+export {
+  Atom,
+  atom,
+  Float,
+  ImproperList,
+  inspectTerm,
+  Pid,
+  Port,
+  parseTerm,
+  Reference,
+  type Term,
+  TermMap,
+  Tuple,
+  tuple,
+} from "@isthmus/etf";
+export { IsthmusError, isIsthmusError } from "@isthmus/wire";
 export type { MulticallResult, RemoteCalls } from "./calls/erpc.ts";
 export type { ExposedFunction } from "./calls/exposed.ts";
 export { type CallOptions, DEFAULT_CALL_TIMEOUT_MS } from "./calls/gen-call.ts";
