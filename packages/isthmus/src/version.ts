@@ -1,4 +1,4 @@
-/** The version in package.json, which the command does not have when it is bundled into one file. */
+/** The version in package.json. It is repeated here because the standalone binary has no package.json to read. */
 export function version(): string {
-  return "0.1.0";
+  return "0.3.0";
 }
