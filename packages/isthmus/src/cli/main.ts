@@ -75,6 +75,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .addArgument(config)
     .option("--explain <question>", 'show which rule decides, for example "shop -> billing call orders"')
     .option("--connect", "connect to its nodes, and look for the process of each route")
+    .option("--strict", "exit with status 3 if there are warnings, for CI")
     .addOption(
       new Option("--without-secrets", "accept secrets that are not there, for CI").conflicts("connect"),
     )
