@@ -8,16 +8,16 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # the oldest that the packages allow, and all that are maintained
-        node: [20, 22, 24, 26]
+        # the oldest version that the packages support, and all maintained ones
+        node: ["20.19", 22, 24, 26]
         os: [ubuntu-latest]
         include:
           - { node: 24, os: macos-latest, only: --unit }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
       - if: ${{ !matrix.only }}

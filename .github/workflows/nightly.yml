@@ -1,4 +1,4 @@
-# Every test there is, on Debian 12: its packages are the peers. The tests make network namespaces, which needs privileges.
+# Runs every test on Debian 12, whose packages provide the real peers. The container is privileged because tests create network namespaces.
 name: nightly
 on:
   schedule:
@@ -15,14 +15,15 @@ jobs:
     timeout-minutes: 180
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git xz-utils
-      - uses: actions/checkout@v4
-      # tests ask git, and the folder belongs to a user outside the container
+      - uses: actions/checkout@v7
+      # Tests run git, which refuses a checkout that belongs to a user outside the container.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20
-      # installs the Kubernetes API server
-      - uses: mamba-org/setup-micromamba@v2
+          # the version inside the standalone binary
+          node-version: 24
+      # The test script installs the Kubernetes API server, Nomad and a trace collector with micromamba.
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: npm test -- --nightly

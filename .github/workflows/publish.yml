@@ -1,5 +1,6 @@
-# A tag such as v0.2.0 makes that version, signs it, and publishes it: the packages on npm, the image in the forge's registry, and a
-# release with the programs. npm knows this workflow as a trusted publisher: no token.
+# Pushing a tag such as v0.3.0 builds, signs and publishes that version: the packages on npm, the image in GitHub's container registry,
+# and a GitHub release with the standalone binaries. npm needs no token, because this workflow is the trusted publisher of each package.
+# CONTRIBUTING.md explains how to set that up. After a failure, the job can be run again.
 name: publish
 on:
   push:
@@ -11,13 +12,13 @@ jobs:
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm run program
       - run: SHOP_EPMD_PORT=4369 BILLING_EPMD_PORT=4370 dist/isthmus-macos-arm64 check --without-secrets examples/two-clusters/isthmus.yaml
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: macos
           path: dist/isthmus-macos-arm64
@@ -32,22 +33,23 @@ jobs:
       id-token: write
       attestations: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - run: npm test -- --unit
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: macos
           path: macos
       - run: npm run release -- macos/isthmus-macos-arm64
       - run: SHOP_EPMD_PORT=4369 BILLING_EPMD_PORT=4370 dist/release/isthmus-linux-amd64 check --without-secrets examples/two-clusters/isthmus.yaml
-      - name: Sign where each file comes from, and what the programs consist of
+      - name: Attest the provenance of each file
         uses: actions/attest@v4
         with:
           subject-checksums: dist/release/SHA256SUMS
-      - uses: actions/attest@v4
+      - name: Attest the bill of materials of the binaries
+        uses: actions/attest@v4
         with:
           subject-path: dist/release/isthmus-linux-*
           sbom-path: dist/release/isthmus.cdx.json
@@ -60,7 +62,7 @@ jobs:
           version=${GITHUB_REF_NAME#v}
           name=ghcr.io/${GITHUB_REPOSITORY,,}
           buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<< "$TOKEN"
-          buildah manifest create image "isthmus:$version-amd64" "isthmus:$version-arm64"
+          buildah manifest create image "containers-storage:localhost/isthmus:$version-"{amd64,arm64}
           buildah manifest push --all --format=v2s2 --digestfile=digest image "docker://$name:$version"
           echo "name=$name" >> "$GITHUB_OUTPUT"
           echo "digest=$(cat digest)" >> "$GITHUB_OUTPUT"

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
@@ -5,9 +6,9 @@ const PACKAGE = /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
 
 /**
  * The third-party packages that a bundle contains.
- * @param metafile of esbuild
- * @param folder to which the paths in it are relative
- * @returns for each its `name`, `version` and `license`, and the `text` of the licence, which most of them require to be passed on
+ * @param metafile esbuild's list of inputs
+ * @param folder the folder that its paths are relative to
+ * @returns each package's `name`, `version`, `license` and licence `text`, which most licences require us to distribute
  */
 export function includedPackages(metafile, folder) {
   const inputs = Object.keys(metafile.inputs);
@@ -23,16 +24,17 @@ export function includedPackages(metafile, folder) {
   );
 }
 
-/** Their licences as one text. */
+/** The content of a third-party licences file. */
 export function licencesOf(packages) {
   const texts = packages.map(({ name, version, text }) => `${name} ${version}\n\n${text}\n`);
   return texts.join(`\n${"-".repeat(80)}\n\n`);
 }
 
 /**
- * The software bill of materials of a program, in JSON of CycloneDX 1.6. It has no time and no serial number: the same program gives the same.
- * @param program its manifest
- * @param packages that it includes; `purl` says where one that is not from npm comes from
+ * The software bill of materials of a binary, as CycloneDX 1.6 JSON. It is reproducible: it has no timestamp, and its serial number,
+ * which `actions/attest` requires, is derived from the content.
+ * @param program the binary's manifest
+ * @param packages the packages inside it; one that is not from npm needs a `purl`
  */
 export function billOfMaterials(program, packages) {
   const component = ({
@@ -55,10 +57,17 @@ export function billOfMaterials(program, packages) {
     $schema: "http://cyclonedx.org/schema/bom-1.6.schema.json",
     bomFormat: "CycloneDX",
     specVersion: "1.6",
+    serialNumber: `urn:uuid:${uuidOf(JSON.stringify([main, components]))}`,
     version: 1,
     metadata: { component: main },
     components,
     dependencies: [{ ref: main["bom-ref"], dependsOn }],
   };
   return `${JSON.stringify(bill, null, 2)}\n`;
+}
+
+/** A hash in the layout of a name-based (version 5) UUID. */
+function uuidOf(text) {
+  const hash = createHash("sha1").update(text).digest("hex");
+  return hash.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/, "$1-$2-5$3-8$4-$5");
 }

@@ -38,7 +38,7 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "isthmus-image-"));
   run(process.execPath, ["scripts/program.mjs"]);
   const tree = join(folder, "tree");
-  run("bash", ["scripts/deb-tree.sh", "bookworm", tree, "base-files", "libc6", "libstdc++6", "libgcc-s1"]);
+  run("bash", ["scripts/deb-tree.sh", "trixie", tree, "base-files", "libc6", "libstdc++6", "libgcc-s1"]);
   const base = buildah("from", "scratch");
   buildah("copy", "--quiet", base, tree, "/");
   buildah("commit", "--quiet", base, BASE);

@@ -66,6 +66,8 @@ it.each(architectures)("has an image for %s with its program and a health check"
 it("has a bill of materials that CycloneDX's own library accepts, with all that the package needs", () => {
   const bill = join(release, "isthmus.cdx.json");
   const names = JSON.parse(readFileSync(bill, "utf8")).components.map(({ name }: { name: string }) => name);
+  // actions/attest refuses a bill without one
+  expect(JSON.parse(readFileSync(bill, "utf8")).serialNumber).toMatch(/^urn:uuid:/);
   const { dependencies } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   expect(names).toEqual(expect.arrayContaining(["node", ...Object.keys(dependencies)]));
   const library = ["@cyclonedx/cyclonedx-library@10", "ajv@8", "ajv-formats@3", "ajv-formats-draft2019@1"];
