@@ -1,4 +1,4 @@
-// `npm run pack`: builds the packages and packs them into the folder `packed`, for `npm install FOLDER/*.tgz` elsewhere.
+// `npm run pack`: builds the packages and packs them into the folder `packed`. See docs/install.md.
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { build, ensureInstalled } from "./lib/ensure-workspace.mjs";
@@ -14,7 +14,7 @@ await main(async () => {
   mkdirSync(folder);
   const packed = await packAll(folder);
   console.log(
-    `${packed.length} packages are packed. Install them in your project:\n  npm install ${folder}/*.tgz`,
+    `Packed ${packed.length} packages. Each file in ${folder}/alone can be installed by itself, for example:\n  npm install ${folder}/alone/isthmus.tgz`,
   );
   return 0;
 });

@@ -2,12 +2,23 @@ import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
 import { root } from "./root.mjs";
 
-/** The manifest in a folder. */
+/** The folder of one of our packages, by its name on npm. */
+export const folderOf = (name) => join(root, "packages", name.replace("@isthmus/", ""));
+
 export function readManifest(folder) {
   return JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
 }
 
-/** What a program can import from a package: its name, and the compiled file below the package's folder. */
+/** The names of a package and of all our packages that it needs, directly or not. */
+export function withDependencies(name, found = []) {
+  if (found.includes(name)) return found;
+  found.push(name);
+  for (const one of Object.keys(readManifest(folderOf(name)).dependencies ?? {}))
+    if (one.startsWith("@isthmus/")) withDependencies(one, found);
+  return found;
+}
+
+/** A package's entry points: the name to import, and the compiled file relative to the package's folder. */
 export function entriesOf({ name, exports }) {
   return Object.entries(exports)
     .filter(([, { default: file }]) => file !== undefined && !file.includes("*"))

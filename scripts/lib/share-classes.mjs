@@ -2,20 +2,23 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { compiledFile, entriesOf, readManifest } from "./manifest.mjs";
-import { root } from "./root.mjs";
-
-/** Their objects are passed from one package to another: cookies, terms, errors. */
-const SHARED = ["dist-handshake", "etf", "wire"].map((name) => join(root, "packages", name));
+import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
 
 /**
- * A plugin of esbuild. A program has several copies of a package if packages that stand alone contain it. Copies with the same
- * code have the same classes: the first one that is loaded serves all.
- * @param alone whether other packages of this workspace are included, not imported
+ * The libraries that recognise their objects by class: values, nodes and processes, cookies, terms, errors. The others take plain
+ * objects and work across copies anyway. Sharing them would load every strategy and its optional packages at once.
+ */
+const SHARED = ["client", "core", "dist-handshake", "etf", "wire"].map(folderOf);
+
+/**
+ * An esbuild plugin that makes the copies of a library in one program share their classes and module state. Copies arise because each
+ * self-contained package includes the libraries it needs, and because bundlers duplicate packages. The first copy that is loaded
+ * stores its exports on `globalThis`, under a hash of its code, and every identical copy exports those instead of its own.
+ * @param alone whether to include our other packages in the bundle instead of importing them
  */
 export function shareClasses({ alone }) {
   const setup = ({ onLoad, onResolve }) => {
-    // the modules of a package know each other directly
+    // Only imports that enter a library go through the shared copy.
     const shared = (path, importer = "") => {
       const home = SHARED.find((one) => path.startsWith(`${one}/`));
       return home === undefined || importer.startsWith(`${home}/`)
@@ -36,12 +39,7 @@ export const { ${names.join(", ")} } = copy[${JSON.stringify(path.slice(home.len
     });
     onLoad({ filter: /.*/, namespace: "copy" }, ({ pluginData: home }) => {
       const manifest = readManifest(home);
-      const modules = readdirSync(join(home, "dist"), { recursive: true }).filter((one) =>
-        one.endsWith(".js"),
-      );
-      const hash = createHash("sha256");
-      for (const file of modules.sort()) hash.update(readFileSync(join(home, "dist", file)));
-      const key = `${manifest.name} ${manifest.version} ${hash.digest("hex").slice(0, 16)}`;
+      const key = `${manifest.name} ${manifest.version} ${hashOf(manifest.name)}`;
       const files = entriesOf(manifest).map(({ file }) => file);
       const imports = files.map((file, at) => `import * as e${at} from ${JSON.stringify(join(home, file))};`);
       const members = files.map((file, at) => `${JSON.stringify(`/${file}`)}: e${at}`);
@@ -51,4 +49,15 @@ export const copy = (globalThis[Symbol.for(${JSON.stringify(key)})] ??= { ${memb
     });
   };
   return { name: "shared classes", setup };
+}
+
+/** Covers a library's dependencies too, because its classes are bound to theirs. */
+function hashOf(name) {
+  const hash = createHash("sha256");
+  for (const one of withDependencies(name)) {
+    const dist = join(folderOf(one), "dist");
+    for (const file of readdirSync(dist, { recursive: true }).sort())
+      if (file.endsWith(".js")) hash.update(readFileSync(join(dist, file)));
+  }
+  return hash.digest("hex").slice(0, 16);
 }

@@ -1,19 +1,18 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { bundlePackage } from "./bundle-package.mjs";
-import { compiledFile, entriesOf, readManifest } from "./manifest.mjs";
+import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
 import { root } from "./root.mjs";
 
 const OURS = /^@isthmus\//;
-const home = (name) => join(root, "packages", name.replace(OURS, ""));
 
 /**
  * Writes a compiled package of this workspace into a new folder, as it is published.
- * @param alone whether the other packages of this workspace that it needs are in it. Otherwise they are dependencies
+ * @param alone whether to include our other packages in it instead of depending on them
  * @returns its manifest
  */
 export async function writePackage({ name, folder, alone = false }) {
-  const source = home(name);
+  const source = folderOf(name);
   const manifest = publishedManifest({ name, alone });
   const filter = (file) => !file.endsWith(".tsbuildinfo");
   for (const file of manifest.files)
@@ -26,14 +25,14 @@ export async function writePackage({ name, folder, alone = false }) {
   if (manifest.exports["./*"] !== undefined) entries.push(...writeLibraries({ source, folder }));
   const modules = Object.fromEntries(entries.map(([file, path]) => [file.slice(5, -3), path]));
   await bundlePackage({ source, manifest, folder, entries: modules, alone });
-  if (alone) includeDeclarations(folder, needed(name).slice(1));
+  if (alone) includeDeclarations(folder, withDependencies(name).slice(1));
   return manifest;
 }
 
 /** The manifest of a package as it is published. */
 export function publishedManifest({ name, alone = false }) {
-  const { devDependencies: _, ...manifest } = readManifest(home(name));
-  const all = alone ? needed(name).map((one) => readManifest(home(one))) : [manifest];
+  const { devDependencies: _, ...manifest } = readManifest(folderOf(name));
+  const all = alone ? withDependencies(name).map((one) => readManifest(folderOf(one))) : [manifest];
   for (const kind of ["dependencies", "optionalDependencies", "peerDependencies", "peerDependenciesMeta"]) {
     const wanted = Object.entries(Object.assign({}, ...all.map((one) => one[kind])))
       .filter(([one]) => !(alone && OURS.test(one)))
@@ -45,31 +44,24 @@ export function publishedManifest({ name, alone = false }) {
   return { ...manifest, ...addresses(name) };
 }
 
-/** Where the package comes from, if a forge makes it: npm compares this with the provenance. */
+/** The repository's address, when GitHub Actions builds the package. npm requires it to match the provenance. */
 function addresses(name) {
   const { GITHUB_SERVER_URL, GITHUB_REPOSITORY, GITHUB_REF_NAME } = process.env;
   if (!GITHUB_REPOSITORY) return {};
   const address = `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
-  const directory = relative(root, home(name));
+  const directory = relative(root, folderOf(name));
   return {
     homepage: `${address}/tree/${GITHUB_REF_NAME}/${directory}`,
     repository: { type: "git", url: `git+${address}.git`, directory },
   };
 }
 
-/** A package and all packages of this workspace that it needs. */
-function needed(name, found = []) {
-  if (found.includes(name)) return found;
-  found.push(name);
-  for (const one of Object.keys(readManifest(home(name)).dependencies ?? {}))
-    if (OURS.test(one)) needed(one, found);
-  return found;
-}
-
-/** Makes an entry `NAME/ENTRY` of each `@isthmus/NAME/ENTRY`. @returns the new files */
+/** Re-exports each `@isthmus/NAME/ENTRY` as `isthmus/NAME/ENTRY`. @returns the new files */
 function writeLibraries({ source, folder }) {
   const dependencies = Object.keys(readManifest(source).dependencies).filter((one) => OURS.test(one));
-  const entries = dependencies.flatMap((one) => entriesOf(readManifest(home(one)))).map(({ name }) => name);
+  const entries = dependencies
+    .flatMap((one) => entriesOf(readManifest(folderOf(one))))
+    .map(({ name }) => name);
   return entries
     .filter((entry) => !entry.endsWith("/internal"))
     .map((entry) => {
@@ -81,16 +73,25 @@ function writeLibraries({ source, folder }) {
     });
 }
 
-/** Puts the declarations of packages into `folder`, where all others find them. */
+/**
+ * Copies the type declarations of our other packages into `folder`, and points all imports at the copies.
+ *
+ * TypeScript takes two declarations of a class with private members for different types, unless both lie below a `node_modules` in
+ * packages of the same name and version. So the copies are laid out like that, and an `Atom` or a node of one self-contained package
+ * type-checks as an argument of another.
+ */
 function includeDeclarations(folder, names) {
-  const included = join(folder, "dist", "included");
-  for (const name of names)
-    cpSync(join(home(name), "dist"), join(included, name.replace(OURS, "")), {
+  const included = join(folder, "dist", "node_modules", "@isthmus");
+  for (const name of names) {
+    const copy = join(included, name.replace(OURS, ""));
+    cpSync(join(folderOf(name), "dist"), join(copy, "dist"), {
       recursive: true,
-      filter: (file) => !/\.[^/.]+$/.test(file) || file.endsWith(".d.ts"),
+      filter: (file) => statSync(file).isDirectory() || file.endsWith(".d.ts"),
     });
-  const place = (entry) =>
-    join(included, relative(join(root, "packages"), compiledFile(entry)).replace("/dist/", "/"));
+    const { version, type } = readManifest(folderOf(name));
+    writeFileSync(join(copy, "package.json"), JSON.stringify({ name, version, type }));
+  }
+  const place = (entry) => join(included, relative(join(root, "packages"), compiledFile(entry)));
   for (const file of readdirSync(join(folder, "dist"), { recursive: true })) {
     if (!file.endsWith(".d.ts")) continue;
     const path = join(folder, "dist", file);
