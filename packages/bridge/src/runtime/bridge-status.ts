@@ -113,7 +113,7 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
   return {
     clusters,
     sites: parts.sites?.status() ?? [],
-    routes: options.routes,
+    routes: options.routes.filter((route): route is RouteOptions => route.name !== undefined),
     names: clusters.flatMap(({ id }) => routers.get(id)!.routeNames()),
     groups: parts.groups.status(),
     mirrors: parts.mirrors.status(),

@@ -10,6 +10,8 @@ import { Turns } from "./turns.ts";
 
 /** What a connection receives: bytes become signals, unless it is paused. */
 export class Incoming {
+  /** Changes whenever bytes arrive. Counted here because TLS and trunks bypass `Connection.receive`. */
+  chunks = 0;
   readonly #parts: ConnectionParts;
   readonly #reader: FrameReader;
   readonly #splitter: FrameSplitter;
@@ -109,6 +111,7 @@ export class Incoming {
     const { connection, stream, limits, ticks, oneWay } = this.#parts;
     const { length } = chunk;
     ticks.read = true;
+    this.chunks = (this.chunks + 1) & 0x3fffffff;
     if (!this.#turns.start(length)) {
       stream.unshift(Buffer.from(chunk));
       return;
