@@ -1,22 +1,28 @@
 import * as v from "valibot";
 import { isObject, type JsonObject } from "./json.ts";
 
-// Schemas of valibot for the values of options. Each message is the rest of a sentence that starts with the option's name.
+// The valibot schemas for single values. Strategy options and the CLI's configuration files are both built from them, so a boolean or a
+// port is written the same way everywhere. Each message continues a sentence that starts with the option's name.
 
 /** A schema that reads any input as a `T`. */
 export type Schema<T> = v.GenericSchema<unknown, T>;
 
-/** What an option has beside its schema. */
+/** Documentation and other metadata that {@link about} attaches to a schema. */
 export interface OptionFacts {
-  /** For `isthmus explain`, editors and the reference. With the default, if the schema has none. */
+  /** For `isthmus explain`, editors and the reference. It states the default if the schema has none. */
   readonly description?: string;
   /** Its names in other programs. snake_case forms need not be listed. */
   readonly aliases?: readonly string[];
   /** Never shown in an error. */
   readonly secret?: boolean;
+  /**
+   * Tells the reader of a configuration file to treat the value specially. A relative `path` starts from the file's folder, and so
+   * does the program of a `command`. In a `textMap`, numbers keep the spelling that they have in the file.
+   */
+  readonly holds?: "path" | "command" | "textMap";
 }
 
-/** Says what an option means. */
+/** Attaches the description that editors, `isthmus explain` and the reference show. */
 export function about<T extends v.GenericSchema>(description: string, schema: T, more?: OptionFacts): T {
   return { ...schema, description, ...more };
 }
@@ -51,10 +57,18 @@ export function parsed<T>(expected: string, parse: (value: unknown) => T | undef
   );
 }
 
-const TEXT = "must be text that is not empty.";
-export const text: Schema<string> = v.pipe(v.string(TEXT), v.nonEmpty(TEXT));
+/** A non-empty string. `what` completes the sentence "NAME must be ...". */
+export function textOf(what: string): Schema<string> {
+  const message = `must be ${what}.`;
+  return v.pipe(v.string(message), v.nonEmpty(message));
+}
 
-/** A whole number, also as text, which environment variables are. */
+export const text = textOf("text that is not empty");
+
+/** The path of a file or folder. */
+export const filePath: Schema<string> = Object.assign(textOf("a path"), { holds: "path" });
+
+/** A whole number. Strings of digits are accepted too, because environment variables are strings. */
 export function whole(min: number, max: number, what = "a whole number"): Schema<number> {
   const message = `must be ${what} from ${min} to ${max}.`;
   const digits = v.pipe(v.string(), v.regex(/^\s*-?\d+\s*$/, message), v.transform(Number));
@@ -62,7 +76,14 @@ export function whole(min: number, max: number, what = "a whole number"): Schema
   return v.pipe(number, v.integer(message), v.minValue(min, message), v.maxValue(max, message));
 }
 
-export const port = whole(1, 65_535);
+export const port = whole(1, 65_535, "a port");
+
+/** A port to listen on, where 0 means any free port. */
+export const listenPort = whole(0, 65_535, "a port");
+
+export function seconds(min: number, max: number): Schema<number> {
+  return whole(min, max, "a number of seconds");
+}
 
 export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
   return whole(min, max, "milliseconds, a whole number");
@@ -84,7 +105,7 @@ export const flag: Schema<boolean> = v.pipe(
   v.transform((value) => /^(true|yes|1)$/i.test(String(value))),
 );
 
-/** One of some words, also as an Elixir atom such as `:ip`. */
+/** One of the given words, which may also be written as an Elixir atom such as `:ip`. */
 export function oneOf<const W extends string>(words: readonly W[]): Schema<W> {
   return v.pipe(
     v.unknown(),
@@ -120,12 +141,18 @@ export function list<T>(item: Schema<T>): Schema<readonly T[]> {
 /** A map with any keys. */
 export const anyMap = v.custom<JsonObject>(isObject, "must be a map of options.") as Schema<JsonObject>;
 
-/** A map of names to texts. Numbers and booleans, which YAML makes of values without quotes, are texts. */
-export const textMap = parsed<Readonly<Record<string, string>>>("a map of names to texts", (value) => {
-  const entries = isObject(value) ? Object.entries(value) : undefined;
-  if (!entries?.every(([, one]) => ["string", "number", "boolean"].includes(typeof one))) return undefined;
-  return Object.fromEntries(entries.map(([name, one]) => [name, String(one)]));
-});
+/** A program and its arguments. */
+export const commandLine: Schema<readonly string[]> = Object.assign(list(text), { holds: "command" });
+
+/** A map of names to strings. Numbers and booleans are converted, because that is how YAML reads unquoted values. */
+export const textMap: Schema<Readonly<Record<string, string>>> = Object.assign(
+  parsed("a map of names to strings", (value) => {
+    const entries = isObject(value) ? Object.entries(value) : undefined;
+    if (!entries?.every(([, one]) => ["string", "number", "boolean"].includes(typeof one))) return undefined;
+    return Object.fromEntries(entries.map(([name, one]) => [name, String(one)]));
+  }),
+  { holds: "textMap" },
+);
 
 /** A function. Its arguments and result are not checked. */
 export function fn<F>(): Schema<F> {
