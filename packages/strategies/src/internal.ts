@@ -10,4 +10,4 @@ export { schemaOf } from "./option-kinds.ts";
 export { optionNames, snakeCase } from "./options.ts";
 export { type DatabaseOptions, databaseConfig } from "./postgres/database.ts";
 export { STRATEGY_MODULES } from "./registry.ts";
-export type { OptionFacts, Schema } from "./schemas.ts";
+export * from "./schemas.ts";
