@@ -38,6 +38,11 @@ export const CORE_LOG = {
     meaning: "Messages waited for a node that could not be connected, or too many waited; `code` says why.",
     cure: "Do what `reason` says. Await `writable` when you send much.",
   },
+  "peer cannot connect back": {
+    meaning:
+      "`peer` refuses our connection because it is trying to connect to `node` itself, and a firewall or NAT drops those attempts. The name that sorts last has priority.",
+    cure: "Give `node` a name that sorts after `peer`, or make the firewall reject connections instead of dropping them.",
+  },
   "pg listener failed": {
     meaning: "A listener of your program threw an error. Other listeners are called.",
     cure: "Correct the listener; the error has its stack.",

@@ -231,7 +231,7 @@ async function listenOn(
     await new Promise<void>((resolve, reject) => {
       // Never removed: an accept that fails for lack of file descriptors must not crash the process.
       listener.on("error", reject);
-      listener.listen({ host: address, port, ipv6Only: true }, resolve);
+      listener.listen({ host: address, port, ipv6Only: true, exclusive: true }, resolve);
     });
     warnOfLimits(listener, logger);
     return listener;

@@ -94,7 +94,8 @@ export function listen(
         ),
       );
     server.once("error", onError);
-    server.listen({ port: target.port, ...(target.host === undefined ? {} : { host: target.host }) }, () => {
+    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each gets the others' connections.
+    server.listen({ port: target.port, host: target.host, exclusive: true }, () => {
       server.removeListener("error", onError);
       warnOfLimits(server, logger);
       const address = server.address();

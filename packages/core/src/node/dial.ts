@@ -46,6 +46,13 @@ export interface Dialled {
   readonly rest: Buffer;
 }
 
+/** How the caller controls one connection attempt. */
+export interface Attempt {
+  readonly signal: AbortSignal;
+  /** Called when the peer has been reached. The handshake starts when the promise resolves. */
+  readonly beforeHandshake?: () => Promise<void>;
+}
+
 /**
  * Connects to `node` and runs the handshake as initiator.
  * @throws IsthmusError `NODE_NAME_INVALID`, `NO_CONNECTION`, and the codes of epmd and handshake
@@ -54,7 +61,7 @@ export async function dialNode(
   node: string,
   local: LocalSide,
   options: DialOptions,
-  signal: AbortSignal,
+  { signal, beforeHandshake }: Attempt,
 ): Promise<Dialled> {
   const { resolver, tls, setupTimeoutMs: timeoutMs, replaces, random, clock } = options;
   const endpoint = await resolver(parseNodeName(node), { signal, timeoutMs });
@@ -63,6 +70,9 @@ export async function dialNode(
   try {
     const stream =
       tls === undefined ? socket : await connectTls(socket, tls.dial, node, { timeoutMs, signal, clock });
+    // an error while we wait must not crash the process; the handshake then finds the stream closed
+    stream.on("error", () => undefined);
+    await beforeHandshake?.();
     const { outcome, rest } = await runInitiator(stream, {
       local,
       peer: node,

@@ -1,7 +1,7 @@
 import { FLAG, type LocalSide } from "@isthmus/dist-handshake";
 import { isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
-import { type Dialled, type DialOptions, dialNode } from "./dial.ts";
+import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
 import type { DynamicName } from "./options.ts";
 
 /** Options of {@link Dialler}. */
@@ -40,13 +40,13 @@ export class Dialler {
   }
 
   /** @throws IsthmusError `NODE_NAME_TAKEN`, and as {@link dialNode} */
-  async dial(peer: string, signal: AbortSignal): Promise<Dialled> {
+  async dial(peer: string, attempt: Attempt): Promise<Dialled> {
     const { dynamicName } = this.#options();
-    if (dynamicName === undefined) return await this.#dialNamed(peer, signal);
+    if (dynamicName === undefined) return await this.#dialNamed(peer, attempt);
     // one node names us, also when we connect to several at once
     while (this.#naming !== undefined) await this.#naming.catch(() => undefined);
-    if (this.#namer !== undefined) return await this.#dialNamed(peer, signal);
-    const named = this.#dialNameless(peer, dynamicName, signal);
+    if (this.#namer !== undefined) return await this.#dialNamed(peer, attempt);
+    const named = this.#dialNameless(peer, dynamicName, attempt);
     this.#naming = named;
     return await named.finally(() => {
       this.#naming = undefined;
@@ -63,21 +63,21 @@ export class Dialler {
   async #dialNameless(
     peer: string,
     { from, host = parseNodeName(from).host }: DynamicName,
-    signal: AbortSignal,
+    attempt: Attempt,
   ): Promise<Dialled> {
     const local = this.#local();
     const nameless = { ...local, name: host, creation: 0, flags: local.flags | FLAG.NAME_ME };
-    const dialled = await dialNode(peer, nameless, this.#options(), signal);
+    const dialled = await dialNode(peer, nameless, this.#options(), attempt);
     this.#namer = peer;
     this.#options().onNamed(dialled.outcome.localName, dialled.outcome.localCreation);
     return dialled;
   }
 
   /** If the peer has a connection with our name, that is an old one of ours, or that of another node. */
-  async #dialNamed(peer: string, signal: AbortSignal): Promise<Dialled> {
+  async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
     const dial = (replaces: () => boolean): Promise<Dialled> =>
-      dialNode(peer, this.#local(), { ...options, replaces }, signal);
+      dialNode(peer, this.#local(), { ...options, replaces }, attempt);
     const { replaces } = options;
     if (replaces !== undefined) return await dial(() => replaces(peer));
     try {

@@ -13,7 +13,7 @@ import {
 } from "@isthmus/dist-handshake";
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import { IsthmusError, isIsthmusError, type Logger, Strangers, type Timer } from "@isthmus/wire";
+import { IsthmusError, isIsthmusError, type Logger, pause, Strangers, type Timer } from "@isthmus/wire";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 import { Connection, type ConnectionLimits, type ConnectionSink } from "../net/connection.ts";
@@ -43,20 +43,29 @@ export interface PeersOptions extends DiallerOptions {
   readonly onWritable: (connection: Connection) => void;
 }
 
-/** How often a node that does not listen tries again while the peer's own attempt has priority. */
+/** Delay before we dial again after the peer has answered that its own attempt has priority. */
 const PRIORITY_RETRY_MS = 500;
-/** Remembered failures of connecting. */
+/**
+ * How long our attempt waits for an incoming handshake that we gave way to. The limit exists because the caller has not proved its
+ * name yet, and must not be able to keep us from connecting.
+ */
+const GIVE_WAY_MS = 1000;
+/** How many failed connection attempts are remembered. */
 const MAX_FAILED = 100;
 
 type Waiter = (connection: Connection | undefined, error: IsthmusError | undefined) => void;
 
-/**
- * State of a node that is connected or being connected. `dialing`: our own attempt. `awaiting`: the peer's simultaneous
- * attempt has priority, and must succeed before the timer.
- */
-type PeerState = Dialing | Awaiting | { readonly t: "up"; readonly connection: Connection };
-type Dialing = { readonly t: "dialing"; readonly waiting: Waiter[]; readonly abort: AbortController };
-type Awaiting = { readonly t: "awaiting"; readonly waiting: Waiter[]; readonly timer: Timer };
+type PeerState = Dialing | { readonly t: "up"; readonly connection: Connection };
+
+/** Our own attempt to connect, including the pauses between its retries. */
+interface Dialing {
+  readonly t: "dialing";
+  readonly waiting: Waiter[];
+  readonly abort: AbortController;
+  /** Whether we have reached the peer and sent our name. Until then, the peer's own attempt may be the only one that can succeed. */
+  isHandshaking: boolean;
+  retry?: Timer;
+}
 
 /** All connections of one node: outgoing, incoming, simultaneous, replaced and lost. */
 export class Peers implements ConnectionSink {
@@ -66,6 +75,10 @@ export class Peers implements ConnectionSink {
   /** The error codes of nodes to which the last attempt to connect failed. */
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
+  /** Incoming handshakes in progress, by the name that the caller claims. Each is aborted when its handshake ends. */
+  readonly #incoming = new Map<Atom, AbortController>();
+  /** Nodes whose blocked attempts have been logged since they were last connected. */
+  readonly #blocked = new Set<string>();
   readonly #dialler = new Dialler(
     () => this.#options,
     () => this.#local(),
@@ -147,7 +160,12 @@ export class Peers implements ConnectionSink {
         noConnection(node.text, `${this.#dialling} other connections are being made. Raise maxDialling`),
       );
     } else {
-      const dialing: Dialing = { t: "dialing", waiting: [run], abort: new AbortController() };
+      const dialing: Dialing = {
+        t: "dialing",
+        waiting: [run],
+        abort: new AbortController(),
+        isHandshaking: false,
+      };
       this.#states.set(node, dialing);
       void this.#dial(node, dialing);
     }
@@ -164,6 +182,7 @@ export class Peers implements ConnectionSink {
     const address = socket.remoteAddress;
     let claimed: Atom | undefined;
     let assigned: AssignedName | undefined;
+    const ended = new AbortController();
     try {
       const stream =
         options.tls === undefined
@@ -190,6 +209,7 @@ export class Peers implements ConnectionSink {
           const decision = this.#decide(name);
           if (decision === "not_allowed" || decision === "nok") return decision;
           claimed = internWeakly(name);
+          this.#incoming.set(claimed, ended);
           return assigned ?? decision;
         },
         lengthBytes: options.tls === undefined ? 2 : 4,
@@ -217,6 +237,8 @@ export class Peers implements ConnectionSink {
       }
     } finally {
       this.handshaking.delete(socket);
+      if (claimed !== undefined && this.#incoming.get(claimed) === ended) this.#incoming.delete(claimed);
+      ended.abort();
     }
   }
 
@@ -244,7 +266,7 @@ export class Peers implements ConnectionSink {
     for (const [node, state] of this.#states) {
       if (state.t === "up") state.connection.close(reason);
       else {
-        if (state.t === "dialing") state.abort.abort(reason);
+        state.abort.abort(reason);
         this.#failed(node, state, reason);
       }
     }
@@ -271,7 +293,10 @@ export class Peers implements ConnectionSink {
       connection.close(coreError("CONNECTION_CLOSED", why, { context: { node: connection.peer.text } }));
   }
 
-  /** The rules of `net_kernel`'s accept_pending. */
+  /**
+   * The rules of `net_kernel`'s accept_pending, with one difference: our own attempt counts only once it has reached the peer.
+   * Otherwise a node behind NAT, which we keep dialing in vain, could never connect to us.
+   */
   #decide(peer: string): AcceptDecision {
     const options = this.#options;
     if (peer === options.name || !options.allow(peer)) return "not_allowed";
@@ -279,7 +304,7 @@ export class Peers implements ConnectionSink {
     const node = internWeakly(peer);
     const state = this.#states.get(node);
     if (state?.t === "up") return "alive";
-    if (state?.t !== "dialing") return "ok";
+    if (state?.isHandshaking !== true) return "ok";
     // our own attempt is aborted only after the peer has shown the cookie
     return simultaneousDecision(options.name, peer);
   }
@@ -288,7 +313,10 @@ export class Peers implements ConnectionSink {
     const options = this.#options;
     this.#dialling++;
     try {
-      const { stream, outcome, rest } = await this.#dialler.dial(node.text, state.abort.signal);
+      const { stream, outcome, rest } = await this.#dialler.dial(node.text, {
+        signal: state.abort.signal,
+        beforeHandshake: () => this.#giveWay(node, state),
+      });
       if (this.#states.get(node) === state) this.#up(stream, outcome, rest);
       else {
         stream.destroy();
@@ -304,36 +332,50 @@ export class Peers implements ConnectionSink {
         const about = { node: options.name, peer: node.text, code: reason.code, reason: reason.message };
         options.logger.info(about, "connection not allowed");
       }
-      const hasPriority = reason.code === "HANDSHAKE_NOK";
-      if (hasPriority && options.listens) this.#await(node, state.waiting);
-      else if (hasPriority && lostMs < options.setupTimeoutMs)
-        // the peer's own attempt cannot reach us, and must fail first
-        options.clock.after(PRIORITY_RETRY_MS, () => {
-          if (this.#states.get(node) === state) void this.#dial(node, state, lostMs + PRIORITY_RETRY_MS);
-        });
-      else this.#failed(node, state, reason);
+      state.isHandshaking = false;
+      if (reason.code !== "HANDSHAKE_NOK") this.#failed(node, state, reason);
+      else if (lostMs >= options.setupTimeoutMs)
+        this.#failed(node, state, this.#blockedBy(node.text, reason));
+      else {
+        // The peer's attempt normally arrives before this timer. If a firewall drops it, we get our turn once it has failed.
+        const retry = (): void => void this.#dial(node, state, lostMs + PRIORITY_RETRY_MS);
+        state.retry = options.clock.after(PRIORITY_RETRY_MS, retry, { keepAlive: true });
+      }
     } finally {
       this.#dialling--;
     }
   }
 
-  /** The peer's simultaneous attempt has priority: its connection must come in soon. */
-  #await(node: Atom, waiting: Waiter[]): void {
-    const timer = this.#options.clock.after(this.#options.setupTimeoutMs, () =>
-      this.#failed(
-        node,
-        state,
-        noConnection(node.text, "its own attempt had priority and failed. Connect again"),
-      ),
-    );
-    const state: Awaiting = { t: "awaiting", waiting, timer };
-    this.#states.set(node, state);
+  /**
+   * Lets an incoming handshake from `node` finish before ours starts. If our name has priority, the peer would drop its attempt for
+   * ours just as we drop ours for the peer's, and no connection would remain.
+   */
+  async #giveWay(node: Atom, state: Dialing): Promise<void> {
+    const { name, clock } = this.#options;
+    const incoming = this.#incoming.get(node);
+    if (incoming !== undefined && simultaneousDecision(name, node.text) === "nok")
+      await pause(clock, GIVE_WAY_MS, incoming.signal);
+    state.abort.signal.throwIfAborted();
+    state.isHandshaking = true;
   }
 
-  #failed(node: Atom, state: Dialing | Awaiting, reason: IsthmusError): void {
+  /** Explains why `peer` keeps refusing us in favor of attempts of its own that never arrive, and logs that once. */
+  #blockedBy(peer: string, cause: IsthmusError): IsthmusError {
+    const { name, listens, logger } = this.#options;
+    const reason = `${peer} refuses our connection because it is trying to connect to ${name} itself, and its attempts do not arrive. When two nodes connect at the same time, the name that sorts last wins. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
+    if (this.#blocked.size >= MAX_FAILED) this.#blocked.clear();
+    if (!this.#blocked.has(peer)) logger.warn({ node: name, peer, reason }, "peer cannot connect back");
+    this.#blocked.add(peer);
+    return new IsthmusError(listens ? "NO_CONNECTION" : cause.code, reason, {
+      cause,
+      context: { node: peer, peer },
+    });
+  }
+
+  #failed(node: Atom, state: Dialing, reason: IsthmusError): void {
     if (this.#states.get(node) !== state) return;
     this.#states.delete(node);
-    if (state.t === "awaiting") state.timer.cancel();
+    state.retry?.cancel();
     if (this.failed.size >= MAX_FAILED) this.failed.clear();
     this.failed.set(node.text, reason.code);
     for (const run of state.waiting) run(undefined, reason);
@@ -361,13 +403,16 @@ export class Peers implements ConnectionSink {
     }
     // read again: a listener that was notified of the loss may have started an attempt
     const before = this.#states.get(node);
-    if (before?.t === "dialing") before.abort.abort(new Error("the peer connected first"));
-    else if (before?.t === "awaiting") before.timer.cancel();
+    if (before?.t === "dialing") {
+      before.abort.abort(new Error("the peer connected first"));
+      before.retry?.cancel();
+    }
     const { limits, clock, cookies } = this.#options;
     const stream = readShared(from, (bytes) => connection.receive(bytes));
     const connection = new Connection(stream, outcome, traced(this, stream, outcome, cookies), limits, clock);
     this.#states.set(node, { t: "up", connection });
     this.failed.delete(node.text);
+    this.#blocked.delete(node.text);
     this.#options.onUp(connection);
     if (before !== undefined && before.t !== "up")
       for (const run of before.waiting) run(connection, undefined);
