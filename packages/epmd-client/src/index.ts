@@ -45,6 +45,7 @@ export {
 export {
   type EpmdResolverOptions,
   epmdResolver,
+  fixedPortResolver,
   type NodeEndpoint,
   type NodeResolver,
   type ResolveOptions,

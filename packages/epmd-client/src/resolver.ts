@@ -2,6 +2,7 @@ import type { NodeName } from "@isthmus/wire";
 import { type EpmdRequestOptions, epmdAt, listNames, lookupPort } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
+import { checkInteger } from "./names.ts";
 
 /** Address of a node's distribution port. */
 export interface NodeEndpoint {
@@ -91,6 +92,12 @@ export function staticResolver(
       { context: { node: node.full } },
     );
   };
+}
+
+/** Finds every node at the same port of its host, like a BEAM that was started with `-erl_epmd_port`. */
+export function fixedPortResolver(port: number): NodeResolver {
+  checkInteger("port", port, 1, 65535);
+  return async ({ host }) => endpoint(host, port);
 }
 
 /** Without epmd no versions are known, but every release since OTP 23 supports 6. */

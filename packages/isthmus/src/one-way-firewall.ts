@@ -1,0 +1,65 @@
+// When two nodes connect to each other at the same time, the attempt of the name that sorts last wins. A BEAM starts such an attempt
+// for every call to a node that is not connected. If a firewall silently drops these attempts, each of them lasts for seconds, and a
+// bridge whose name sorts first is refused for as long as callers keep calling.
+import type { OwnClusterOptions } from "@isthmus/bridge";
+import { simultaneousDecision } from "@isthmus/dist-handshake";
+import { DEFAULT_EPMD_PORT } from "@isthmus/epmd-client";
+import { atom, type Term, Tuple } from "@isthmus/etf";
+import { parseNodeName } from "@isthmus/wire";
+import type { CallNode } from "./running-node.ts";
+
+const PROBE_MS = 2000;
+const PREFIXES = ["", "z_", "zz_", "zzz_"];
+
+function sortsAfter(name: string, node: string): boolean {
+  return simultaneousDecision(name, node) === "nok";
+}
+
+/** Returns `name`, the part of a node name before the `@`, with a prefix if it needs one to sort after all of `nodes`. */
+export function nameAfter(name: string, nodes: readonly string[]): string {
+  const candidates = PREFIXES.map((prefix) => prefix + name);
+  return candidates.find((one) => nodes.every((node) => sortsAfter(`${one}@`, node))) ?? name;
+}
+
+/**
+ * Finds out whether `node` could lock the bridge out, by letting it open a TCP connection to the bridge's host. A refused connection is
+ * harmless, so the bridge does not have to be running.
+ * @returns the problem and its fix, or undefined if there is none or the node cannot be asked
+ */
+export async function firewallProblem(
+  node: string,
+  cluster: OwnClusterOptions,
+  call: CallNode,
+): Promise<string | undefined> {
+  if (sortsAfter(cluster.node, node)) return undefined;
+  const { name, host } = parseNodeName(cluster.node);
+  const isDropped = async (port: number): Promise<boolean> => {
+    // the socket closes with the process that runs this call
+    const answer = await call("gen_tcp", "connect", [[...Buffer.from(host)], port, [], PROBE_MS]);
+    return answer instanceof Tuple && answer.elements[1] === atom("timeout");
+  };
+  try {
+    const ports = await dialledPorts(cluster, call);
+    const port = ports[(await Promise.all(ports.map(isDropped))).indexOf(true)];
+    if (port === undefined) return undefined;
+    return `Connections from ${node} to ${host}:${port} get no answer, and the bridge's name sorts before the node's. While processes there keep calling the bridge, it cannot reconnect. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The ports of the bridge's host that the node connects to, as far as they are known before the bridge runs. */
+async function dialledPorts({ epmd, listen }: OwnClusterOptions, call: CallNode): Promise<number[]> {
+  const fixed = await portArgument("erl_epmd_port", call);
+  if (fixed !== undefined) return [fixed];
+  const epmdPort = (await portArgument("epmd_port", call)) ?? DEFAULT_EPMD_PORT;
+  return epmd !== false && listen && listen.port ? [epmdPort, listen.port] : [epmdPort];
+}
+
+/** Reads a port from the node's command line. `init:get_argument/1` answers `{ok, [["4369"]]}` or `error`. */
+async function portArgument(flag: string, call: CallNode): Promise<number | undefined> {
+  const answer = await call("init", "get_argument", [atom(flag)]);
+  if (!(answer instanceof Tuple)) return undefined;
+  const digits = (answer.elements[1] as Term[][])[0]?.[0] as Iterable<number>;
+  return Number(String.fromCharCode(...digits)) || undefined;
+}
