@@ -171,6 +171,16 @@ export class Connection {
     return this.#outgoing.sent;
   }
 
+  /** A number that changes whenever bytes arrive from the peer. */
+  get chunksRead(): number {
+    return this.#incoming.chunks;
+  }
+
+  /** False while the connection is paused or closed. */
+  get isReading(): boolean {
+    return this.#incoming.isReading;
+  }
+
   /** Frees the bytes of a long message when they are sent. Nothing else may use them; see {@link Signal.isGathered}. */
   freeWhenSent(bytes: Buffer): void {
     this.#outgoing.freeWhenSent(bytes);
