@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-/** One line for each command: its name, what it is, and its options. */
+/** The subcommands and their flags, without apostrophes, which would end a quoted string in the shell. */
 function commandsOf(program: Command) {
   return program.commands.map((command) => ({
     name: command.name(),
@@ -11,7 +11,7 @@ function commandsOf(program: Command) {
   }));
 }
 
-/** A script that completes commands, options and files, made of the definitions of the command itself. */
+/** For each shell, generates a completion script from the CLI's own definitions. */
 export const COMPLETIONS: Readonly<Record<string, (program: Command) => string>> = {
   bash(program) {
     const commands = commandsOf(program);

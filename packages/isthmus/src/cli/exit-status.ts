@@ -1,5 +1,5 @@
 /**
- * The exit statuses of the command `isthmus`.
+ * The exit statuses of the `isthmus` CLI.
  *
  * | status | meaning |
  * |---|---|
@@ -9,6 +9,12 @@
  * | 3 | the configuration is missing or not valid; the message lists every problem with its line |
  */
 export const EXIT = { OK: 0, FAILED: 1, USAGE: 2, CONFIG: 3 } as const;
+
+/** Reports an invalid command line in the same form as the argument parser. @returns the exit status */
+export function usage(problem: string): number {
+  console.error(`error: ${problem}`);
+  return EXIT.USAGE;
+}
 
 /** The status for an error with this code. */
 export function exitStatus(code: string): number {

@@ -7,48 +7,48 @@ import { COMPLETIONS } from "./completion.ts";
 import { EXIT, exitStatus } from "./exit-status.ts";
 import { exitSoon } from "./shutdown-signal.ts";
 
-const COOKIE = "file with the cookie of that node (default: ISTHMUS_COOKIE, or your own)";
-
 const EXAMPLES = `
 Examples:
-  isthmus check isthmus.yaml     list its problems by line, or describe what it does
-  isthmus check isthmus.yaml --explain "shop -> billing call orders"
-                                 show the rule that decides, and why
+  isthmus init shop1@10.0.0.11 billing1@10.1.0.11
+                                 print a starter configuration for two clusters
+  isthmus check isthmus.yaml     list the file's problems, or describe what it does
   isthmus check isthmus.yaml --connect
-                                 connect to its nodes, and look for the process of each route
+                                 also try the nodes, routes, sites and lease that it needs
+  isthmus check isthmus.yaml --explain "shop -> billing call orders"
+                                 show which rule allows or denies this call
   isthmus run isthmus.yaml       link the clusters until SIGTERM
   isthmus status                 show the state of the running bridge
-  isthmus top                    show what crosses now
+  isthmus top                    show live traffic
   isthmus tap "shop -> billing orders"
-                                 print the messages of a route as they cross
-  isthmus init shop1@10.0.0.11 billing1@10.1.0.11
-                                 print a first configuration
+                                 print a route's messages as they cross the bridge
   isthmus call shop1@10.0.0.11 MyApp.Orders '{:get, 1}'
-                                 call a GenServer, and print its answer
-  isthmus conform cnode@10.0.2.7 --process echo
-                                 ask a node whether it speaks the protocol as OTP does
+                                 call a GenServer and print its reply
+  isthmus call shop1@10.0.0.11 'MyApp.Orders.get(1)'
+                                 call a function and print its result
   isthmus explain EPMD_UNREACHABLE
-                                 print what an error means, and what to do
-  isthmus names 10.0.0.11        list the nodes that are registered with epmd on a host
-  isthmus form form.yaml         connect the local BEAM node to the nodes that are discovered
-  isthmus convert config.exs     convert a configuration of libcluster for form
+                                 explain an error and how to fix it
+  isthmus names 10.0.0.11        list the nodes registered with a host's epmd
+  isthmus form form.yaml         connect the local BEAM node to the nodes that discovery finds
+  isthmus convert config.exs     convert a libcluster configuration to a form.yaml
+  isthmus conform cnode@10.0.2.7 --process echo
+                                 test a node's implementation of the protocol
 
 Environment:
-  ISTHMUS_COOKIE                 cookie for commands that ask a node (default: that of your user)
-  ERL_EPMD_PORT                  default port of epmd (4369)
+  ISTHMUS_COOKIE                 cookie for commands that connect to a node (default: ~/.erlang.cookie)
+  ERL_EPMD_PORT                  epmd's port (default: 4369)
   NO_COLOR                       disables colours
 
 Exit status:
   0 success, 1 failure, 2 invalid command line, 3 invalid configuration`;
 
 /**
- * The command `isthmus`. Each subcommand is loaded when it is used.
+ * The `isthmus` CLI. A subcommand's code is loaded only when it is used, to keep startup fast.
  * @param args the command line without the command's name
  * @returns the exit status; `run` and `form` resolve after their shutdown
  */
 export async function main(args: readonly string[]): Promise<number> {
   let status: number = EXIT.OK;
-  /** Makes an action of a command that is loaded when it is used. */
+  /** Turns a lazily loaded subcommand into an action that records its exit status. */
   const runs =
     (load: () => Promise<(...args: never[]) => number | Promise<number>>) =>
     async (...args: unknown[]): Promise<void> => {
@@ -71,20 +71,27 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/run.ts")).run));
   program
     .command("check")
-    .description("list the problems of a configuration, or describe what it does")
+    .description("list the problems of an isthmus.yaml or form.yaml, or describe what it does")
     .addArgument(config)
     .option("--explain <question>", 'show which rule decides, for example "shop -> billing call orders"')
-    .option("--connect", "connect to its nodes, and look for the process of each route")
+    .option(
+      "--connect",
+      "also try the nodes, processes, functions, sites and lease service that the file needs",
+    )
     .option("--strict", "exit with status 3 if there are warnings, for CI")
     .addOption(
-      new Option("--without-secrets", "accept secrets that are not there, for CI").conflicts("connect"),
+      new Option("--without-secrets", "do not require secrets and certificates to exist, for CI").conflicts(
+        "connect",
+      ),
     )
     .action(runs(async () => (await import("./commands/check.ts")).check));
   program
     .command("status")
-    .description("show the state of a running bridge; its configuration must have admin")
+    .description("show the state of a running bridge (needs the key admin in its configuration)")
     .addOption(adminUrl())
-    .addOption(new Option("--live", "only whether its process works, for health checks").conflicts("json"))
+    .addOption(
+      new Option("--live", "only check that the process responds, for health checks").conflicts("json"),
+    )
     .option("--json", "print JSON")
     .action((options: { readonly live?: boolean }) =>
       runs(async () =>
@@ -95,7 +102,7 @@ export async function main(args: readonly string[]): Promise<number> {
     );
   program
     .command("top")
-    .description("show what crosses the running bridge now, until Ctrl+C")
+    .description("show the live traffic of a running bridge, until Ctrl+C")
     .addOption(adminUrl())
     .action(runs(async () => (await import("./commands/top.ts")).top));
   program
@@ -103,33 +110,36 @@ export async function main(args: readonly string[]): Promise<number> {
     .description("print messages as they cross the running bridge, until Ctrl+C")
     .argument("<route...>", 'clusters and exported name: "shop -> billing orders"')
     .addOption(adminUrl())
-    .option("--socket <path>", "its Unix socket (admin.socket): shows the content, not only the form")
-    .option("--elixir", "write terms as Elixir does")
+    .option(
+      "--socket <path>",
+      "the bridge's Unix socket (admin.socket); shows values instead of only their shape",
+    )
+    .option("--elixir", "print terms in Elixir syntax")
     .option("--json", "print JSON lines")
     .action(runs(async () => (await import("./commands/tap.ts")).tap));
   program
     .command("names")
     .description("list the nodes that are registered with epmd")
-    .argument("[host]", "host of epmd", "127.0.0.1")
+    .argument("[host]", "host that runs epmd", "127.0.0.1")
     .addOption(epmdPort())
     .action(runs(async () => (await import("./commands/names.ts")).names));
   program
     .command("form")
-    .description("connect the local BEAM node to the nodes that are discovered, until SIGTERM or SIGINT")
+    .description("connect the local BEAM node to the nodes that discovery finds, until SIGTERM or SIGINT")
     .argument(
       "[config]",
-      "configuration file (default: form.yaml, or else LIBCLUSTER_* or DNS_CLUSTER_QUERY, and RELEASE_*)",
+      "configuration file (default: form.yaml, or else the environment variables RELEASE_* and LIBCLUSTER_* or DNS_CLUSTER_QUERY)",
     )
     .option("--dry-run", "print what it would do, and change nothing")
     .option("--once", "exit when all nodes are connected, or with status 1 after the timeout")
     .option(
       "--wait-for <nodes>",
-      "exit when so many other nodes are connected, or with status 1 after the timeout",
+      "exit when this many other nodes are connected, or with status 1 after the timeout",
       upTo(10_000, "a number of nodes"),
     )
     .option(
       "--timeout <seconds>",
-      "for --dry-run, --once and --wait-for (default: 30)",
+      "time limit for --dry-run, --once and --wait-for (default: 30)",
       upTo(3600, "a number of seconds"),
     )
     .addOption(logLevel())
@@ -137,85 +147,84 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/form.ts")).form));
   program
     .command("convert")
-    .description("convert an application with libcluster or dns_cluster into a file for form")
-    .argument("[file]", "a project's folder, or a file of it", "config/runtime.exs")
-    .option("--env <name=value>", "value of a variable that decides about the topologies", collect, [])
+    .description("convert an application's libcluster or dns_cluster configuration to a form.yaml")
+    .argument("[file]", "a project's folder, or one of its configuration files", "config/runtime.exs")
+    .option("--env <name=value>", "set an environment variable that the topologies depend on", collect, [])
     .option("--node <name>", "ask this running node instead of reading a file", plainNodeName)
-    .option("--cookie-file <file>", "file with the cookie of that node (default: your own)")
+    .addOption(cookieFile())
     .option("--out <file>", "file to write (default: standard output)")
     .action(runs(async () => (await import("./commands/convert.ts")).convert));
   program
     .command("types")
-    .description("print TypeScript for the functions of compiled Elixir and Erlang modules")
-    .argument("<sources...>", ".beam files, or folders with some; with --node, applications or modules")
+    .description("print TypeScript types for the functions of compiled Elixir and Erlang modules")
+    .argument(
+      "<sources...>",
+      ".beam files or folders that contain them; with --node, application or module names",
+    )
     .option("--node <name>", "ask this running node instead of reading files", plainNodeName)
-    .option("--cookie-file <file>", "file with the cookie of that node (default: your own)")
-    .option("--lib <folders...>", "folders with more applications, whose types are used")
+    .addOption(cookieFile())
+    .option("--lib <folders...>", "folders with other applications whose types are referenced")
     .addOption(
-      new Option("--profile <profile>", "profile of the client")
+      new Option("--profile <profile>", "the profile that the client uses")
         .choices(["elixir", "erlang"])
         .default("elixir"),
     )
     .action(runs(async () => (await import("./commands/types.ts")).types));
   program
     .command("init")
-    .description("ask nodes of two clusters what they run, and print a first configuration")
-    .argument("<nodes...>", "node names, or CLUSTER=NODE; their cookies are in CLUSTER_COOKIE")
+    .description("inspect the nodes of two clusters and print a starter configuration")
+    .argument(
+      "<nodes...>",
+      "node names, or CLUSTER=NODE; the cookie of the cluster shop is read from SHOP_COOKIE",
+    )
+    .addOption(nodePort())
     .action(runs(async () => (await import("./commands/init.ts")).init));
-  program
-    .command("ping")
-    .description("connect to a node, or print why that fails")
+  withNodeAccess(program.command("ping"))
+    .description("connect to a node, or explain why that fails")
     .argument("<node>", "node name", plainNodeName)
-    .option("--cookie-file <file>", COOKIE)
     .action(runs(async () => (await import("./commands/call.ts")).ping));
-  program
-    .command("call")
-    .description("call a GenServer of a node, and print its answer")
+  withNodeAccess(program.command("call"))
+    .description("call a GenServer or a function on a node, and print the result")
     .argument("<node>", "node name", plainNodeName)
-    .argument("<name>", "registered name: MyApp.Orders, or orders")
-    .argument("<request>", "term of Elixir or Erlang: '{:get, 1}', or '{get, 1}'")
-    .option("--cookie-file <file>", COOKIE)
+    .argument(
+      "<name>",
+      "registered name such as MyApp.Orders, or a function call such as 'MyApp.Orders.get(1)'",
+    )
+    .argument("[request]", "the GenServer's request, in Elixir or Erlang syntax: '{:get, 1}' or '{get, 1}'")
     .action(runs(async () => (await import("./commands/call.ts")).call));
-  program
-    .command("conform")
-    .description("ask a node of any kind whether it speaks the distribution protocol as OTP does")
+  withNodeAccess(program.command("conform"))
+    .description("test whether a node speaks the distribution protocol as OTP does")
     .argument("[nodes...]", "node names")
-    .option("--cookie-file <file>", COOKIE)
-    .option("--process <name>", "registered echo process of a node that is no BEAM")
-    .option("--list", "list the cases, and ask no node")
-    .option("--only <cases>", "only these cases or sections: 1.4,7,fragments", collect)
-    .option("--skip <cases>", "not these cases or sections", collect)
-    .option("--slow", "also the cases that wait for timers of the node")
-    .option("--dangerous", "also the cases that are known to end some nodes")
+    .option("--process <name>", "name of an echo process, for a node that is not a BEAM")
+    .option("--list", "list the test cases without running them")
+    .option("--only <cases>", "run only these cases or sections: 1.4,7,fragments", collect)
+    .option("--skip <cases>", "skip these cases or sections", collect)
+    .option("--slow", "also run the cases that wait for the node's timers")
+    .option("--dangerous", "also run the cases that are known to crash some nodes")
     .option("--bytes", "print the bytes of all cases, not only of failed ones")
     .option("--json", "print a line of JSON for each node")
     .addOption(
       new Option("--markdown", "print a table with a column for each node").conflicts(["json", "list"]),
     )
-    .option("--host <host>", "address of the node (default: the host in its name)")
-    .option("--port <port>", "port of the node (default: ask epmd)", upTo(65_535, "a port"))
-    .addOption(epmdPort())
-    .option("--tls-ca <file>", "use TLS, and trust the authorities in this PEM file")
-    .option("--tls-cert <file>", "our certificate")
-    .option("--tls-key <file>", "its private key (default: the one in --tls-cert)")
-    .option("--tls-server-name <name>", "name in the node's certificate (default: the host in its name)")
     .option(
       "--tick-time <seconds>",
-      "net_ticktime of a node that is no BEAM",
+      "net_ticktime of a node that is not a BEAM",
       upTo(3600, "a number of seconds"),
       60,
     )
-    .option("--timeout <seconds>", "how long an answer may take", upTo(3600, "a number of seconds"), 5)
+    .option("--timeout <seconds>", "how long to wait for each reply", upTo(3600, "a number of seconds"), 5)
     .action(runs(async () => (await import("./commands/conform.ts")).conform));
   program
     .command("explain")
     .description("explain an error code, a key, a strategy, a log message, a metric or an exit reason")
-    .argument("<topic...>", "EPMD_UNREACHABLE, routes, etcd, signal denied, or noproc")
+    .argument("<topic...>", "for example EPMD_UNREACHABLE, routes, etcd, signal denied or noproc")
     .action(runs(async () => (await import("./commands/explain.ts")).explainTopic));
   program
     .command("schema")
     .description("print the JSON schema of the configuration, for editors")
-    .addArgument(new Argument("[command]", "whose configuration").choices(["run", "form"]).default("run"))
+    .addArgument(
+      new Argument("[command]", "the command that reads the file").choices(["run", "form"]).default("run"),
+    )
     .action(async (command: "run" | "form") => {
       const { jsonSchema } = await import("../config/json-schema.ts");
       const { wholeSchema } = await (command === "run"
@@ -225,7 +234,7 @@ export async function main(args: readonly string[]): Promise<number> {
     });
   program
     .command("completion")
-    .description("print the completion for a shell")
+    .description("print a shell completion script")
     .addArgument(new Argument("<shell>", "name of the shell").choices(Object.keys(COMPLETIONS)))
     .action((shell: string) => console.log(COMPLETIONS[shell]!(program)));
   try {
@@ -237,24 +246,52 @@ export async function main(args: readonly string[]): Promise<number> {
     if (!isIsthmusError(error)) throw error;
     const { readMore } = await import("./commands/explain.ts");
     const { printable } = await import("../log.ts");
-    // it may have the words of a node
+    // The message may quote a remote node, so control characters are escaped.
     const text = errorText(error).split("\n").map(printable).join("\n");
     console.error(`isthmus: ${text}\n${readMore(topicsOf(error))}`.trimEnd());
     const failed = exitStatus(error.code);
-    // the reader of the output may have stopped: a supervisor would wait for the end
+    // An open handle must not keep a failed process alive, or a supervisor would never restart it.
     if (process.stdout.writableLength === 0) exitSoon(failed);
     return failed;
   }
 }
 
+/** Adds the flags that node-access.ts reads. */
+function withNodeAccess(command: Command): Command {
+  return command
+    .addOption(cookieFile())
+    .option("--host <host>", "the node's address (default: the host in its name)")
+    .addOption(nodePort())
+    .addOption(epmdPort())
+    .option("--tls-ca <file>", "connect over TLS, and trust the CA certificates in this PEM file")
+    .option("--tls-cert <file>", "client certificate, if the node requires one")
+    .option("--tls-key <file>", "the certificate's private key (default: the key in --tls-cert)")
+    .option("--tls-server-name <name>", "name in the node's certificate (default: the host in its name)")
+    .hook("preAction", () => {
+      const { tlsCa, tlsCert, tlsKey, tlsServerName } = command.opts();
+      if (tlsCa === undefined && (tlsCert ?? tlsKey ?? tlsServerName) !== undefined)
+        command.error("error: TLS needs --tls-ca");
+    });
+}
+
+function cookieFile(): Option {
+  const meaning = "file with the node's cookie (default: ISTHMUS_COOKIE, or ~/.erlang.cookie)";
+  return new Option("--cookie-file <file>", meaning);
+}
+
+function nodePort(): Option {
+  const meaning = "distribution port, for nodes that run without epmd (default: ask epmd)";
+  return new Option("--port <port>", meaning).argParser(upTo(65_535, "a port"));
+}
+
 function adminUrl(): Option {
-  return new Option("--url <url>", "address of its admin server")
+  return new Option("--url <url>", "address of the bridge's admin server")
     .argParser(url)
     .default("http://127.0.0.1:4390");
 }
 
 function epmdPort(): Option {
-  const meaning = "port of epmd (default: ERL_EPMD_PORT, or 4369)";
+  const meaning = "epmd's port (default: ERL_EPMD_PORT, or 4369)";
   return new Option("--epmd-port <port>", meaning).argParser(upTo(65_535, "a port"));
 }
 
@@ -264,7 +301,7 @@ function logLevel(): Option {
 }
 
 function logFormat(): Option {
-  const meaning = "overrides log.format; auto: readable on a terminal, else JSON";
+  const meaning = "overrides log.format; auto means pretty on a terminal and JSON elsewhere";
   return new Option("--log-format <format>", meaning).choices(["auto", "json", "pretty"]);
 }
 
@@ -288,7 +325,7 @@ function errorText(error: IsthmusError): string {
   return lines.join("\n");
 }
 
-/** What the documentation explains: the error, or the keys that have problems. */
+/** The topics to suggest for `isthmus explain`: the error code, or the keys that have problems. */
 function topicsOf({ code, context }: IsthmusError): readonly string[] {
   if (code !== "CONFIG_INVALID") return [code];
   return (context["problems"] as readonly ConfigProblem[]).map(({ key }) => key);
@@ -308,6 +345,6 @@ function upTo(most: number, what: string) {
   return (text: string): number => {
     const number = Number(text);
     if (/^\d+$/.test(text) && number >= 1 && number <= most) return number;
-    throw new InvalidArgumentError(`Give ${what}, 1 to ${most}.`);
+    throw new InvalidArgumentError(`Give ${what} from 1 to ${most}.`);
   };
 }

@@ -3,7 +3,7 @@ import { createLogger, type LogOptions } from "../log.ts";
 import { LogOutput } from "../log-output.ts";
 import { EXIT } from "./exit-status.ts";
 
-/** Options of the command line that override the configuration of the log. */
+/** Flags that override `log` in the configuration. */
 export interface LogChoice {
   readonly logLevel?: LogOptions["level"];
   readonly logFormat?: LogOptions["format"];
@@ -17,14 +17,14 @@ export interface ServiceLogger extends Logger {
 }
 
 /**
- * Makes the logger of a long-running command. From then on an uncaught error is logged and ends the process, and an output that
- * cannot be written does not.
+ * Creates the logger of a long-running command. From then on, an uncaught error is logged and ends the process, while a failure to
+ * write the log does not.
  */
 export function serviceLogger(
   { logLevel, logFormat }: LogChoice,
   configured: Pick<LogOptions, "level" | "format">,
 ): ServiceLogger {
-  // a dependency may print there, too
+  // Dependencies may also write to stdout, and their write errors must not end the process either.
   process.stdout.removeAllListeners("error").on("error", () => undefined);
   const output = new LogOutput(process.stdout.fd, (lines) => logger.warn({ lines }, "log lines lost"));
   const create = ({ level, format }: typeof configured): Logger =>

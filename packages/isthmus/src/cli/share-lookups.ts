@@ -5,9 +5,10 @@ import { lookupHost } from "@isthmus/epmd-client/internal";
 type Callback = Parameters<LookupFunction>[2];
 
 /**
- * Gives all connections of this process the lookup that no other name holds up. Those to sites, proxies, NATS and PostgreSQL are made by
- * libraries, which take `dns.lookup`: there two names without an answer would make all others wait, also that of the lease's service.
- * @returns a function that ends this
+ * Replaces `dns.lookup` with our own resolver for the whole process. Libraries open the connections to sites, proxies, NATS and
+ * PostgreSQL, and they use `dns.lookup`. Node.js runs only two system lookups at once, so two unanswered names would block all others,
+ * including the lease service's.
+ * @returns a function that restores `dns.lookup`
  */
 export function shareLookups(lookup: LookupFunction = lookupHost): () => void {
   const system = dns.lookup;

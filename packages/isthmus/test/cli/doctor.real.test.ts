@@ -45,6 +45,19 @@ it("calls a GenServer in the language of the request", async () => {
   });
 });
 
+it("calls a function in either syntax", async () => {
+  const call = (text: string) =>
+    isthmus(["call", billing.node, text], { ...env, ISTHMUS_COOKIE: "billing_biscuit" });
+  expect((await call(':lists.keyfind(:b, 1, [a: 1, b: "two"])')).stdout).toBe('{:b, "two"}\n');
+  expect((await call('erlang:list_to_atom("ok").')).stdout).toBe("ok\n");
+  expect((await call("erlang:node()")).stdout).toBe("'billing1@127.0.0.1'\n");
+  expect(await call("MyApp.Missing.get(1)")).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/MyApp\.Missing[.:]get/),
+  });
+  expect((await call("lists:max([1,)")).stderr).toContain("column 14");
+});
+
 it("forms a cluster without a file, from the environment of a release", async () => {
   const release = {
     RELEASE_NODE: shop.node,
@@ -95,13 +108,18 @@ it("pings a node, and says why another one does not answer", async () => {
 it("makes a configuration of what nodes run and know, and finds the processes of its routes", async () => {
   const other = await startBeam({ name: "shop2@127.0.0.1", cookie: "shop_biscuit", epmdPort: epmd.port });
   expect(await other.eval("net_kernel:connect_node('shop1@127.0.0.1')")).toBe("true");
+  for (const beam of [shop, other]) await beam.eval("isthmus_probe:orders(carts)");
+  await other.eval("isthmus_probe:orders(only_on_second)");
+  await shop.eval("logger:add_handler(audit, logger_std_h, #{})");
   const { status, stdout, stderr } = await isthmus(["init", shop.node, `billing='${billing.node}'`], env);
   expect({ status, stderr }).toEqual({ status: 0, stderr: "" });
   expect(stdout).not.toContain("biscuit");
   expect(stdout).toContain("hosts: [shop1@127.0.0.1, shop2@127.0.0.1]");
   const proposed = stdout.split("\n").filter((line) => line.includes("name:"));
   expect(proposed.join("\n")).toContain("name: MyApp.Orders, node: billing1@127.0.0.1");
-  for (const name of ["kernel_sup", "net_kernel", "rex", "init", "code_server"])
+  expect(proposed.join("\n")).toContain("name: carts, nodes: [shop1@127.0.0.1, shop2@127.0.0.1]");
+  expect(proposed.join("\n")).toContain("name: only_on_second, node: shop2@127.0.0.1");
+  for (const name of ["logger_std_h_audit", "kernel_sup", "net_kernel", "rex", "init", "code_server"])
     expect(proposed.join("\n")).not.toContain(`name: ${name},`);
 
   const file = join(folder, "isthmus.yaml");

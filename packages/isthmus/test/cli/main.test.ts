@@ -60,10 +60,12 @@ describe("the command", () => {
     [["check", "a", "--connect", "--without-secrets"], "cannot be used with option '--connect'"],
     [["run", "a", "--log-level", "loud"], "Allowed choices are debug, info, warn, error, silent"],
     [["run", "a", "--log-format", "xml"], "Allowed choices are auto, json, pretty"],
+    [["call", "a@b", "MyApp.Orders"], "give a server and a request"],
+    [["ping", "a@b", "--tls-cert", "a.pem"], "TLS needs --tls-ca"],
     [["status", "a"], "too many arguments"],
     [["status", "--url", "localhost:4390"], "Give an address such as http"],
-    [["names", "--epmd-port", "0"], "Give a port, 1 to 65535."],
-    [["names", "--epmd-port", "4369x"], "Give a port, 1 to 65535."],
+    [["names", "--epmd-port", "0"], "Give a port from 1 to 65535."],
+    [["names", "--epmd-port", "4369x"], "Give a port from 1 to 65535."],
   ])("exits with status 2 when it is called with: %j", async (args, said) => {
     const { status, stdout, stderr } = await isthmus(args);
     expect({ status, stdout }).toEqual({ status: 2, stdout: "" });

@@ -11,7 +11,7 @@ describe("isthmus names", () => {
       expect(await isthmus(at)).toEqual({
         status: 0,
         stdout: "",
-        stderr: `epmd at 127.0.0.1:${epmd.port} has no node.\n`,
+        stderr: `epmd at 127.0.0.1:${epmd.port} has no registered nodes.\n`,
       });
       await using _shop = await register({ name: "shop1", port: 40_001, epmd: { port: epmd.port } });
       await using _other = await register({ name: "other", port: 40_002, epmd: { port: epmd.port } });

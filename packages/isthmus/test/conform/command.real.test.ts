@@ -116,7 +116,7 @@ describe("what stops a run", () => {
     [`${MINE} --only 4.99`, 2, 'no case or section "4.99"'],
     ["", 2, "give a node, or --list"],
     [`${MINE} --tls-cert x`, 2, "TLS needs --tls-ca"],
-    [`${MINE} --tls-ca /missing`, 1, "The file of --tls-ca cannot be read"],
+    [`${MINE} --tls-ca /missing`, 1, "The file given to --tls-ca cannot be read"],
     [`${MINE} --process missing --timeout 1`, 1, 'The process "missing" must answer'],
   ])("%s", async (line, expected, text) => {
     const { status, stderr } = await conform(line);

@@ -1,39 +1,61 @@
-import { atom, inspectTerm, parseTerm, type Term, tuple } from "@isthmus/etf";
-import { isIsthmusError, parseNodeName } from "@isthmus/wire";
+import type { HiddenNode } from "@isthmus/core";
+import { atom, inspectTerm, parseTerm, type Term, type Tuple, tuple } from "@isthmus/etf";
+import { functionName, isIsthmusError, parseNodeName } from "@isthmus/wire";
 import { printable } from "../../log.ts";
 import { userCookie, withNode } from "../../running-node.ts";
-import { EXIT } from "../exit-status.ts";
+import { EXIT, usage } from "../exit-status.ts";
+import { type AccessOptions, resolverOf, tlsOf } from "../node-access.ts";
 
-/** Options of the command line. */
-export interface AskOptions {
-  readonly cookieFile?: string;
-}
-
-/** Longer than any call that a person waits for. */
-const CALL_MS = 60_000;
+/** Longer than anyone waits for a call at the command line. */
+const WITHIN = { timeoutMs: 60_000 };
 
 type Syntax = "elixir" | "erlang";
 
+/** A parsed command line. The reply is printed in the syntax that the user wrote. */
+interface Call {
+  readonly syntax: Syntax;
+  send(hidden: HiddenNode, node: string): Promise<Term>;
+}
+
 /**
- * `isthmus call`: `GenServer.call` from the shell. The answer is written in the language of the request.
+ * `isthmus call`: calls a GenServer or a function from the shell.
+ * @param target a registered name, or a whole function call if there is no request
  * @throws IsthmusError `ETF_TEXT_INVALID`, and the codes of connections and calls
  */
 export async function call(
   node: string,
-  name: string,
-  request: string,
-  options: AskOptions,
+  target: string,
+  request: string | undefined,
+  options: AccessOptions,
 ): Promise<number> {
-  parseNodeName(node);
-  const { term, syntax } = readTerm(request);
-  const answer = await withNode(node, { cookie: userCookie(options.cookieFile) }, (hidden) =>
-    hidden.call({ name, node }, term, { timeoutMs: CALL_MS }),
-  );
-  console.log(printable(inspectTerm(answer, { syntax })));
+  const parsed = request === undefined ? functionCall(target) : serverCall(target, request);
+  if (parsed === undefined)
+    return usage(
+      "give a server and a request, as in MyApp.Orders '{:get, 1}', or a function call, as in 'MyApp.Orders.get(1)'",
+    );
+  const reply = await connected(node, options, (hidden) => parsed.send(hidden, node));
+  console.log(printable(inspectTerm(reply, { syntax: parsed.syntax })));
   return EXIT.OK;
 }
 
-/** `{:get, 1}` is Elixir, `{get, 1}` is not, and so it is Erlang. */
+function serverCall(name: string, request: string): Call {
+  const { term, syntax } = readTerm(request);
+  return { syntax, send: (hidden, node) => hidden.call({ name, node }, term, WITHIN) };
+}
+
+/** Parses `MyApp.Orders.get(1)`, `:lists.max([1])` or `lists:max([1])`. */
+function functionCall(text: string): Call | undefined {
+  const [, head = "", inner] = /^([^\s(]+)\((.*)\)\.?$/s.exec(text.trim()) ?? [];
+  const [, module, name] = /^([^:]+):([^:]+)$/.exec(functionName(head)) ?? [];
+  if (module === undefined || name === undefined) return undefined;
+  const syntax = head.lastIndexOf(":") > 0 ? "erlang" : "elixir";
+  // The padding keeps the column numbers of a syntax error right.
+  const args = (parseTerm(`${" ".repeat(head.length)}{${inner}}`, { syntax }) as Tuple).elements;
+  const moduleAtom = atom(module.replace(/^'(.*)'$/s, "$1"));
+  return { syntax, send: (hidden, node) => hidden.processes.erpc.call(node, moduleAtom, name, args, WITHIN) };
+}
+
+/** Tries Elixir syntax first, then Erlang's. If neither fits, the Elixir error is reported. */
 function readTerm(text: string): { readonly term: Term; readonly syntax: Syntax } {
   try {
     return { term: parseTerm(text, { syntax: "elixir" }), syntax: "elixir" };
@@ -48,16 +70,27 @@ function readTerm(text: string): { readonly term: Term; readonly syntax: Syntax 
 }
 
 /**
- * `isthmus ping`: connects to a node, and asks it what `net_adm:ping/1` asks.
- * @throws IsthmusError the codes of connections, which say why it cannot be reached
+ * `isthmus ping`: connects to a node and sends it the same request as `net_adm:ping/1`.
+ * @throws IsthmusError the codes of connections, which say why the node cannot be reached
  */
-export async function ping(node: string, options: AskOptions): Promise<number> {
-  parseNodeName(node);
-  const ms = await withNode(node, { cookie: userCookie(options.cookieFile) }, async (hidden) => {
+export async function ping(node: string, options: AccessOptions): Promise<number> {
+  const ms = await connected(node, options, async (hidden) => {
     const started = performance.now();
     await hidden.call({ name: "net_kernel", node }, tuple(atom("is_auth"), atom(hidden.name)));
     return performance.now() - started;
   });
   console.log(`${node} answered after ${ms.toFixed(1)} ms`);
   return EXIT.OK;
+}
+
+function connected<T>(
+  node: string,
+  options: AccessOptions,
+  use: (hidden: HiddenNode) => Promise<T>,
+): Promise<T> {
+  parseNodeName(node);
+  const cookie = userCookie(options.cookieFile);
+  const tls = tlsOf(options);
+  const access = { cookie, resolver: resolverOf(options), ...(tls && { tls: { dial: tls, accept: tls } }) };
+  return withNode(node, access, use);
 }

@@ -1,7 +1,5 @@
-import { readFileSync } from "node:fs";
-import type { TlsSide } from "@isthmus/dist-handshake";
-import { epmdEnvironment, epmdResolver } from "@isthmus/epmd-client";
-import { IsthmusError, isIsthmusError, parseNodeName } from "@isthmus/wire";
+import { epmdEnvironment } from "@isthmus/epmd-client";
+import { isIsthmusError, parseNodeName } from "@isthmus/wire";
 import type { Section } from "../../conform/case.ts";
 import {
   describeBytes,
@@ -17,11 +15,10 @@ import { numbersOf, SECTIONS } from "../../conform/sections.ts";
 import type { Line } from "../../conform/transcript.ts";
 import { printable } from "../../log.ts";
 import { userCookie } from "../../running-node.ts";
-import { EXIT } from "../exit-status.ts";
+import { EXIT, usage } from "../exit-status.ts";
+import { type AccessOptions, resolverOf, tlsOf } from "../node-access.ts";
 
-/** Options of the command line. */
-export interface ConformOptions {
-  readonly cookieFile?: string;
+export interface ConformOptions extends AccessOptions {
   readonly process?: string;
   readonly only?: readonly string[];
   readonly skip?: readonly string[];
@@ -31,34 +28,23 @@ export interface ConformOptions {
   readonly bytes?: boolean;
   readonly json?: boolean;
   readonly markdown?: boolean;
-  readonly host?: string;
-  readonly port?: number;
-  readonly epmdPort?: number;
-  readonly tlsCa?: string;
-  readonly tlsCert?: string;
-  readonly tlsKey?: string;
-  readonly tlsServerName?: string;
   readonly tickTime: number;
   readonly timeout: number;
 }
 
 /**
- * `isthmus conform`: asks nodes of any kind whether they speak the protocol as OTP does.
+ * `isthmus conform`: tests whether nodes of any implementation speak the protocol as OTP does.
  * @throws IsthmusError `CONFORM_UNREACHABLE`, and the codes of cookies, epmd and TLS
  */
 export async function conform(nodes: readonly string[], options: ConformOptions): Promise<number> {
   const [only, skip] = [options.only, options.skip].map((words) => words?.flatMap((word) => word.split(",")));
   const unknown = [...(only ?? []), ...(skip ?? [])].find((word) => numbersOf(word).length === 0);
-  if (unknown !== undefined) return usage(`there is no case or section "${unknown}": --list shows them`);
+  if (unknown !== undefined)
+    return usage(`there is no case or section "${printable(unknown)}": --list shows them`);
   const sections = pick(only?.flatMap(numbersOf), skip?.flatMap(numbersOf));
   if (sections.length === 0) return usage("--only and --skip leave no case");
   if (options.list) return list(sections, options);
   if (nodes.length === 0) return usage("give a node, or --list");
-  if (
-    options.tlsCa === undefined &&
-    (options.tlsCert ?? options.tlsKey ?? options.tlsServerName) !== undefined
-  )
-    return usage("TLS needs --tls-ca");
 
   const reports: Report[] = [];
   for (const node of nodes) reports.push(await ask(node, sections, options));
@@ -66,15 +52,10 @@ export async function conform(nodes: readonly string[], options: ConformOptions)
   return reports.every(isGood) ? EXIT.OK : EXIT.FAILED;
 }
 
-/** A run in which nothing was asked proves nothing. */
+/** A run in which every case was skipped does not count as a success. */
 function isGood({ results, endedBy }: Report): boolean {
   const outcomes = results.map(({ outcome }) => outcome).filter((outcome) => outcome !== "not asked");
   return endedBy === undefined && outcomes.length > 0 && !outcomes.includes("failed");
-}
-
-function usage(problem: string): number {
-  console.error(`error: ${printable(problem)}`);
-  return EXIT.USAGE;
 }
 
 function pick(only: readonly string[] | undefined, skip: readonly string[] = []): Section[] {
@@ -98,7 +79,7 @@ async function ask(node: string, sections: readonly Section[], options: ConformO
   const name = parseNodeName(node);
   const { host = name.host, epmdPort = epmdEnvironment().port, slow = false, dangerous = false } = options;
   const [cookie, tls, timeoutMs] = [userCookie(options.cookieFile), tlsOf(options), options.timeout * 1000];
-  const port = options.port ?? (await epmdResolver({ host, port: epmdPort })(name, { timeoutMs })).port;
+  const { port } = await resolverOf(options)(name, { timeoutMs });
   const isText = !options.json && !options.markdown;
   const progress: Pick<RunOptions, "onStart" | "onResult"> = {
     onStart: (facts) => console.log(describeNode(facts)),
@@ -109,7 +90,15 @@ async function ask(node: string, sections: readonly Section[], options: ConformO
     },
   };
   const report = await runCases({
-    ...{ node, host, port, epmdPort, cookie, tls, timeoutMs, slow, dangerous },
+    node,
+    host,
+    port,
+    epmdPort,
+    cookie,
+    tls,
+    timeoutMs,
+    slow,
+    dangerous,
     cases: sections.flatMap(({ cases }) => cases),
     process: options.process,
     tickSeconds: options.tickTime,
@@ -122,26 +111,4 @@ async function ask(node: string, sections: readonly Section[], options: ConformO
   if (isText) console.log(`\n${summary(report)}`);
   if (options.json) console.log(printable(JSON.stringify(report)));
   return report;
-}
-
-function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: ConformOptions): TlsSide | undefined {
-  if (tlsCa === undefined) return undefined;
-  return {
-    ca: readPem("--tls-ca", tlsCa),
-    ...(tlsCert !== undefined && { cert: readPem("--tls-cert", tlsCert) }),
-    ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey) }),
-    ...(tlsServerName !== undefined && { serverName: tlsServerName }),
-    // when the node connects to us, the cookie is enough
-    failIfNoPeerCert: false,
-  };
-}
-
-function readPem(option: string, path: string): Buffer {
-  try {
-    return readFileSync(path);
-  } catch (cause) {
-    throw new IsthmusError("TLS_OPTIONS_INVALID", `The file of ${option} cannot be read. Correct its path.`, {
-      cause,
-    });
-  }
 }

@@ -7,6 +7,6 @@ export async function names(host: string, { epmdPort }: { epmdPort?: number }): 
   const port = epmdPort ?? epmdEnvironment().port;
   const { nodes } = await listNames({ host, port });
   for (const node of nodes) console.log(`${printable(node.name)} at port ${node.port}`);
-  if (nodes.length === 0) console.error(`epmd at ${host}:${port} has no node.`);
+  if (nodes.length === 0) console.error(`epmd at ${host}:${port} has no registered nodes.`);
   return EXIT.OK;
 }

@@ -1,0 +1,124 @@
+// Writes the YAML that `isthmus init` prints. Every route is commented out, so nothing crosses until the user decides.
+// Names come from remote nodes and are untrusted: each must mean exactly itself when the bridge reads the file.
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { hostname } from "node:os";
+import { atom, inspectTerm } from "@isthmus/etf";
+import { parseNodeName, writtenName } from "@isthmus/wire";
+import { printable } from "../../log.ts";
+import { nameAfter } from "../../one-way-firewall.ts";
+import { type FoundCluster, type FoundProcess, PG_SCOPES, PUBSUB_WORKER } from "./survey.ts";
+
+/** Per cluster. A longer list would not be read. */
+const MAX_PROPOSALS = 50;
+
+/** @param port the distribution port of all nodes, if they run without epmd */
+export async function starterConfig(found: readonly FoundCluster[], port?: number): Promise<string> {
+  const clusters = found.map(withLiteralNames);
+  const lines = [
+    "# Check it:  isthmus check --connect isthmus.yaml",
+    "# Run it:    isthmus run isthmus.yaml",
+    "",
+    "clusters:",
+  ];
+  for (const { id, nodes, cookie, notes } of clusters) {
+    const others = clusters.filter((one) => one.id !== id).map((one) => one.id.replace(/\W/g, "_"));
+    const wanted = `to_${others.join("_")}`;
+    const name = nameAfter(wanted, nodes);
+    const why = name === wanted ? "" : "; it sorts last so that it can reconnect through a one-way firewall";
+    const host = await ownHost(found.find((one) => one.id === id)!.nodes[0]!);
+    lines.push(
+      `  ${id}:`,
+      `    node: ${quoted(`${name}@${host}`)} # the bridge's node name in this cluster${why}`,
+      `    cookie: ${cookie}`,
+      `    discovery: { ${port === undefined ? "" : `port: ${port}, `}hosts: ${list(nodes)} }`,
+      ...notes.map((note) => `    # ${note}`),
+    );
+  }
+
+  const routes: string[] = [];
+  const functions: string[] = [];
+  const groups = new Set<string>();
+  for (const { id: to, nodes, processes } of clusters)
+    for (const { id: from } of clusters.filter((one) => one.id !== to)) {
+      const entry = (rest: string): string => `#   - { from: ${from}, to: ${to}, ${rest} }`;
+      functions.push(entry(`function: MyApp.Accounts.get_user/1, ${where(nodes)}`));
+      for (const process of processes) {
+        const { name, runs } = process;
+        if (runs === PUBSUB_WORKER)
+          groups.add(entry(`phoenix_pubsub: ${written(name.replace(/\.Adapter(_\d+)?$/, ""))}`));
+        else if (PG_SCOPES.includes(runs)) groups.add(entry(`scope: ${written(name)}, groups: ["*"]`));
+        else routes.push(`${entry(`name: ${written(name)}, ${where(process.nodes)}`)}${moduleNote(process)}`);
+      }
+    }
+  lines.push(
+    "",
+    "# Nothing crosses yet. Uncomment the entries that the other cluster may use, and the key above them.",
+    "# routes:",
+    ...routes,
+    "#   # A route can also export a function. Replace this example with one of yours:",
+    ...functions,
+    ...(groups.size > 0 ? ["# groups:", ...groups] : []),
+    "",
+    "admin: {} # enables isthmus status, health checks and metrics",
+  );
+  return lines.join("\n");
+}
+
+/** Leaves out the names that the bridge would read as a pattern or a tuple, and says what is missing. */
+function withLiteralNames(cluster: FoundCluster): FoundCluster & { readonly notes: readonly string[] } {
+  const isLiteral = (name: string): boolean => !/\*|^\s*\{/.test(name);
+  const odd = [...cluster.nodes, ...cluster.processes.map(({ name }) => name)].filter(
+    (one) => !isLiteral(one),
+  );
+  const processes = cluster.processes
+    .map((process) => ({ ...process, nodes: process.nodes.filter(isLiteral) }))
+    .filter(({ name, nodes }) => isLiteral(name) && nodes.length > 0);
+  const notes = [
+    odd.length > 0 && `Left out because they would not be read as plain names: ${list(odd)}`,
+    cluster.skipped.length > 0 &&
+      `The processes of these nodes could not be listed: ${list(cluster.skipped)}`,
+    processes.length > MAX_PROPOSALS &&
+      `Only ${MAX_PROPOSALS} of ${processes.length} processes are listed below.`,
+  ].filter((note) => note !== false);
+  return {
+    ...cluster,
+    nodes: cluster.nodes.filter(isLiteral),
+    processes: processes.slice(0, MAX_PROPOSALS),
+    notes,
+  };
+}
+
+function where(nodes: readonly string[]): string {
+  return nodes.length === 1 ? `node: ${quoted(nodes[0]!)}` : `nodes: ${list(nodes)}`;
+}
+
+function moduleNote({ name, runs }: FoundProcess): string {
+  if (runs === name || runs === "proc_lib") return "";
+  return ` # ${printable(inspectTerm(atom(runs), { syntax: "elixir" }))}`;
+}
+
+const list = (names: readonly string[]): string => `[${names.map(quoted).join(", ")}]`;
+const written = (name: string): string => quoted(writtenName(name));
+
+/** A YAML string that is read back unchanged. `$${` keeps `${NAME}` from becoming an environment variable. */
+function quoted(name: string): string {
+  return /^[A-Za-z][\w.@-]*$/.test(name) && !/^(true|false|null)$/i.test(name)
+    ? name
+    : printable(JSON.stringify(name.replaceAll("${", () => "$${")));
+}
+
+/** A host for the bridge's node name, by which `node` can reach this machine. */
+async function ownHost(node: string): Promise<string> {
+  const { host } = parseNodeName(node);
+  if (!/[.:]/.test(host)) return hostname().split(".")[0]!;
+  const socket = createSocket(host.includes(":") ? "udp6" : "udp4");
+  try {
+    // Connecting a UDP socket sends nothing, but makes the system choose the source address for that host.
+    socket.connect(9, host);
+    await once(socket, "connect");
+    return socket.address().address;
+  } finally {
+    socket.close();
+  }
+}

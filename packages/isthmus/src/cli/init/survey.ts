@@ -1,0 +1,101 @@
+// Finds the nodes of a cluster, and the registered processes on them that another cluster might want to call.
+import { RESERVED_NAMES } from "@isthmus/bridge/policy";
+import { atom, Pid, type Term, Tuple } from "@isthmus/etf";
+import { isIsthmusError } from "@isthmus/wire";
+import { type CallNode, registeredNames } from "../../running-node.ts";
+
+export interface FoundCluster {
+  readonly id: string;
+  /** The YAML value that refers to the cookie. */
+  readonly cookie: string;
+  readonly nodes: string[];
+  /** Nodes whose processes are unknown, because they did not answer or there are too many nodes. */
+  readonly skipped: string[];
+  readonly processes: FoundProcess[];
+}
+
+export interface FoundProcess {
+  readonly name: string;
+  /** Its callback module, or `proc_lib` for a plain process. */
+  readonly runs: string;
+  /** Every node on which the name is registered. */
+  readonly nodes: string[];
+}
+
+/** The modules behind a `pg` scope: up to OTP 28, and from OTP 29. */
+export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
+/** The module behind `MyApp.PubSub.Adapter`, and behind `MyApp.PubSub.Adapter_2` with a `pool_size`. */
+export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
+
+const MAX_NODES = 200;
+/** Per node. A longer list would not be read. */
+const MAX_NAMES = 500;
+const PEER_TIMEOUT_MS = 4000;
+
+/** Whoever can call a supervisor can run any function, and a Repo is the whole database. */
+const UNSAFE = /^supervisor(_bridge)?$|Supervisor$|\.Repo$|^Elixir\.Phoenix\.PubSub$/;
+/** The applications of OTP, Elixir and common libraries. Their processes are not an application's API. */
+const INFRASTRUCTURE = new RegExp(
+  `^(${[
+    "kernel|stdlib|sasl|ssl|ssh|inets|crypto|mnesia|os_mon|runtime_tools|observer|tools|snmp|diameter|ftp|tftp",
+    "elixir|logger|iex|mix|hex|ex_unit",
+    "ecto|db_connection|postgrex|myxql|phoenix|plug|bandit|thousand_island|cowboy|ranch|finch|hackney|req|swoosh|oban",
+    "telemetry|opentelemetry|libcluster|dns_cluster",
+  ].join("|")})(_(sql|pubsub|crypto|poller|metrics|exporter|live_\\w+))?$`,
+);
+
+/** Adds `node`, the nodes that it is connected to, and their processes to `cluster`. */
+export async function survey(cluster: FoundCluster, node: string, call: CallNode): Promise<void> {
+  const peers = ((await call("erlang", "nodes", [])) as Term[]).map(String).sort();
+  const nodes = [node, ...peers].filter((one) => !cluster.nodes.includes(one));
+  cluster.nodes.push(...nodes);
+  cluster.skipped.push(...nodes.slice(MAX_NODES));
+  // Replicas have the same processes, so each name is examined only on the first node that has it.
+  const examined = new Map<string, Promise<string | undefined>>();
+  const ask = async (one: string): Promise<{ name: string; runs: string | undefined }[]> => {
+    // Going through the given node means that we never connect to a host that only a node has named.
+    const there: CallNode =
+      one === node
+        ? call
+        : (module, name, args) =>
+            call("erpc", "call", [atom(one), atom(module), atom(name), [...args], PEER_TIMEOUT_MS]);
+    const names = (await registeredNames(there)).filter((name) => !RESERVED_NAMES.has(name)).sort();
+    return Promise.all(
+      names.slice(0, MAX_NAMES).map(async (name) => {
+        if (!examined.has(name)) examined.set(name, examine(name, there));
+        return { name, runs: await examined.get(name) };
+      }),
+    );
+  };
+  const answers = await Promise.allSettled(nodes.slice(0, MAX_NODES).map(ask));
+  for (const [index, answer] of answers.entries()) {
+    const one = nodes[index]!;
+    if (answer.status === "rejected") {
+      if (one === node || !isIsthmusError(answer.reason)) throw answer.reason;
+      cluster.skipped.push(one);
+      continue;
+    }
+    for (const { name, runs } of answer.value) {
+      const known = cluster.processes.find((process) => process.name === name);
+      if (known !== undefined) known.nodes.push(one);
+      else if (runs !== undefined) cluster.processes.push({ name, runs, nodes: [one] });
+    }
+  }
+}
+
+/** @returns the module that a process runs, or undefined if the process should not be proposed */
+async function examine(name: string, call: CallNode): Promise<string | undefined> {
+  const pid = await call("erlang", "whereis", [atom(name)]);
+  if (!(pid instanceof Pid)) return undefined;
+  const started = await call("proc_lib", "translate_initial_call", [pid]);
+  const runs = started instanceof Tuple ? String(started.elements[0]) : "proc_lib";
+  if (UNSAFE.test(name) || UNSAFE.test(runs)) return undefined;
+  if (runs === PUBSUB_WORKER || PG_SCOPES.includes(runs)) return runs;
+  // The application that started it, and the one that its code comes from.
+  for (const of of runs === "proc_lib" ? [pid] : [pid, atom(runs)]) {
+    const application = await call("application", "get_application", [of]);
+    if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))
+      return undefined;
+  }
+  return runs;
+}

@@ -1,0 +1,50 @@
+// The flags that say how to reach a single node, shared by `ping`, `call`, `init` and `conform`.
+import { readFileSync } from "node:fs";
+import type { TlsSide } from "@isthmus/dist-handshake";
+import { epmdResolver, fixedPortResolver, type NodeResolver } from "@isthmus/epmd-client";
+import { IsthmusError } from "@isthmus/wire";
+
+export interface AccessOptions {
+  readonly cookieFile?: string;
+  readonly host?: string;
+  readonly port?: number;
+  readonly epmdPort?: number;
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly tlsServerName?: string;
+}
+
+/** Finds a node at `--port`, or else by asking epmd. */
+export function resolverOf({ host, port, epmdPort }: AccessOptions): NodeResolver {
+  const resolver =
+    port === undefined
+      ? epmdResolver(epmdPort === undefined ? {} : { port: epmdPort })
+      : fixedPortResolver(port);
+  return (name, within) => resolver({ ...name, host: host ?? name.host }, within);
+}
+
+/**
+ * Reads the files of the `--tls-*` flags.
+ * @throws IsthmusError `TLS_OPTIONS_INVALID`
+ */
+export function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: AccessOptions): TlsSide | undefined {
+  if (tlsCa === undefined) return undefined;
+  return {
+    ca: readPem("--tls-ca", tlsCa),
+    ...(tlsCert !== undefined && { cert: readPem("--tls-cert", tlsCert) }),
+    ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey) }),
+    ...(tlsServerName !== undefined && { serverName: tlsServerName }),
+    // When the node connects back to us, its cookie is enough.
+    failIfNoPeerCert: false,
+  };
+}
+
+function readPem(flag: string, path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (cause) {
+    const message = `The file given to ${flag} cannot be read. Check its path and permissions.`;
+    throw new IsthmusError("TLS_OPTIONS_INVALID", message, { cause });
+  }
+}
