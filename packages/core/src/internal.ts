@@ -3,6 +3,7 @@
  * @module @isthmus/core/internal
  */
 export { logRemoteEvent } from "./calls/remote-log.ts";
+export { SIZES } from "./channel/sizes.ts";
 export { CORE_ERRORS } from "./errors.ts";
 export { CORE_LOG } from "./log-messages.ts";
 export { withActiveSpan } from "./process/spans.ts";

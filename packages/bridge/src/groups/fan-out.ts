@@ -1,5 +1,6 @@
 import type { Connection, HiddenNode, PgScope, Process } from "@isthmus/core";
-import { LONG_TERM_BYTES, type Signal } from "@isthmus/core/channel";
+import type { Signal } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
 import { Atom, atom, Pid, type Term } from "@isthmus/etf";
 import { endWork, isTurnOver, runInTurns, runNow, startWork } from "@isthmus/wire/internal";
 import { MAX_BACKLOG_BYTES } from "../plan/options.ts";
@@ -136,7 +137,7 @@ export class FanOut {
     const { from } = this.#options;
     const { source, signal, members, next } = message;
     const size = signal.bodyEnd - signal.bodyStart;
-    if (size > LONG_TERM_BYTES && from.isCopying(source)) return true;
+    if (size > SIZES.largeTermBytes && from.isCopying(source)) return true;
     return from.delays(egress.connection(members[next]!.node), size + RESERVED_BYTES);
   }
 

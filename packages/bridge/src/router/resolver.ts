@@ -1,4 +1,5 @@
-import { LONG_TERM_BYTES, SIGNAL } from "@isthmus/core/channel";
+import { SIGNAL } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
 import { Atom, atom, Pid, type Reference } from "@isthmus/etf";
 import { openProxy } from "../identity/translator.ts";
 import { classify } from "../policy/classify.ts";
@@ -177,7 +178,7 @@ export class Resolver {
   /** Copies the body of a message that is not forwarded. @returns false when it is too long */
   #read(delivery: Delivery): boolean {
     const { bodyStart, bodyEnd, missingBytes } = delivery.signal;
-    if (missingBytes > 0 || bodyEnd - bodyStart > LONG_TERM_BYTES) return false;
+    if (missingBytes > 0 || bodyEnd - bodyStart > SIZES.largeTermBytes) return false;
     delivery.body = this.#unrouted.copy(delivery.signal, bodyStart, bodyEnd, ANY_TARGET);
     return true;
   }

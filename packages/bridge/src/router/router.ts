@@ -36,7 +36,8 @@
 // Tracing (`../tracing`) chooses the `seq_trace` token of what is forwarded, and learns how calls end.
 
 import type { Connection, SignalRouter } from "@isthmus/core";
-import { LONG_TERM_BYTES, SIGNAL, type Signal, type SignalKind } from "@isthmus/core/channel";
+import { SIGNAL, type Signal, type SignalKind } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { FOUND, internWeakly } from "@isthmus/etf/raw";
 import type { CreationMap } from "../identity/creation-map.ts";
@@ -188,7 +189,7 @@ export class Router extends Cluster implements SignalRouter {
       this.#failed.denyTooLong(delivery);
       return false;
     }
-    if (size > LONG_TERM_BYTES) return this.#longCopies.start(delivery, decodes);
+    if (size > SIZES.largeTermBytes) return this.#longCopies.start(delivery, decodes);
     direction.body.copy(signal, signal.bodyStart, signal.bodyEnd, decodes);
     return true;
   }

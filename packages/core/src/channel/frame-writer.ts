@@ -4,6 +4,7 @@ import { AtomReferences, pidKey } from "@isthmus/etf/raw";
 import { DistHeaderWriter } from "./dist-header-writer.ts";
 import { usesDistHeader } from "./frame-reader.ts";
 import { SenderQueues } from "./sender-queues.ts";
+import { SIZES } from "./sizes.ts";
 
 /**
  * The body of a signal: a term to encode, or bytes to rewrite. These objects are reused, so that the message path does
@@ -16,8 +17,6 @@ export interface BodySource {
   readonly atomReferences?: AtomReferences | undefined;
 }
 
-/** Longer messages are fragmented, as in a BEAM. */
-const FRAGMENT_BYTES = 64 * 1024;
 /** Overhead of a waiting frame. */
 const FRAME_CHARGE = 256;
 const VERSION = 131;
@@ -183,7 +182,7 @@ export class FrameWriter {
     out.atomReferences = undefined;
     const length = out.mark() - this.#mark;
     const terms = length - FRAME_START - this.#room;
-    const isTooLong = terms > FRAGMENT_BYTES && this.#isFragmented;
+    const isTooLong = terms > SIZES.fragmentBytes && this.#isFragmented;
     const isLong = isTooLong && !this.#isWhole;
     if (!(isLong || this.pending) || !this.#enqueue(references, isLong)) {
       if (references !== undefined) this.#fitHeader(references);
@@ -196,7 +195,7 @@ export class FrameWriter {
   /** Makes a fragment of a long message ready to send, or about as much of the frames behind it; senders take turns. */
   nextFragment(): void {
     let frame = this.#queues.next();
-    for (let room = FRAGMENT_BYTES; room > 0 && frame !== undefined; ) {
+    for (let room = SIZES.fragmentBytes; room > 0 && frame !== undefined; ) {
       room -= this.#send(frame) + FRAME_CHARGE;
       if (frame.bytes === 0) frame = this.#queues.shift();
     }
@@ -241,12 +240,12 @@ export class FrameWriter {
     let length = bytes;
     if (frame.fragments > 0) {
       tag = NEXT_FRAGMENT;
-      length = Math.min(bytes, FRAGMENT_BYTES);
-    } else if (bytes > FRAGMENT_BYTES && control < bytes) {
+      length = Math.min(bytes, SIZES.fragmentBytes);
+    } else if (bytes > SIZES.fragmentBytes && control < bytes) {
       tag = FIRST_FRAGMENT;
       // it must contain the whole control tuple
-      length = Math.max(FRAGMENT_BYTES, control);
-      frame.fragments = 1 + Math.ceil((bytes - length) / FRAGMENT_BYTES);
+      length = Math.max(SIZES.fragmentBytes, control);
+      frame.fragments = 1 + Math.ceil((bytes - length) / SIZES.fragmentBytes);
       this.#sequence = BigInt.asUintN(64, this.#sequence + 1n) || 1n;
       frame.sequence = this.#sequence;
     }

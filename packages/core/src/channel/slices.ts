@@ -1,10 +1,9 @@
 import { runInTurns, runNow } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "./fragments.ts";
+import { SIZES } from "./sizes.ts";
 
-/** Longer terms are copied in slices. */
+/** Larger terms are copied in slices. */
 export const LONG_TERM_BYTES = 64 * 1024;
-/** Work between two looks at the clock. */
-const STEP_UNITS = 16 * 1024;
 
 /** Work that takes several turns of the event loop. */
 export interface Job {
@@ -20,7 +19,7 @@ export interface Job {
 
 /** Calls `step` until it is done or a turn's time is over. @returns whether it is done */
 export function runSlice(step: Job["step"]): boolean {
-  return runNow({ step: () => step(STEP_UNITS) });
+  return runNow({ step: () => step(SIZES.stepUnits) });
 }
 
 /** Runs a job in slices, so that other signals are not delayed. Clusters take turns, however many messages each has. */
@@ -28,7 +27,7 @@ export function addJob(job: Job): void {
   const { bytes, room } = job;
   room?.countBusy(bytes);
   const step = (): boolean => {
-    const isDone = job.step(STEP_UNITS);
+    const isDone = job.step(SIZES.stepUnits);
     if (isDone) room?.countBusy(-bytes);
     return isDone;
   };

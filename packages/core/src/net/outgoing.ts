@@ -3,6 +3,7 @@ import { TermWriter } from "@isthmus/etf";
 import { copiesWrites } from "@isthmus/wire/internal";
 import { free } from "../channel/free.ts";
 import { SignalWriter } from "../channel/signal-writer.ts";
+import { SIZES } from "../channel/sizes.ts";
 import type { ConnectionParts } from "./connection.ts";
 import { backlogExceeded, stalled } from "./connection-errors.ts";
 import { StallWatch } from "./stall-watch.ts";
@@ -10,11 +11,6 @@ import { StallWatch } from "./stall-watch.ts";
 /** Binaries of this size or more are sent without a copy. */
 const ATTACH_BYTES = 32 * 1024;
 const TICK = Buffer.alloc(4);
-/**
- * Maximum of bytes that the stream gets at once. Small steps show whether a slow peer reads, and other signals wait
- * only for one step of a long message.
- */
-const STEP_BYTES = 512 * 1024;
 /** Steps in one turn of the event loop, as long as the system accepts them at once. */
 const TURN_STEPS = 2;
 /** The queue is compacted after this many sent parts. */
@@ -159,7 +155,7 @@ export class Outgoing {
     const { frames } = this.signals;
     oneWay.answered = true;
     // with less, the stream would not emit "drain"
-    const room = Math.max(STEP_BYTES, stream.writableHighWaterMark) - stream.writableLength;
+    const room = Math.max(SIZES.writeBytes, stream.writableHighWaterMark) - stream.writableLength;
     if (this.#queuedBytes === 0 && frames.isPlain && this.#out.length <= room) {
       const bytes = this.#out.take();
       if (bytes.length > 0) this.#write(bytes);
@@ -204,10 +200,10 @@ export class Outgoing {
     }
     const part = queue[this.#next];
     if (part === undefined) return undefined;
-    const step = part.length > STEP_BYTES ? part.subarray(0, STEP_BYTES) : part;
+    const step = part.length > SIZES.writeBytes ? part.subarray(0, SIZES.writeBytes) : part;
     // frees the memory of a part when it is sent
     if (step === part) queue[this.#next++] = TICK;
-    else queue[this.#next] = part.subarray(STEP_BYTES);
+    else queue[this.#next] = part.subarray(SIZES.writeBytes);
     this.#queuedBytes -= step.length;
     return step;
   }

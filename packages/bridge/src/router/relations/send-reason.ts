@@ -1,5 +1,6 @@
 import type { Connection } from "@isthmus/core";
-import { addJob, type BodySource, LONG_TERM_BYTES } from "@isthmus/core/channel";
+import { addJob, type BodySource } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
 import { isIsthmusError } from "@isthmus/wire";
 import { keepKindOfCrash } from "../../policy/crash-reason.ts";
 import { REASONS, VERDICT } from "../../policy/decision.ts";
@@ -22,7 +23,7 @@ export function sendReason(
   send: (reason: BodySource) => void,
 ): void {
   const { direction, signal, target } = exit;
-  if (signal.bodyEnd - signal.bodyStart <= LONG_TERM_BYTES) {
+  if (signal.bodyEnd - signal.bodyStart <= SIZES.largeTermBytes) {
     send(copyReason(context, exit, direction.body)!);
     return;
   }
