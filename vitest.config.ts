@@ -1,10 +1,10 @@
 import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 
-// Sources are used as they are: the "@isthmus/source" condition makes a build unnecessary.
-// Not "import": it would hold for `require` as well, and give it ES modules.
+// The "@isthmus/source" condition lets tests import the sources without a build.
+// "import" is left out, because it would also apply to `require` and hand it ES modules.
 const conditions = ["@isthmus/source", "node"];
-// Tests wait for what they mean as long as it takes on a busy machine: an upper bound costs nothing when they pass.
+// Generous, for busy machines. A long timeout costs nothing when the test passes.
 const expectations = { poll: { timeout: 60_000 } };
 
 /**
@@ -16,14 +16,21 @@ const essential = [
   "packages/core/test/readme.real.test.ts", // a hidden node in Node.js
   "test/e2e/command.test.ts", // `isthmus run`: calls through the bridge
   "test/e2e/policy.test.ts", // what no rule allows is denied
-  "test/attacks/connections.test.ts", // strangers and broken frames
+  "test/attacks/connections.test.ts", // unauthenticated connections and broken frames
 ];
 /** Slow tests that rarely find anything. They run with `npm test -- --nightly`, or when you name the file. */
 const nightly = [
   "**/*.nightly.test.ts",
   "**/*.nightly.real.test.ts",
-  "test/trunk/lease-kubernetes.test.ts",
+  "test/applications/rabbitmq-cluster.test.ts",
   "test/deploy/release.test.ts",
+  "test/discovery/scale.test.ts",
+  "test/faults/mirrors.test.ts",
+  "test/faults/sites-over-nats.test.ts",
+  "test/formation/rabbitmq.test.ts",
+  "test/interop/hostile/floods.test.ts",
+  "test/trunk/bridge-load.test.ts",
+  "test/trunk/lease-kubernetes.test.ts",
 ];
 /** "essential" or "all", set by scripts/test.mjs. Without it, no test is left out. */
 const tests = process.env["ISTHMUS_TESTS"];
@@ -43,11 +50,11 @@ export default defineConfig({
           include: ["packages/*/test/**/*.test.ts", "test/documentation/*.test.ts"],
           exclude: ["**/*.real.test.ts", ...leftOut],
           expect: expectations,
-          // they share modules: reading these takes half of the time. A test puts back what it changes in a module or the process
+          // Loading modules would take half of the time, so tests share them. A test must undo its changes to a module or the process.
           isolate: false,
-          // vitest leaves one core to itself, which is half of a small machine. With one worker the whole check has the same order each time
+          // By default vitest leaves one core idle, which is half of a small machine. The full check uses one worker, for a fixed order.
           maxWorkers: tests === "all" ? 1 : Math.max(2, availableParallelism() - 1),
-          // they are fast; a machine may be busy
+          // Unit tests are fast, but the machine may be busy.
           testTimeout: 120_000,
         },
       },

@@ -20,9 +20,7 @@ import { main, run, StepFailed, secondsSince } from "./lib/run.mjs";
 /** Run times that the packages are tried on, besides the Node.js that runs this: npm package, release, arguments. */
 const runtimes = [
   ["node", "20.19.0"], // the oldest in `engines`
-  ["node", 22],
-  ["node", 24],
-  ["node", 26],
+  ...(process.argv.includes("--nightly") ? [22, 24, 26] : [26]).map((release) => ["node", release]),
   ["bun", 1],
   ["deno", 2, "run", "--allow-all"],
 ];

@@ -34,7 +34,7 @@ await main(async () => {
   const report = await runVitest(peers, problems);
   if (all && vitestArgs.length === 0) {
     const smoke = join(root, "scripts", "pack-smoke.mjs");
-    const { status } = await run(process.execPath, [smoke], { cwd: root });
+    const { status } = await run(process.execPath, [smoke, ...(nightly ? ["--nightly"] : [])], { cwd: root });
     if (status !== 0) problems.push("the packed packages");
   }
 

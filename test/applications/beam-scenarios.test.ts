@@ -4,6 +4,7 @@ import { afterEach, expect, it } from "vitest";
 import { startTwoClusters, until } from "../e2e/two-clusters.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { startEpmd } from "../support/epmd.ts";
+import { isNightly } from "../support/nightly.ts";
 import type { OtpRelease } from "../support/peers.ts";
 import { SCENARIOS } from "./beam-scenarios.ts";
 
@@ -79,12 +80,14 @@ async function inOneCluster(otpA: OtpRelease, otpB: OtpRelease): Promise<string[
   return outcomes(await start("a1@127.0.0.1", otpA), await start("b1@127.0.0.1", otpB));
 }
 
-it.each([
+const PAIRS = [
+  [29, 29],
   [25, 25],
   [27, 27],
   [25, 29],
-  [29, 29],
-] as const)(
+] as const;
+
+it.each(isNightly ? PAIRS : PAIRS.slice(0, 1))(
   "OTP %i and %i",
   async (otpA, otpB) => {
     const wanted = await inOneCluster(otpA, otpB);

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { until } from "../e2e/two-clusters.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
 import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
+import { isNightly } from "../support/nightly.ts";
 import { OwnedProcess } from "../support/owned-process.ts";
 
 // The program and the image as `npm run program` and the Containerfile make them. The base image is made of the same
@@ -36,7 +37,7 @@ function buildah(command: string, ...args: readonly string[]): string {
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "isthmus-image-"));
-  run(process.execPath, ["scripts/program.mjs"]);
+  run(process.execPath, ["scripts/program.mjs", ...(isNightly ? [] : [`linux-${architecture}`])]);
   const tree = join(folder, "tree");
   run("bash", ["scripts/deb-tree.sh", "trixie", tree, "base-files", "libc6", "libstdc++6", "libgcc-s1"]);
   const base = buildah("from", "scratch");
@@ -133,13 +134,14 @@ state_file: /state/state.json
   expect(await next.exited).toEqual({ code: 0, signal: null });
 });
 
-it.runIf(architecture === "amd64")("is a program for arm64, too, which starts in an emulator", () => {
-  const tree = join(folder, "arm64");
-  const libraries = ["libc6", "libstdc++6", "libgcc-s1"].map((name) => `${name}-arm64-cross`);
-  run("bash", ["scripts/deb-tree.sh", "bookworm", tree, ...libraries]);
-  const program = ["-L", join(tree, "usr/aarch64-linux-gnu"), "dist/isthmus-linux-arm64"];
-  expect(run("qemu-aarch64-static", [...program, "explain", "routes"])).toMatch(/^routes\n/);
-});
+if (isNightly)
+  it.runIf(architecture === "amd64")("is a program for arm64, too, which starts in an emulator", () => {
+    const tree = join(folder, "arm64");
+    const libraries = ["libc6", "libstdc++6", "libgcc-s1"].map((name) => `${name}-arm64-cross`);
+    run("bash", ["scripts/deb-tree.sh", "bookworm", tree, ...libraries]);
+    const program = ["-L", join(tree, "usr/aarch64-linux-gnu"), "dist/isthmus-linux-arm64"];
+    expect(run("qemu-aarch64-static", [...program, "explain", "routes"])).toMatch(/^routes\n/);
+  });
 
 it("converts a configuration of libcluster, for which it has a script of Elixir inside", () => {
   const file = join(folder, "config.exs");

@@ -9,9 +9,8 @@ import { build, tsc } from "../../scripts/lib/ensure-workspace.mjs";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { packAll } from "../../scripts/lib/pack.mjs";
 import { root } from "../../scripts/lib/root.mjs";
+import { isNightly } from "../support/nightly.ts";
 
-/** What compiles the project once more is left to `npm test -- --nightly`, but for one install from git. */
-const isNightly = process.env["ISTHMUS_TESTS"] !== "all";
 const COMPILING_MS = 900_000;
 /** By their packages on npm. */
 const MANAGERS = {

@@ -1,6 +1,7 @@
 // Whatever one node does, no call, link or monitor of the others fails. How long they wait is measured by bench/fairness.mjs.
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeEach, describe, expect, it } from "vitest";
+import { isNightly } from "../support/nightly.ts";
 import { requireOtp } from "../support/peers.ts";
 import { ENVIRONMENT } from "../support/tidy.ts";
 import { MISBEHAVIOURS, type Misbehaviour } from "./misbehaviours.ts";
@@ -17,7 +18,7 @@ const BASE_MEMORY = 600 * MIB;
 /** What may wait for a node. */
 const WAITING = 64 * MIB;
 
-describe.each(["bridge", "trunk"] as const)("through a %s", (way) => {
+describe.each(isNightly ? (["bridge", "trunk"] as const) : (["bridge"] as const))("through a %s", (way) => {
   let scene: Scene | undefined;
   let atoms = 0;
   const stop = async (): Promise<void> => {

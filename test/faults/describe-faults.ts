@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFailed } from "vitest";
 import { describeNetwork } from "../support/network-namespaces.ts";
+import { isNightly } from "../support/nightly.ts";
 import { type OtpRelease, peersRequired, requireOtp } from "../support/peers.ts";
 import { sumOf } from "./checker.ts";
 import { type Fault, withoutNotice } from "./faults.ts";
@@ -20,8 +21,9 @@ function missing(releases: readonly OtpRelease[]): string | undefined {
   }
 }
 
-/** Tests two connected clusters, under load in both directions, with one fault after the other. */
-export function describeFaults(title: string, arrangement: Arrangement, pairs: readonly Pair[]): void {
+/** Tests two connected clusters, under load in both directions, with one fault after the other. Only the nightly run goes beyond the first pair. */
+export function describeFaults(title: string, arrangement: Arrangement, all: readonly Pair[]): void {
+  const pairs = isNightly ? all : all.slice(0, 1);
   describeNetwork(title, () => {
     for (const [a, b] of pairs) {
       const reason = missing([a, b]);

@@ -1,4 +1,5 @@
 import { describe, inject, test } from "vitest";
+import { isNightly } from "./nightly.ts";
 import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
 
 export type { Otp, OtpRelease } from "./otp.ts";
@@ -28,7 +29,7 @@ export function requireOtp(otp: OtpRelease = 25): Otp {
 export function eachOtp(
   title: string,
   body: (otp: Otp) => void,
-  releases: readonly OtpRelease[] = [25, 27, 29],
+  releases: readonly OtpRelease[] = defaultReleases(),
 ): void {
   for (const release of releases) {
     const peer = peerOf(release);
@@ -42,6 +43,11 @@ export function eachOtp(
       test.skip(`${title} on OTP ${release}: ${peer.missing}`, () => {});
     }
   }
+}
+
+/** The regular run uses the oldest release and the newest one that is installed. */
+function defaultReleases(): readonly OtpRelease[] {
+  return isNightly || "missing" in peerOf(29) ? [25, 27, 29] : [25, 29];
 }
 
 function peerOf(otp: OtpRelease): OtpPeer {
