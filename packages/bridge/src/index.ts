@@ -9,21 +9,21 @@ export { BRIDGE_ERROR_CODES, type BridgeErrorCode } from "./errors.ts";
 export type { GroupStatus } from "./groups/group-entry.ts";
 export { type PhoenixPubSubGroups, phoenixPubSub } from "./groups/phoenix-pubsub.ts";
 export type { MirrorStatus } from "./mirror/mirror-entry.ts";
-export {
-  checkOptions,
-  nodeProblem,
-  type OptionProblem,
-} from "./plan/check-options.ts";
+export { nodeProblem } from "./plan/check-options.ts";
 export { withImplied } from "./plan/implied-entries.ts";
-export type { CheckedOptions } from "./plan/option-warnings.ts";
 export {
+  type AnyRouteOptions,
   type Balance,
   type BridgeLimits,
   type BridgeOptions,
   type ClusterOptions,
+  type CommonRouteOptions,
   DEFAULT_BRIDGE_LIMITS,
   DEFAULT_MAX_MIRRORS,
+  DEFAULT_POOL_NAME,
+  DEFAULT_SILENT_AFTER_MS,
   type DiscoveryOptions,
+  type FunctionRouteOptions,
   type GroupOptions,
   isRemote,
   type MirrorOptions,
@@ -31,14 +31,18 @@ export {
   type PairOptions,
   type PolicyMode,
   type PolicyRule,
+  type PoolOptions,
   type ReloadOptions,
   type RemoteClusterOptions,
   type RouteOptions,
   type TakeoverOptions,
 } from "./plan/options.ts";
+export type { CheckedOptions, OptionProblem } from "./plan/problems.ts";
 export type { OtlpOptions, TracingOptions } from "./plan/tracing-options.ts";
 export type { SiteOptions, TrunkOptions } from "./plan/trunk-options.ts";
+export type { AdvisedDenial } from "./policy/advise.ts";
 export type { RuleCount } from "./policy/policy.ts";
+export { checkOptions } from "./policy/warnings.ts";
 export type { RouteNameStatus } from "./router/targets/route-names.ts";
 export { Bridge, startBridge } from "./runtime/bridge.ts";
 export type { BridgeStatus, ClusterStatus, NodeStatus } from "./runtime/bridge-status.ts";
@@ -46,7 +50,6 @@ export type { ExportStatus } from "./tracing/otlp.ts";
 export type { CallPart, SlowCall } from "./tracing/slowest.ts";
 export type { CallFacts, Outcome } from "./tracing/span.ts";
 export type { TracingStatus } from "./tracing/tracer.ts";
-export type { AdvisedDenial } from "./traffic/advise.ts";
 export type { AuditRecord, Denial, DenialCount } from "./traffic/denials.ts";
 export type { TapOptions, TappedMessage } from "./traffic/tap.ts";
 export { DURATION_BOUNDS, type TrafficStatus } from "./traffic/traffic.ts";

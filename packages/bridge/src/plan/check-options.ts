@@ -8,14 +8,14 @@ import {
   type OptionPath,
   parseNodeName,
   pathText,
-  registeredName,
 } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
-import { functionPattern } from "../policy/mfa.ts";
-import { RESERVED_NAMES } from "../policy/reserved-names.ts";
+import { checkPool } from "./check-pool.ts";
+import { checkRoutes } from "./check-routes.ts";
 import { joinedClusters, joinedWith, linkName } from "./joined-clusters.ts";
-import { type CheckedOptions, findWarnings, type Report, type ValidOptions } from "./option-warnings.ts";
+import { functionPattern } from "./mfa.ts";
 import {
+  type AnyRouteOptions,
   type BridgeOptions,
   type GroupOptions,
   isRemote,
@@ -23,21 +23,11 @@ import {
   type OwnClusterOptions,
   type PairOptions,
   type PolicyRule,
-  type RouteOptions,
 } from "./options.ts";
+import type { CheckedOptions, OptionProblem, Report } from "./problems.ts";
+import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
 
-/** One thing that is wrong with the options of a bridge. */
-export interface OptionProblem {
-  readonly path: OptionPath;
-  /** What is wrong, and what to write: the rest of a sentence that starts with the path. */
-  readonly message: string;
-  /** A bridge does not start with an error. */
-  readonly severity: "error" | "warning";
-}
-
-/** The name that the bridge's own node has registered. */
-const OWN_NAME = "net_kernel";
 /** What a rule may be about. */
 const SUBJECTS = ["names", "groups", "pid", "rpc"] as const;
 /** Keys of rules about messages: to see a group takes none. */
@@ -45,24 +35,16 @@ const FOR_MESSAGES = ["fromNodes", "operations", "funs", "records", "maxBytes", 
 /** Keys of rules that allow something. */
 const FOR_ALLOW = ["funs", "records", "maxBytes", "rate", "nodes", "balance"] as const;
 
-/**
- * Checks the options of a bridge, for `startBridge`, `reload` and the configuration file alike. Warnings are given when there is
- * no error.
- */
-export function checkOptions(options: CheckedOptions): OptionProblem[] {
+/** Finds the errors that keep a bridge from starting with these options. */
+export function findErrors(options: CheckedOptions): OptionProblem[] {
   const problems: OptionProblem[] = [];
   new Checker(options, (path, message) => void problems.push({ path, message, severity: "error" })).run();
-  if (problems.length === 0)
-    findWarnings(
-      options as ValidOptions,
-      (path, message) => void problems.push({ path, message, severity: "warning" }),
-    );
   return problems;
 }
 
 /** @throws IsthmusError `BRIDGE_OPTIONS_INVALID` with every error; `context.problems` has the list */
 export function requireValid(options: BridgeOptions): void {
-  const problems = checkOptions(options).filter(({ severity }) => severity === "error");
+  const problems = findErrors(options);
   if (problems.length === 0) return;
   const texts = problems.map(({ path, message }) => `${pathText(path)} ${message}`);
   throw bridgeError("BRIDGE_OPTIONS_INVALID", `The options of the bridge are wrong: ${texts.join(" ")}`, {
@@ -107,13 +89,17 @@ class Checker {
       this.#ownCluster(id, cluster, this.#own.slice(0, i));
     this.#ports();
     this.#sites();
-    const exported = new Map<string, number>();
     const ids = new Map<string, number>();
-    for (const [i, route] of routes.entries()) this.#route(route, i, exported);
+    for (const [i, route] of routes.entries()) this.#routeNodes(route, ["routes", i]);
+    checkRoutes(routes, this.#report);
     for (const [i, mirror] of mirrors.entries()) this.#mirror(mirror, ["mirrors", i]);
     for (const [i, group] of groups.entries()) this.#group(group, ["groups", i]);
     for (const [i, pair] of pairs.entries()) this.#pair(pair, ["pairs", i, "clusters"]);
     for (const [i, rule] of policy.entries()) this.#rule(rule, i, ids);
+    const { silentAfterMs = 0 } = this.#options;
+    if (!(Number.isSafeInteger(silentAfterMs) && silentAfterMs >= 0))
+      this.#report(["silentAfterMs"], "must be a whole number of milliseconds, or 0 to turn the check off.");
+    checkPool(this.#options, this.#report);
     checkTracing(this.#options.tracing ?? {}, this.#report);
   }
 
@@ -206,32 +192,20 @@ class Checker {
     });
   }
 
-  #route(route: RouteOptions, i: number, exported: Map<string, number>): void {
-    const path: OptionPath = ["routes", i];
-    const { from, to, nodes } = route;
-    const [name, as] = [route.name, route.as ?? route.name].map(registeredName) as [string, string];
+  #routeNodes(route: AnyRouteOptions, path: OptionPath): void {
+    const { to, nodes, ready } = route;
     this.#between(route, path, "route");
     if (this.#isRemote(to)) {
       if (nodes !== undefined)
         this.#report([...path, "nodes"], `has no meaning here: the bridge of ${to} chooses the node.`);
-    } else if (nodes === undefined || nodes.length === 0)
-      this.#report(path, "lacks the node where the process is.");
-    else this.#nodes(nodes, [...path, "nodes"], to);
-    const [stars, own] = [name, as].map((text) => text.split("*").length - 1);
-    if (stars !== own)
-      this.#report(
-        [...path, "as"],
-        `must have as many * as name (${stars}), each of which stands for the same.`,
-      );
-    const asPath: OptionPath = [...path, route.as === undefined ? "name" : "as"];
-    if (as === OWN_NAME)
-      this.#report(asPath, "is a name that the bridge's own node has; export it under another one with as.");
-    const first = seen(exported, JSON.stringify([from, as]), i);
-    if (first !== undefined)
-      this.#report(
-        asPath,
-        `exports ${as} to ${from} a second time: routes[${first}] does that. Give one of them another name with as, or put all nodes in one route.`,
-      );
+      if (ready !== undefined)
+        this.#report(
+          [...path, "ready"],
+          `has no meaning here: the bridge of ${to} chooses the node. Set it on the route at that site.`,
+        );
+    } else if (nodes !== undefined && nodes.length > 0) this.#nodes(nodes, [...path, "nodes"], to);
+    else if (route.function === undefined) this.#report(path, "lacks the node where the process is.");
+    else this.#report(path, "lacks the key nodes: which nodes run the functions.");
   }
 
   #mirror(mirror: MirrorOptions, path: OptionPath): void {
@@ -356,8 +330,9 @@ class Checker {
 
   #nodes(nodes: readonly string[], path: OptionPath, cluster: string): void {
     const own = this.#own.find(([id]) => id === cluster)?.[1].node ?? "";
+    const listed = new Map<string, number>();
     nodes.forEach((node, i) => {
-      const isTwice = nodes.indexOf(node) < i;
+      const isTwice = seen(listed, node, i) !== undefined;
       const problem = node.includes("*") ? undefined : nodeProblem(node, cluster, own);
       if (isTwice) this.#report([...path, i], "is in this list already; take one out.");
       else if (problem !== undefined) this.#report([...path, i], problem);

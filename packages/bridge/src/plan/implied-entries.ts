@@ -22,7 +22,10 @@ export function withImplied<T extends Entries>(options: T): T {
     if (group.presence !== true) continue;
     const back = { ...group, from: group.to, to: group.from };
     const isSame = (one: GroupOptions): boolean =>
-      one.from === back.from && one.to === back.to && one.groups.join() === back.groups.join();
+      one.from === back.from &&
+      one.to === back.to &&
+      (one.scope ?? "pg") === (back.scope ?? "pg") &&
+      one.groups.join() === back.groups.join();
     if (!groups.some(isSame)) groups.push(back);
     mirrorBoth(group.from, group.to);
   }

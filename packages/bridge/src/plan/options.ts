@@ -2,7 +2,7 @@ import type { NodeOptions, NodeTls } from "@isthmus/core";
 import type { NodeResolver } from "@isthmus/epmd-client";
 import type { TopologySpecification } from "@isthmus/strategies";
 import type { Clock, Logger } from "@isthmus/wire";
-import type { Operation } from "../policy/operation.ts";
+import type { Operation } from "./operations.ts";
 import type { TracingOptions } from "./tracing-options.ts";
 import type { TrunkOptions } from "./trunk-options.ts";
 
@@ -48,27 +48,64 @@ export function isRemote(cluster: ClusterOptions): cluster is RemoteClusterOptio
   return "site" in cluster;
 }
 
-/** How to choose among several nodes: the first that is up, or each in turn. */
-export type Balance = "first_up" | "round_robin";
+/** How to choose among several nodes: the first that is up, each in turn, or the one with the fewest calls in flight. */
+export type Balance = "first_up" | "round_robin" | "least_busy";
 
-/** Exports a registered name of one cluster to another. */
-export interface RouteOptions {
-  /** The cluster that uses the name. */
+/** The options that routes to names and routes to functions have in common. */
+export interface CommonRouteOptions {
+  /** The cluster that calls. */
   readonly from: string;
-  /** The cluster that has the process. */
+  /** The cluster that has the process or runs the function. */
   readonly to: string;
-  /** The registered name in `to`, as in Elixir: `orders`, `MyApp.Orders`. Or a pattern: `*` matches any characters. */
-  readonly name: string;
-  /** The name in `from`, with as many `*` as `name`. @default the same */
-  readonly as?: string;
   /**
-   * The nodes that have the process: names, or patterns of connected nodes. Must be missing for a cluster of another site, whose
-   * bridge chooses the node.
+   * The nodes that serve the route: names, or patterns that match connected nodes. Leave it out for a cluster of another site,
+   * whose bridge chooses the node.
    */
   readonly nodes?: readonly string[];
   /** @default "first_up" */
   readonly balance?: Balance;
+  /** A registered name that shows that a node is ready. The node gets calls only while it has this name. @default none */
+  readonly ready?: string;
+  /** Among several routes for the same name or function, the lowest priority that can answer is used. @default 0 */
+  readonly priority?: number;
+  /** This route's share of the callers, among routes with the same priority. @default 1 */
+  readonly weight?: number;
 }
+
+/** Exports a named process of one cluster to another. */
+export interface RouteOptions extends CommonRouteOptions {
+  /**
+   * The process name in `to`, in Elixir or Erlang syntax. It is a registered name (`orders`, `MyApp.Orders`), a pattern in which `*`
+   * matches any characters, `{:global, name}` or `{:via, Module, name}`. The last two need `as`.
+   */
+  readonly name: string;
+  /** The name that callers in `from` use. It must have as many `*` as `name`. @default the same as `name` */
+  readonly as?: string;
+  readonly function?: undefined;
+}
+
+/** Lets one cluster call functions in another with `erpc` or `rpc`. */
+export interface FunctionRouteOptions extends CommonRouteOptions {
+  /** The function in Elixir or Erlang syntax: `Billing.Invoices.create/2`, `orders:lookup/1`, or `Billing.Api.*` for a whole module. */
+  readonly function: string;
+  readonly name?: undefined;
+  readonly as?: undefined;
+}
+
+/** A route to a name or to a function. */
+export type AnyRouteOptions = RouteOptions | FunctionRouteOptions;
+
+/** Makes a bridge one of several that are active at the same time. */
+export interface PoolOptions {
+  /** Separates pools that serve the same nodes. Up to 64 letters, digits, `_`, `-` and `.`. @default "default" */
+  readonly name?: string;
+}
+
+/** The default of {@link PoolOptions.name}. */
+export const DEFAULT_POOL_NAME = "default";
+
+/** The default of {@link BridgeOptions.silentAfterMs}. */
+export const DEFAULT_SILENT_AFTER_MS = 1000;
 
 /** `log`: signals that the rules deny are forwarded and logged. */
 export type PolicyMode = "enforce" | "log";
@@ -180,7 +217,8 @@ export interface PolicyRule {
    */
   readonly groups?: readonly string[];
   /**
-   * `send` stands for call, cast, info and reply.
+   * `send` stands for call, cast, info and reply. A call to a process starts with a monitor, so allowing `call` also allows
+   * `monitor`, and denying `monitor` also denies `call`.
    * @default for `allow` call, cast, info, reply and monitor (with `pid` also link, with `rpc` only call and cast); all for `deny`
    */
   readonly operations?: readonly (Operation | "send")[];
@@ -238,8 +276,15 @@ export const STALL_MS = 10_000;
 /** Options of {@link startBridge}. */
 export interface BridgeOptions {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
-  /** Exported names. Each route also allows calls, messages and monitors to its name. */
-  readonly routes: readonly RouteOptions[];
+  /** Exported names and functions. A route also allows the usual signals to what it exports, so it needs no rule. */
+  readonly routes: readonly AnyRouteOptions[];
+  /**
+   * A node that has not responded for this many milliseconds gets no new calls while another node can take them. 0 turns this off.
+   * @default 1000
+   */
+  readonly silentAfterMs?: number;
+  /** Makes this bridge a member of a pool. @default none */
+  readonly pool?: PoolOptions;
   /** @default none */
   readonly mirrors?: readonly MirrorOptions[];
   /** @default none */
@@ -279,9 +324,18 @@ export interface TakeoverOptions {
   readonly store: { state: string | undefined };
 }
 
-/** Options of {@link Bridge.reload}. Routes and rules that are missing are removed; all else stays as it is. */
+/**
+ * The changes for {@link Bridge.reload}. `routes`, `mirrors`, `groups` and `policy` are always replaced, so leaving one out removes its
+ * entries, and `policyMode` returns to `enforce`. Any other option that is left out keeps its current value.
+ */
 export type ReloadOptions = Pick<BridgeOptions, "routes" | "mirrors" | "groups" | "policy" | "policyMode"> & {
-  readonly [Key in "clusters" | "pairs" | "trunk" | "limits" | "stateFile" | "tracing"]?:
-    | BridgeOptions[Key]
-    | undefined;
+  readonly [Key in
+    | "clusters"
+    | "pairs"
+    | "trunk"
+    | "limits"
+    | "stateFile"
+    | "tracing"
+    | "silentAfterMs"
+    | "pool"]?: BridgeOptions[Key] | undefined;
 };

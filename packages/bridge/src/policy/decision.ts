@@ -1,7 +1,7 @@
 import { FOUND } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import type { PolicyRule } from "../plan/options.ts";
-import type { CompiledRule } from "./rule.ts";
+import type { CompiledRule } from "../plan/rule.ts";
 
 /** Results of {@link Decision.judge}. */
 export const VERDICT = { ALLOWED: 0, DENIED: 1, TOO_LARGE: 2, TOO_MANY: 3, FUN: 4 } as const;

@@ -1,6 +1,6 @@
 import { functionName, registeredName } from "@isthmus/wire";
+import { functionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
-import { functionPattern } from "./mfa.ts";
 
 /** Reports what a key of a rule gives away: the rest of a sentence that starts with the key. */
 export type ReportEffect = (key: keyof PolicyRule, at: number | undefined, effect: string) => void;

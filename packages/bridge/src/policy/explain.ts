@@ -1,34 +1,36 @@
-import { atom, inspectTerm, parseTerm } from "@isthmus/etf";
+/** `isthmus check --explain`: parses a question, and prints what `decide` answers for it. It decides nothing itself. */
+import { inspectTerm, parseTerm } from "@isthmus/etf";
 import {
   functionName,
   isIsthmusError,
   isNodeName,
   nearest,
   registeredName,
-  systemClock,
   writtenName,
 } from "@isthmus/wire";
-import { withImplied } from "../plan/implied-entries.ts";
+import { OPERATIONS, type Operation } from "../plan/operations.ts";
 import type {
+  AnyRouteOptions,
+  BridgeOptions,
   GroupOptions,
   MirrorOptions,
   PairOptions,
   PolicyMode,
   PolicyRule,
-  RouteOptions,
 } from "../plan/options.ts";
-import { Exports } from "../router/targets/exports.ts";
-import { advise } from "../traffic/advise.ts";
-import { Traffic } from "../traffic/traffic.ts";
-import { OPERATIONS, type Operation } from "./operation.ts";
-import { anyMatches, groupPattern, pattern } from "./pattern.ts";
-import { Policy } from "./policy.ts";
-import { FUNCTION, firstFor, type Question, type Subject } from "./rule.ts";
+import { groupPattern } from "../plan/pattern.ts";
+import { compilePlan, type Plan } from "../plan/plan.ts";
+import { FUNCTION, type Subject } from "../plan/rule.ts";
+import { DEFAULT_DENY } from "../plan/rules.ts";
+import { advise } from "./advise.ts";
+import { type Case, casesOf } from "./cases.ts";
+import { ANY_NODE, decide, type Passed, type Question } from "./decide.ts";
+import { OPERATION } from "./operation.ts";
 
 /** The part of a configuration that {@link explain} needs. */
 export interface Explained {
   readonly clusters: Readonly<Record<string, unknown>>;
-  readonly routes: readonly RouteOptions[];
+  readonly routes: readonly AnyRouteOptions[];
   readonly mirrors?: readonly MirrorOptions[];
   readonly groups?: readonly GroupOptions[];
   readonly pairs?: readonly PairOptions[];
@@ -36,13 +38,21 @@ export interface Explained {
   readonly policyMode: PolicyMode;
 }
 
-/** The explanation, or the problem of an invalid question. */
-export type Answer = { readonly allowed: boolean; readonly text: string } | { readonly problem: string };
+/** The explanation, or what is wrong with the question. */
+export type Answer =
+  | {
+      /** Whether the signal crosses, at least between some nodes. */
+      readonly allowed: boolean;
+      /** Set if it crosses between some nodes and not between others. */
+      readonly dependsOnNode?: true;
+      readonly text: string;
+    }
+  | { readonly problem: string };
 
 const FORM = "CLUSTER[/NODE] -> CLUSTER[/NODE] OPERATION TARGET";
 const QUESTION = /^\s*([\w.-]+)(?:\/(\S+))?\s*->\s*([\w.-]+)(?:\/(\S+))?\s+(\w+)\s+(\S.*?)\s*$/;
 
-/** Explanations of the default rules. */
+/** What the default rules are for. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   "default:pids": "a route, mirror or group between the clusters allows messages, monitors and links by pid",
   "default:replies": "a cluster that may run functions gets the replies",
@@ -54,90 +64,109 @@ const DEFAULTS: Readonly<Record<string, string>> = {
  * `shop -> billing call orders:lookup/1`, `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function,
  * or the name of a group.
  */
-export function explain(given: Explained, text: string): Answer {
-  const config = withImplied(given);
-  const match = QUESTION.exec(text);
-  if (match === null) {
-    return {
-      problem: `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, pid, module:function/arity, or for the operation group the name of a process group.`,
-    };
+export function explain(config: Explained, text: string): Answer {
+  const parsed = parseQuestion(text, Object.keys(config.clusters));
+  if (typeof parsed === "string") return { problem: parsed };
+  const { question, shown } = parsed;
+  const plan = compilePlan(config as BridgeOptions);
+  const cases = casesOf(plan, question);
+  const crossing = cases.filter((one) => crosses(plan, one));
+  const heading = `${question.from} -> ${question.to} ${OPERATIONS[question.operation]} ${shown}`;
+  const write = (result: string, lines: readonly string[]): string =>
+    [`${heading}: ${result}`, ...lines].join("\n  ");
+  const allowed = crossing.length > 0;
+  if (new Set(cases.map((one) => resultOf(plan, one))).size > 1) {
+    const text = write("depends on the node", describeCases(plan, cases));
+    return { allowed, ...(crossing.length < cases.length && { dependsOnNode: true }), text };
   }
-  const [, from, fromNode, to, toNode, word, written] = match as unknown as [string, string, ...string[]];
-  const isFunction = /\/\d{1,3}$/.test(written!);
-  const target = word === "group" ? written : (isFunction ? functionName : registeredName)(written!);
-  const shown = word === "group" ? written : writtenName(target!);
-  const clusters = Object.keys(config.clusters);
-  for (const id of [from!, to!]) {
-    if (!clusters.includes(id)) return { problem: `There is no cluster ${id}.${hint(id, clusters)}` };
+  return { allowed, text: write(resultOf(plan, cases[0]!), describeFirst(plan, cases, shown)) };
+}
+
+/** `policy_mode: log` forwards what rules deny, except functions. */
+function crosses({ options }: Plan, { rule, isExported, question }: Case): boolean {
+  return isExported && (rule.allows || (options.policyMode === "log" && question.subject !== "rpc"));
+}
+
+function resultOf(plan: Plan, one: Case): string {
+  if (!crosses(plan, one)) return "denied";
+  return one.rule.allows ? "allowed" : "denied, but forwarded (policy_mode: log)";
+}
+
+/** One line for each kind of node, the exceptions first. */
+function describeCases(plan: Plan, cases: readonly Case[]): string[] {
+  const lines = cases.toReversed().map((one) => {
+    const { fromNode = ANY_NODE, toNode = ANY_NODE, isAtMirror } = one.question;
+    const where = [
+      fromNode !== ANY_NODE && `from ${fromNode}`,
+      toNode !== ANY_NODE && `on ${toNode}`,
+      fromNode === ANY_NODE && toNode === ANY_NODE && "for other nodes",
+      isAtMirror && "at a mirror",
+    ];
+    const why = one.isExported ? `${one.rule.id} decides` : "nothing exports it there";
+    return `${resultOf(plan, one)} ${where.filter(Boolean).join(" ")}: ${why}`;
+  });
+  return [...new Set(lines), "to see why, name the nodes: CLUSTER/NODE -> CLUSTER/NODE"];
+}
+
+/** Explains the first of several cases that have the same result. */
+function describeFirst(plan: Plan, cases: readonly Case[], shown: string): string[] {
+  const first = cases[0]!;
+  const { question, rule, isExported, exportedAs } = first;
+  const { from, to, subject } = question;
+  const trace: Passed[] = [];
+  decide(plan, question, trace);
+  const isTrusted = plan.rules.between(from, to).isTrusted;
+  const reason = isTrusted ? "trust: full, which no rule can restrict" : DEFAULTS[rule.id];
+  const lines = [`${rule.id} decides${reason === undefined ? "" : `: ${reason}`}`];
+  if (question.operation === OPERATION.CALL && !rule.has(OPERATION.CALL))
+    lines.push("it denies monitor, and every call starts with a monitor");
+  const others = new Set(cases.flatMap((one) => (one.rule === rule ? [] : [one.rule.id])));
+  if (others.size > 0) lines.push(`for some nodes ${[...others].join(" or ")} decides, with the same result`);
+  if (rule.allows && !isExported) lines.push(`but ${missingExport(question, shown)}`);
+  if (rule.allows && isExported) {
+    if (exportedAs !== undefined) lines.push(`callers in ${from} use the name ${exportedAs}`);
+    lines.push(...describeAllowed(plan, cases));
   }
-  for (const node of [fromNode, toNode]) {
-    if (node !== undefined && !isNodeName(node))
-      return { problem: `${node} is not a valid node name. Write name@host.` };
-  }
-  const operation = (OPERATIONS as readonly string[]).includes(word!) ? (word as Operation) : undefined;
-  if (operation === undefined) {
-    return {
-      problem: `${word} is not an operation.${hint(word!, OPERATIONS)} Use one of ${OPERATIONS.join(", ")}.`,
-    };
-  }
-  const subject = subjectOf(operation, target!);
-  const group = subject === "group" ? groupName(target!) : undefined;
-  if (subject === "group" && group === undefined)
-    return {
-      problem: `${target} is not a valid name of a process group. Write it in Erlang syntax: {room,7}.`,
-    };
-  // the question has the name that the route exports
-  const exported = subject === "name" ? exportedName(config.routes, from!, to!, target!) : undefined;
-  const question: Question = {
-    from: from!,
-    to: to!,
-    fromNode,
-    toNode,
-    subject,
-    target: group ?? exported ?? target!,
-  };
-  const { decides, passed } = compiled(config).explain(question, operation);
-  const {
-    allows: allowed,
-    id: rule,
-    rule: { maxBytes, rate, nodes },
-  } = decides;
-  const routed = exported !== undefined || isExported(config, question);
-  const forwarded = allowed && routed;
-  const trial = config.policyMode === "log" && routed && !allowed && subject !== "rpc";
-  const reason =
-    DEFAULTS[rule] ?? (rule.startsWith("pairs[") ? "trust: full, which no rule can restrict" : undefined);
-  const lines = [
-    `${from} -> ${to} ${operation} ${shown}: ${forwarded ? "allowed" : trial ? "denied, but forwarded (policy_mode: log)" : "denied"}`,
-    `  ${rule} decides${reason === undefined ? "" : `: ${reason}`}`,
-  ];
-  if (allowed && !routed) {
-    const missing = subject === "group" ? "no entry of groups exports" : "no route exports";
-    lines.push(`  but ${missing} ${shown} to ${from}`);
-  }
-  if (forwarded && subject === "name" && exported === undefined)
-    lines.push(`  only at mirrors of nodes of ${to}: no route exports it at the bridge`);
-  if (forwarded && maxBytes !== undefined) lines.push(`  up to ${maxBytes} bytes`);
-  if (forwarded && rate !== undefined)
-    lines.push(`  up to ${rate.perSecond} a second, ${rate.burst} at once, from all of ${from}`);
-  if (forwarded && subject === "rpc")
+  for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
+  if (rule.allows && isExported) return lines;
+  // A signal that a rule allows lacks only a route. One that a rule denies would not be helped by a route.
+  const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY);
+  const operation = rule.allows ? "call" : OPERATIONS[question.operation]!;
+  return [...lines, ...howToAllow(plan.options, question, operation, lacksRoute ? undefined : rule.id)];
+}
+
+function missingExport({ from, subject, toNode }: Question, shown: string): string {
+  const where = toNode === undefined || subject === "group" ? "" : ` on ${toNode}`;
+  if (subject === "rpc") return `no route or rule sends ${shown} to this cluster${where}`;
+  return `${subject === "group" ? "no entry of groups" : "no route"} exports ${shown} to ${from}${where}`;
+}
+
+/** The limits of an allowed signal, and where it goes. */
+function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
+  const { question, rule } = cases[0]!;
+  const { from, to, subject, isAtMirror } = question;
+  const { maxBytes, rate } = rule.rule;
+  const lines: string[] = [];
+  if (subject === "name" && isAtMirror)
+    lines.push(`only at mirrors of nodes of ${to}: no route exports it at the bridge`);
+  if (maxBytes !== undefined) lines.push(`up to ${maxBytes} bytes`);
+  if (rate !== undefined)
+    lines.push(`up to ${rate.perSecond} a second, ${rate.burst} at once, from all of ${from}`);
+  if (subject !== "rpc") return lines;
+  const nodes = new Set(cases.flatMap((one) => (one.question.isAtMirror ? [] : [one.question.toNode])));
+  if (isAtMirror)
     lines.push(
-      `  on ${nodes?.join(", ") ?? (isMirrored(config, question) ? "any mirrored node, by a call to its mirror" : "a node that the bridge of the other site chooses, by its own rules")}`,
+      `on ${question.toNode === ANY_NODE ? "any mirrored node" : question.toNode}, by a call to its mirror`,
     );
-  for (const { rule: other, why } of passed) lines.push(`  not ${other}: ${why}`);
-  // what a rule allows lacks only a route; what one denies needs no route
-  if (!forwarded) {
-    const lacksRoute = allowed || (!routed && rule === "default:deny");
-    const denied = lacksRoute ? undefined : rule;
-    for (const line of howToAllow(config, question, allowed ? "call" : operation, denied))
-      lines.push(`  ${line}`);
-  }
-  return { allowed: forwarded || trial, text: lines.join("\n") };
+  else if (plan.bridges.has(to))
+    lines.push("on a node that the bridge of the other site chooses, by its own rules");
+  else lines.push(`on ${[...nodes].join(", ")}`);
+  return lines;
 }
 
 /** The lines that the console proposes for the same signal. @param rule undefined when no route exports the name */
 function howToAllow(
-  { clusters, routes }: Explained,
+  { clusters, routes }: Pick<Explained, "clusters" | "routes">,
   { from, to, subject, target }: Question,
   operation: Operation,
   rule: string | undefined,
@@ -164,42 +193,32 @@ function howToAllow(
     : [];
 }
 
-/** The kinds of messages that a route allows, apart from replies. */
-const MESSAGES = ["call", "cast", "info"] as const;
-
-/** The messages that rules deny of a route, whatever nodes they are from and for; each with the id of its rule. */
-export type DeniedMessages = ReadonlyMap<(typeof MESSAGES)[number], string>;
-
-/** Routes of which rules deny something, and whether that is every message. */
-export function deniedRoutes(
-  config: Explained,
-): ReadonlyMap<RouteOptions, { readonly messages: DeniedMessages; readonly isAll: boolean }> {
-  const denied = new Map<RouteOptions, { messages: DeniedMessages; isAll: boolean }>();
-  if (config.policyMode === "log") return denied;
-  const policy = compiled(config);
-  for (const route of config.routes) {
-    const { from, to } = route;
-    const question = { from, to, subject: "name", target: registeredName(route.name) } as const;
-    const rules = policy.direction(from, to).matching(question);
-    const messages = new Map(
-      MESSAGES.flatMap((message) => {
-        const { allows, byNode, id } = firstFor(rules, OPERATIONS.indexOf(message));
-        return allows || byNode ? [] : [[message, id] as const];
-      }),
-    );
-    if (messages.size > 0) denied.set(route, { messages, isAll: messages.size === MESSAGES.length });
+/** @returns the question and its target as the user would write it, or what is wrong with the text */
+function parseQuestion(
+  text: string,
+  clusters: readonly string[],
+): { question: Question; shown: string } | string {
+  const match = QUESTION.exec(text);
+  if (match === null)
+    return `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, pid, module:function/arity, or for the operation group the name of a process group.`;
+  const [, from = "", fromNode, to = "", toNode, word = "", written = ""] = match;
+  for (const id of [from, to])
+    if (!clusters.includes(id)) return `There is no cluster ${id}.${hint(id, clusters)}`;
+  for (const node of [fromNode, toNode])
+    if (node !== undefined && !isNodeName(node)) return `${node} is not a valid node name. Write name@host.`;
+  const operation = OPERATIONS.indexOf(word as Operation);
+  if (operation < 0)
+    return `${word} is not an operation.${hint(word, OPERATIONS)} Use one of ${OPERATIONS.join(", ")}.`;
+  const between = { from, to, fromNode, toNode, operation };
+  if (operation === OPERATION.GROUP) {
+    const target = groupName(written);
+    if (target === undefined)
+      return `${written} is not a valid name of a process group. Write it in Erlang syntax: {room,7}.`;
+    return { question: { ...between, subject: "group", target }, shown: written };
   }
-  return denied;
-}
-
-/** The rules of a configuration, compiled. */
-function compiled(config: Explained): Policy {
-  return new Policy({ ...config, rules: config.policy, clock: systemClock });
-}
-
-function subjectOf(operation: Operation, target: string): Subject {
-  if (operation === "group") return "group";
-  return target === "pid" ? "pid" : FUNCTION.test(target) ? "rpc" : "name";
+  const target = /\/\d{1,3}$/.test(written) ? functionName(written) : registeredName(written);
+  const subject: Subject = target === "pid" ? "pid" : FUNCTION.test(target) ? "rpc" : "name";
+  return { question: { ...between, subject, target }, shown: writtenName(target) };
 }
 
 /** The name in Erlang syntax without spaces, as patterns match it; undefined for an invalid term. */
@@ -210,53 +229,6 @@ function groupName(text: string): string | undefined {
     if (isIsthmusError(error)) return undefined;
     throw error;
   }
-}
-
-/** The registered name behind an exported one, found as the router finds it. */
-function exportedName(
-  routes: readonly RouteOptions[],
-  from: string,
-  to: string,
-  asked: string,
-): string | undefined {
-  const exports = new Exports<{ readonly id: string; readonly connected: typeof NO_NODES }>();
-  const own = routes.filter((one) => one.from === from);
-  exports.configure(
-    own.map((route) => ({
-      ...{ ...route, nodes: [], cluster: { id: route.to, connected: NO_NODES } },
-      traffic: new Traffic(route.from, route.to, route.name),
-    })),
-  );
-  const found = exports.named(atom(asked)) ?? exports.matching(atom(asked));
-  return found?.cluster.id === to ? found.name.text : undefined;
-}
-
-const NO_NODES = { version: 0, has: () => false, names: () => [], isLeaving: () => false };
-
-/** Whether an entry of the configuration exports the target to the sender's cluster. */
-function isExported(config: Explained, question: Question): boolean {
-  const { from, to, subject, target } = question;
-  if (subject === "name")
-    return (
-      isMirrored(config, question) ||
-      config.routes.some((one) => registeredName(one.name) === target && one.from === from && one.to === to)
-    );
-  return (
-    subject !== "group" ||
-    (config.groups ?? []).some(
-      (one) => one.from === from && one.to === to && anyMatches(one.groups.map(groupPattern), target),
-    )
-  );
-}
-
-/** Whether the target node may have a mirror: a mirror has all registered names of its node. */
-function isMirrored({ mirrors = [] }: Explained, { from, to, toNode }: Question): boolean {
-  return mirrors.some(
-    (one) =>
-      one.from === from &&
-      one.to === to &&
-      (toNode === undefined || anyMatches(one.nodes?.map(pattern), toNode)),
-  );
 }
 
 function hint(word: string, known: readonly string[]): string {

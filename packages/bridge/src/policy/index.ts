@@ -1,5 +1,7 @@
 /** The policy without a bridge, for programs that check or explain configurations. @packageDocumentation */
-export { type Answer, deniedRoutes, type Explained, explain } from "./explain.ts";
-export { OPERATIONS, type Operation } from "./operation.ts";
-export { type Pattern, pattern } from "./pattern.ts";
-export { RESERVED_NAMES } from "./reserved-names.ts";
+
+export { OPERATIONS, type Operation } from "../plan/operations.ts";
+export { type Pattern, pattern } from "../plan/pattern.ts";
+export { RESERVED_NAMES } from "../plan/reserved-names.ts";
+export { deniedRoutes } from "./denied-routes.ts";
+export { type Answer, type Explained, explain } from "./explain.ts";

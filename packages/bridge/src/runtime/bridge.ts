@@ -24,10 +24,10 @@ import {
   DEFAULT_BRIDGE_LIMITS,
   isRemote,
   type MirrorOptions,
-  type PolicyRule,
   type ReloadOptions,
   type RouteOptions,
 } from "../plan/options.ts";
+import { compilePlan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import type { RouterContext } from "../router/context.ts";
 import { Router } from "../router/router.ts";
@@ -293,7 +293,7 @@ export class Bridge implements AsyncDisposable {
     context.policy = this.#policy(this.#options);
     context.audit.dryRun = policyMode === "log";
     context.audit.denials.forget();
-    const exported = this.#routes(routes);
+    const exported = this.#routes(routes.filter((route) => route.function === undefined));
     context.traffic.configure(exported);
     for (const [id, router] of this.#routers) router.configure(exported.filter(({ from }) => from === id));
   }
@@ -398,17 +398,7 @@ export class Bridge implements AsyncDisposable {
   }
 
   #policy(options: BridgeOptions): Policy {
-    const rules = (options.policy ?? []).map((rule) => this.#atRemoteNode(rule));
-    return new Policy({ ...options, rules, clock: this.#clock });
-  }
-
-  /** Functions of a cluster of another site run at its bridge, which authorizes them again. */
-  #atRemoteNode(rule: PolicyRule): PolicyRule {
-    const [to, ...more] = rule.to ?? [];
-    if (rule.rpc === undefined || rule.nodes !== undefined || to === undefined || more.length > 0)
-      return rule;
-    const remote = this.#joinedAs(to);
-    return remote === undefined ? rule : { ...rule, nodes: [remote.peer] };
+    return new Policy(compilePlan(options), this.#clock);
   }
 
   /** The cluster `id` of another site, with ours. */

@@ -1,14 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import type { PolicyRule } from "../../src/plan/options.ts";
 import { explain } from "../../src/policy/explain.ts";
-import { Policy } from "../../src/policy/policy.ts";
+import { policyOf } from "./support.ts";
 
 const GROUPS = [{ from: "shop", to: "billing", groups: ["orders", "{room,*}"] }];
 const CLUSTERS = { shop: {}, billing: {}, audit: {} };
 
 function setUp(rules: readonly PolicyRule[]) {
-  const policy = new Policy({ rules, routes: [], groups: GROUPS, clock: new FakeClock() });
+  const policy = policyOf({ policy: rules, groups: GROUPS });
   return {
     policy,
     rule: (name: string, from = "shop", to = "billing", node = "billing1@h") => {
@@ -33,7 +32,7 @@ describe("whether a group is seen", () => {
   it("takes Elixir's names in entries, in rules, and for the processes of presence", () => {
     const rules: PolicyRule[] = [{ id: "no", action: "deny", groups: ["Shop.Secret"] }];
     const groups = [{ from: "shop", to: "billing", groups: ["Shop.*"], presence: true }];
-    const policy = new Policy({ rules, routes: [], groups, clock: new FakeClock() });
+    const policy = policyOf({ policy: rules, groups });
     const decided = ["'Elixir.Shop.Carts'", "'Elixir.Shop.Secret'"].map(
       (name) => policy.group("shop", "billing", name, "billing1@h").rule,
     );

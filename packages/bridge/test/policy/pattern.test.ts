@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { functionPattern, matchesFunction } from "../../src/policy/mfa.ts";
-import { groupPattern, pattern } from "../../src/policy/pattern.ts";
+import { functionPattern, matchesFunction } from "../../src/plan/mfa.ts";
+import { groupPattern, pattern } from "../../src/plan/pattern.ts";
 
 describe("a pattern of groups", () => {
   it.each([

@@ -3,10 +3,11 @@ import { FOUND } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import type { PolicyRule } from "../../src/plan/options.ts";
+import { RESERVED_NAMES } from "../../src/plan/reserved-names.ts";
+import { decide, type Passed } from "../../src/policy/decide.ts";
 import { VERDICT } from "../../src/policy/decision.ts";
 import { OPERATIONS, type Operation } from "../../src/policy/operation.ts";
-import { Policy } from "../../src/policy/policy.ts";
-import { RESERVED_NAMES } from "../../src/policy/reserved-names.ts";
+import { policyOf } from "./support.ts";
 
 const ROUTES = [{ from: "shop", to: "billing", name: "orders" }];
 const [SHOP1, SHOP2, BILLING1] = ["shop1@h", "shop2@h", "billing1@h"].map((text) => atom(text)) as [
@@ -17,7 +18,7 @@ const [SHOP1, SHOP2, BILLING1] = ["shop1@h", "shop2@h", "billing1@h"].map((text)
 
 function setUp(rules: readonly PolicyRule[], routes = ROUTES) {
   const clock = new FakeClock();
-  const policy = new Policy({ rules, routes, clock });
+  const policy = policyOf({ policy: rules, routes }, clock);
   const at = (operation: Operation) => OPERATIONS.indexOf(operation);
   return {
     clock,
@@ -59,9 +60,9 @@ describe("a policy without rules", () => {
 describe("a policy with mirrors", () => {
   const routes = [{ from: "shop", to: "billing", name: "orders", nodes: ["billing1@*"] }];
   const calls = (mirrors: readonly { from: string; to: string }[], node: string) =>
-    new Policy({ rules: [], routes, mirrors, clock: new FakeClock() })
-      .direction("shop", "billing")
-      .name(atom("orders"), SHOP1, atom(node))[OPERATIONS.indexOf("call")]!.allows;
+    policyOf({ routes, mirrors }).direction("shop", "billing").name(atom("orders"), SHOP1, atom(node))[
+      OPERATIONS.indexOf("call")
+    ]!.allows;
 
   it("allows the name of a route on the nodes of the route, and not on others that are mirrored", () => {
     const mirrors = [{ from: "shop", to: "billing" }];
@@ -130,8 +131,8 @@ describe("rules", () => {
       { action: "allow", to: ["billing"], rpc: ["orders:*"], nodes: ["billing1@h"] },
     ]);
     const rpc = (mfa: string, operation: Operation = "call") =>
-      policy.rpc("shop", mfa, "shop1@h", OPERATIONS.indexOf(operation));
-    expect(rpc("orders:lookup/1")).toMatchObject({ to: ["billing"], nodes: ["billing1@h"] });
+      policy.functionExport("shop", mfa, "shop1@h", OPERATIONS.indexOf(operation))?.targets[0];
+    expect(rpc("orders:lookup/1")).toMatchObject({ to: "billing", nodes: ["billing1@h"] });
     for (const refused of ["orders:delete_all/0", "os:cmd/1", "erlang:apply/3"])
       expect(rpc(refused)).toBeUndefined();
     expect(rpc("orders:lookup/1", "spawn")).toBeUndefined();
@@ -218,7 +219,7 @@ describe("funs and trace tokens", () => {
 
 describe("two clusters that trust each other", () => {
   const pairs = [{ clusters: ["shop", "next"], trust: "full" } as const];
-  const policy = new Policy({ rules: [{ action: "deny" }], routes: [], pairs, clock: new FakeClock() });
+  const policy = policyOf({ policy: [{ action: "deny" }], pairs });
 
   it("may do everything in each other, whatever the rules are", () => {
     for (const [from, to] of [
@@ -254,8 +255,6 @@ describe("explain", () => {
   const question = {
     from: "shop",
     to: "billing",
-    fromNode: undefined,
-    toNode: undefined,
     subject: "name",
     target: "orders",
   } as const;
@@ -266,7 +265,12 @@ describe("explain", () => {
       { id: "casts", action: "deny", names: ["orders"], operations: ["cast"] },
       { action: "allow", pid: true },
     ]);
-    expect(policy.explain(question, "call")).toMatchObject({
+    const explain = (operation: Operation) => {
+      const passed: Passed[] = [];
+      const { rule } = decide(policy.plan, { ...question, operation: OPERATIONS.indexOf(operation) }, passed);
+      return { decides: rule, passed };
+    };
+    expect(explain("call")).toMatchObject({
       decides: { allows: true, id: "routes[0]" },
       passed: [
         { rule: "policy[0]", why: "other clusters" },
@@ -274,8 +278,8 @@ describe("explain", () => {
         { rule: "policy[2]", why: "not about names" },
       ],
     });
-    expect(policy.explain(question, "cast")).toMatchObject({ decides: { allows: false, id: "casts" } });
-    expect(policy.explain(question, "system")).toMatchObject({
+    expect(explain("cast")).toMatchObject({ decides: { allows: false, id: "casts" } });
+    expect(explain("system")).toMatchObject({
       decides: { allows: false, id: "default:deny" },
     });
   });

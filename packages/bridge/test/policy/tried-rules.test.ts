@@ -6,8 +6,8 @@ import type { PolicyRule } from "../../src/plan/options.ts";
 import { VERDICT } from "../../src/policy/decision.ts";
 import { explain } from "../../src/policy/explain.ts";
 import { OPERATIONS, type Operation } from "../../src/policy/operation.ts";
-import { Policy } from "../../src/policy/policy.ts";
 import { AuditLog } from "../../src/traffic/audit.ts";
+import { policyOf } from "./support.ts";
 
 const ROUTES = [{ from: "shop", to: "billing", name: "orders" }];
 
@@ -17,7 +17,7 @@ function setUp(policy: readonly PolicyRule[]) {
   const log = (fields: { rule?: string }, message: string) => void logged.push(`${message}: ${fields.rule}`);
   const logger = { debug: log, info: log, warn: log, error: log } as unknown as Logger;
   const audit = new AuditLog(logger, clock);
-  const compiled = new Policy({ rules: policy, routes: ROUTES, clock });
+  const compiled = policyOf({ policy, routes: ROUTES }, clock);
   /** Whether a message crosses. */
   const send = (operation: Operation, name = "orders", size = 10): boolean => {
     const [sender, receiver] = [atom("shop1@h"), atom("billing1@h")];

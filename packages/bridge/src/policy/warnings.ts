@@ -1,32 +1,32 @@
 import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, nearest, type OptionPath, registeredName, writtenName } from "@isthmus/wire";
-import { findEffects, isSupervisor } from "../policy/effects.ts";
-import { deniedRoutes } from "../policy/explain.ts";
-import { anyMatches, pattern } from "../policy/pattern.ts";
-import { RESERVED_NAMES } from "../policy/reserved-names.ts";
-import { type BridgeOptions, isRemote, type OwnClusterOptions } from "./options.ts";
+import { findErrors } from "../plan/check-options.ts";
+import { isRemote, type OwnClusterOptions } from "../plan/options.ts";
+import { anyMatches, pattern } from "../plan/pattern.ts";
+import type { CheckedOptions, OptionProblem, Report } from "../plan/problems.ts";
+import { RESERVED_NAMES } from "../plan/reserved-names.ts";
+import { deniedRoutes } from "./denied-routes.ts";
+import { findEffects, isSupervisor } from "./effects.ts";
 
 /** OTP makes cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;
 const BLANK = 0x20;
 const DEFAULT_EPMD_PORT = 4369;
 
-/** What `checkOptions` looks at. */
-export interface CheckedOptions extends BridgeOptions {
-  /** Where the program serves its own state: it needs another port than the bridge. */
-  readonly admin?: { readonly listen: { readonly host?: string; readonly port?: number } };
+/**
+ * Checks the options of a bridge, for `startBridge`, `reload` and the configuration file alike. Warnings are given only when there is
+ * no error.
+ */
+export function checkOptions(options: CheckedOptions): OptionProblem[] {
+  const problems = findErrors(options);
+  if (problems.length === 0)
+    findWarnings(options, (path, message) => void problems.push({ path, message, severity: "warning" }));
+  return problems;
 }
 
-declare const valid: unique symbol;
-/** Options without errors. `checkOptions` alone makes them. */
-export type ValidOptions = CheckedOptions & { readonly [valid]: true };
-
-/** Reports a problem at a path. */
-export type Report = (path: OptionPath, message: string) => void;
-
 /** Finds what valid options open more widely than it seems, and what is probably a mistake. */
-export function findWarnings(options: ValidOptions, warn: Report): void {
+function findWarnings(options: CheckedOptions, warn: Report): void {
   const {
     clusters,
     routes,
@@ -76,7 +76,7 @@ export function findWarnings(options: ValidOptions, warn: Report): void {
   };
   const denied = deniedRoutes({ ...options, policy, policyMode });
   routes.forEach((route, i) => {
-    const { from, to, name, nodes = [] } = route;
+    const { from, to, name = "", nodes = [] } = route;
     const path: OptionPath = ["routes", i];
     checkName(name, [...path, "name"]);
     if (isSupervisor(name))
@@ -103,7 +103,7 @@ export function findWarnings(options: ValidOptions, warn: Report): void {
       });
     const exported = routes
       .filter((route) => (from?.includes(route.from) ?? true) && (to?.includes(route.to) ?? true))
-      .map((route) => registeredName(route.name));
+      .flatMap(({ name }) => (name === undefined ? [] : [registeredName(name)]));
     names.forEach((name, at) => {
       const path: OptionPath = ["policy", i, "names", at];
       const isKnown = name.includes("*") || anyMatches(exported.map(pattern), registeredName(name));
@@ -180,7 +180,7 @@ export function findWarnings(options: ValidOptions, warn: Report): void {
 
 /** The port of epmd is taken where an epmd runs: on this machine. */
 function checkPorts(
-  { admin, trunk, mirrors = [] }: ValidOptions,
+  { admin, trunk, mirrors = [] }: CheckedOptions,
   own: readonly (readonly [string, OwnClusterOptions])[],
   warn: Report,
 ): void {

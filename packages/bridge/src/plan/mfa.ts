@@ -30,9 +30,9 @@ const RUNS_ANYTHING: Readonly<Record<string, string>> = {
  * @returns the problem as the rest of a sentence, when the text is not valid
  */
 export function functionPattern(text: string): FunctionPattern | string {
-  const match = FORM.exec(functionName(text));
+  const match = FORM.exec(inErlangSyntax(text));
   if (match === null)
-    return "must be module:function/arity, such as orders:lookup/1. The module must not contain a *.";
+    return "must be module:function/arity, such as orders:lookup/1, MyApp.Orders.get/1 or MyApp.Orders.*. The module must not contain a *.";
   const [, module, name, arity] = match as unknown as [string, string, string, string | undefined];
   const number = arity === undefined || arity === "*" ? undefined : Number(arity);
   if (number !== undefined && number > 255) return "has an arity above 255, the maximum of a function.";
@@ -43,6 +43,17 @@ export function functionPattern(text: string): FunctionPattern | string {
     return `would allow every function: ${shown} calls any function that it is given. List the functions themselves.`;
   }
   return { module, function: compiled, arity: number };
+}
+
+/** Also converts `Billing.Api.*`, which stands for the functions of `Billing.Api` and never for its submodules. */
+function inErlangSyntax(text: string): string {
+  const name = functionName(text);
+  return name.includes(":") ? name : name.replace(/\.(\*[^./]*(?:\/[^/]*)?)$/, ":$1");
+}
+
+/** The same text for all spellings of a pattern. */
+export function functionKey({ module, function: name, arity }: FunctionPattern): string {
+  return `${module}:${name.text}/${arity ?? "*"}`;
 }
 
 /** Whether any of `patterns` matches `module:function/arity`. */
@@ -56,4 +67,11 @@ export function matchesFunction(patterns: readonly FunctionPattern[], mfa: strin
     (one) =>
       one.module === module && (one.arity === undefined || one.arity === arity) && one.function.matches(name),
   );
+}
+
+/** Compiles a function pattern of options that have passed their checks. @throws TypeError if it is not valid */
+export function validFunctionPattern(text: string): FunctionPattern {
+  const compiled = functionPattern(text);
+  if (typeof compiled === "string") throw new TypeError(`${text} ${compiled}`);
+  return compiled;
 }

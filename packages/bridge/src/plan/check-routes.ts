@@ -1,0 +1,79 @@
+import { type OptionPath, registeredName } from "@isthmus/wire";
+import { functionKey, functionPattern } from "./mfa.ts";
+import type { AnyRouteOptions, FunctionRouteOptions, RouteOptions } from "./options.ts";
+import { MAX_NAME } from "./pattern.ts";
+import type { Report } from "./problems.ts";
+import { isTuple } from "./via-name.ts";
+
+/** Keeps sums of weights exact, and is far more than any split needs. */
+const MAX_WEIGHT = 1_000_000;
+
+/** Checks what routes export, and that routes with the same name or function say how they share the calls. */
+export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report): void {
+  /** The first route without `weight` and `priority`, by what it exports. */
+  const unranked = new Map<string, number>();
+  routes.forEach((route, i) => {
+    const path: OptionPath = ["routes", i];
+    checkChoice(route, path, report);
+    const exported =
+      route.function === undefined ? checkName(route, path, report) : checkFunction(route, path, report);
+    if (exported === undefined || route.weight !== undefined || route.priority !== undefined) return;
+    const key = JSON.stringify([route.from, route.function === undefined, exported]);
+    const first = unranked.get(key);
+    if (first === undefined) return void unranked.set(key, i);
+    const fix = route.function === undefined ? "Give one of them another name with as, or put" : "Put";
+    report(
+      [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
+      `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] does that. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
+    );
+  });
+}
+
+/** @returns the exported name, if the route has one */
+function checkName(route: RouteOptions, path: OptionPath, report: Report): string | undefined {
+  if (route.name === undefined) return void report(path, "lacks the key name or function: what it exports.");
+  const name = registeredName(route.name);
+  const as = registeredName(route.as ?? route.name);
+  const asPath = [...path, route.as === undefined ? "name" : "as"];
+  const stars = name.split("*").length - 1;
+  if (stars !== as.split("*").length - 1) {
+    if (isTuple(name))
+      report(
+        [...path, stars > 0 ? "name" : "as"],
+        "must not contain a *, because a tuple names exactly one process.",
+      );
+    else
+      report([...path, "as"], `must have as many * as name (${stars}), each of which stands for the same.`);
+  }
+  if (as === "net_kernel")
+    report(asPath, "is a name that the bridge's own node has; export it under another one with as.");
+  return as;
+}
+
+/** @returns the function pattern in its normal form, if it is valid */
+function checkFunction(route: FunctionRouteOptions, path: OptionPath, report: Report): string | undefined {
+  if (route.name !== undefined)
+    report(
+      [...path, "function"],
+      "and name are both given. A route exports one of them, so write two routes.",
+    );
+  else if (route.as !== undefined)
+    report([...path, "as"], "applies only to names. A function is always called by its own name.");
+  const compiled = functionPattern(route.function);
+  return typeof compiled === "string" ? void report([...path, "function"], compiled) : functionKey(compiled);
+}
+
+function checkChoice(route: AnyRouteOptions, path: OptionPath, report: Report): void {
+  for (const key of ["weight", "priority"] as const) {
+    const value = route[key] ?? 0;
+    if (!(Number.isInteger(value) && value >= 0 && value <= MAX_WEIGHT))
+      report([...path, key], `must be a whole number from 0 to ${MAX_WEIGHT}.`);
+  }
+  const { ready } = route;
+  if (ready === undefined) return;
+  if (ready === "" || ready.includes("*") || isTuple(ready) || registeredName(ready).length > MAX_NAME)
+    report(
+      [...path, "ready"],
+      "must be one locally registered name, such as MyApp.Endpoint. Patterns and tuples are not supported here.",
+    );
+}

@@ -1,0 +1,98 @@
+import { registeredName } from "@isthmus/wire";
+import { RESERVED_NAMES } from "./reserved-names.ts";
+
+/** Maximum length of an atom, in characters. */
+export const MAX_NAME = 255;
+
+/** A literal text, or a pattern in which `*` stands for any characters. */
+export interface Pattern {
+  readonly text: string;
+  /** Whether it has no `*`. */
+  readonly literal: boolean;
+  /** Whether it stands for this text. */
+  matches(text: string): boolean;
+}
+
+/** Compiles a pattern. `*` stands for any characters, also for none. */
+export function pattern(text: string): Pattern {
+  if (!text.includes("*")) return { text, literal: true, matches: (other) => other === text };
+  const parts = text.split("*");
+  return { text, literal: false, matches: (other) => matchParts(parts, other) !== undefined };
+}
+
+/**
+ * The most general text that two patterns both match, or undefined if there is none. It may contain `*`, which then stands for
+ * characters that no pattern lists.
+ */
+export function intersection(one: string, other: string): string | undefined {
+  if (pattern(one).matches(other)) return other;
+  if (pattern(other).matches(one)) return one;
+  if (!one.includes("*") || !other.includes("*")) return undefined;
+  // The stars of each can absorb the middle of the other, so only the ends have to agree.
+  const [start, end] = endsOf(one);
+  const [otherStart, otherEnd] = endsOf(other);
+  const first = start.startsWith(otherStart) ? start : otherStart.startsWith(start) ? otherStart : undefined;
+  const last = end.endsWith(otherEnd) ? end : otherEnd.endsWith(end) ? otherEnd : undefined;
+  if (first === undefined || last === undefined) return undefined;
+  const middle = (text: string): string[] => text.split("*").slice(1, -1);
+  return [first, ...middle(one), ...middle(other), last].join("*");
+}
+
+/** The text before the first `*` and after the last one. */
+export function endsOf(text: string): [start: string, end: string] {
+  return [text.slice(0, text.indexOf("*")), text.slice(text.lastIndexOf("*") + 1)];
+}
+
+/** An atom in Elixir syntax, by itself or in a tuple or list. */
+const ELIXIR_ATOM = /(?<=^|[{[,] *)(?::\w|[A-Z])[\w.@*]*/g;
+
+/**
+ * Compiles a pattern of group names, which are compared in Erlang syntax without spaces. Without quotes it may have Elixir's atoms:
+ * `Shop.*` is `'Elixir.Shop.*'`, and `{:room, *}` is `{room,*}`.
+ */
+export function groupPattern(text: string): Pattern {
+  if (/['"]/.test(text)) return pattern(text);
+  const erlang = text.replace(ELIXIR_ATOM, (written) => {
+    const name = registeredName(written);
+    return /^[a-z][\w@*]*$/.test(name) ? name : `'${name}'`;
+  });
+  return pattern(erlang.replace(/, +/g, ","));
+}
+
+/** Whether any of `patterns` matches. Undefined matches everything. */
+export function anyMatches(patterns: readonly Pattern[] | undefined, text: string): boolean {
+  return patterns === undefined || patterns.some((one) => one.matches(text));
+}
+
+/**
+ * The characters of `text` that match each `*` between `parts`; undefined without a match. A regular expression could take
+ * exponential time for a hostile name.
+ */
+export function matchParts(parts: readonly string[], text: string): string[] | undefined {
+  const first = parts[0]!;
+  const last = parts.at(-1)!;
+  const end = text.length - last.length;
+  if (!text.startsWith(first) || !text.endsWith(last) || end < first.length) return undefined;
+  const matched: string[] = [];
+  let at = first.length;
+  for (const part of parts.slice(1, -1)) {
+    const found = text.indexOf(part, at);
+    if (found < 0 || found + part.length > end) return undefined;
+    matched.push(text.slice(at, found));
+    at = found + part.length;
+  }
+  matched.push(text.slice(at, end));
+  return matched;
+}
+
+/**
+ * Translates an exported name to the registered one: `as` and `name` are patterns with the same number of `*`. Undefined when
+ * `as` does not match `asked`, and for processes of OTP, which no pattern exports.
+ */
+export function nameByPattern(as: string, name: string, asked: string): string | undefined {
+  if (RESERVED_NAMES.has(asked)) return undefined;
+  const matched = matchParts(as.split("*"), asked);
+  if (matched === undefined) return undefined;
+  const found = name.split("*").reduce((text, part, i) => text + matched[i - 1]! + part);
+  return RESERVED_NAMES.has(found) || found === "" || found.length > MAX_NAME ? undefined : found;
+}

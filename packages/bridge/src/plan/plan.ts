@@ -1,0 +1,62 @@
+/**
+ * A plan is everything that a bridge derives from its options: defaults, implied entries, exports and ordered rules. It never
+ * changes. A reload compiles a new plan, and `isthmus check` compiles the same one without starting a bridge.
+ */
+import { withImplied } from "./implied-entries.ts";
+import { type JoinedClusters, joinedClusters } from "./joined-clusters.ts";
+import {
+  type BridgeLimits,
+  type BridgeOptions,
+  DEFAULT_BRIDGE_LIMITS,
+  DEFAULT_POOL_NAME,
+  DEFAULT_SILENT_AFTER_MS,
+  isRemote,
+} from "./options.ts";
+import { compileExports, type PlannedExports, type RemoteBridges } from "./routes.ts";
+import { Rules } from "./rules.ts";
+
+/** The compiled options of a bridge. */
+export interface Plan {
+  /** The options, with the entries that `presence` and full trust imply. */
+  readonly options: BridgeOptions;
+  readonly joined: readonly JoinedClusters[];
+  readonly bridges: RemoteBridges;
+  readonly limits: BridgeLimits;
+  readonly silentAfterMs: number;
+  readonly pool: { readonly name: string } | undefined;
+  /** What each cluster can use at the bridge's node, by the id of that cluster. */
+  readonly exports: ReadonlyMap<string, PlannedExports>;
+  readonly rules: Rules;
+}
+
+/** Compiles options in which `findErrors` has found no error. */
+export function compilePlan(given: BridgeOptions): Plan {
+  const { routes, policy = [], mirrors = [], groups = [], pairs = [] } = given;
+  // The entries are copied, so that a program which changes its options later does not change what a running bridge allows.
+  const options = withImplied({ ...given, ...copyOf({ routes, policy, mirrors, groups, pairs }) });
+  const joined = joinedClusters(options);
+  const bridges = new Map<string, string>();
+  for (const [id, cluster] of Object.entries(options.clusters))
+    if (isRemote(cluster)) bridges.set(id, joined.find((one) => one.id === id)?.peer ?? cluster.site);
+  const exports = Object.keys(options.clusters).map(
+    (from) => [from, compileExports(from, options.routes, options.policy, bridges)] as const,
+  );
+  return {
+    options,
+    joined,
+    bridges,
+    limits: { ...DEFAULT_BRIDGE_LIMITS, ...options.limits },
+    silentAfterMs: options.silentAfterMs ?? DEFAULT_SILENT_AFTER_MS,
+    pool: options.pool && { name: options.pool.name ?? DEFAULT_POOL_NAME },
+    exports: new Map(exports),
+    rules: new Rules(options, bridges),
+  };
+}
+
+function copyOf<T>(value: T): T {
+  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as T;
+  const copy = { ...value };
+  for (const key in copy) copy[key] = copyOf(copy[key]);
+  return copy;
+}

@@ -1,0 +1,20 @@
+import type { OptionPath } from "@isthmus/wire";
+import type { BridgeOptions } from "./options.ts";
+
+/** The options that `checkOptions` examines. */
+export interface CheckedOptions extends BridgeOptions {
+  /** Where the program serves its status. It needs a port that the bridge does not use. */
+  readonly admin?: { readonly listen: { readonly host?: string; readonly port?: number } };
+}
+
+/** An error or a warning about the options of a bridge. */
+export interface OptionProblem {
+  readonly path: OptionPath;
+  /** What is wrong and how to fix it, as the rest of a sentence that starts with the path. */
+  readonly message: string;
+  /** An error keeps the bridge from starting. */
+  readonly severity: "error" | "warning";
+}
+
+/** Reports a problem with the option at `path`. */
+export type Report = (path: OptionPath, message: string) => void;

@@ -1,0 +1,33 @@
+/**
+ * Registered names of OTP 25 to 29 and of Elixir. Messages to such a process can give control over its node, so no pattern of a
+ * route or an `allow` rule matches them: it must list the literal name.
+ */
+export const RESERVED_NAMES: ReadonlySet<string> = new Set(
+  [
+    // kernel and stdlib
+    "application_controller auth boot_server code_server ddll_server dets dets_sup disk_log_server disk_log_sup",
+    "dist_ac erl_distribution erl_epmd erl_prim_loader erl_reply erl_signal_server error_logger erts_code_purger",
+    "file_server_2 fixtable_server global_group global_group_check global_name_server heart inet_db",
+    "inet_gethost_native inet_gethost_native_sup init kernel_config kernel_refc kernel_safe_sup kernel_sup logger",
+    "logger_disk_log_h_default logger_handler_watcher logger_proxy logger_std_h_default logger_sup net_kernel",
+    "net_sup os_cmd_port_creator os_server pg pg2 pool_master rex rsh_starter socket_registry standard_error",
+    "standard_error_sup standard_error_writer take_over_monitor timer_server timer_sup user user_drv",
+    "user_drv_reader user_drv_writer user_sup",
+    // sasl, runtime_tools and os_mon
+    "alarm_handler cover_server cpu_sup dbg disksup memsup os_mon_sup os_mon_sysinfo os_sup_server release_handler runtime_tools_sup",
+    "sasl_safe_sup sasl_sup",
+    // mnesia
+    "mnesia_checkpoint_sup mnesia_controller mnesia_dumper_load_regulator mnesia_event mnesia_ext_sup",
+    "mnesia_fallback mnesia_kernel_sup mnesia_late_loader mnesia_locker mnesia_monitor mnesia_recover mnesia_rpc",
+    "mnesia_subscr mnesia_substr mnesia_sup mnesia_tm",
+    // ssl, inets and others
+    "asn1_ns asn1db dtls_connection_sup dtls_listener_sup dtls_server_session_cache_sup dtls_server_sup dtls_sup",
+    "ftp_sup httpc_handler_sup httpc_manager httpc_profile_sup httpc_sup httpd_sup inets_sup snmp_app_sup",
+    "ssl_admin_sup ssl_connection_sup ssl_listen_tracker_sup ssl_manager ssl_pem_cache ssl_server_session_cache_sup",
+    "ssl_sup ssl_upgrade_server_session_cache_sup tftp_sup tls_client_ticket_store tls_connection_sup",
+    "tls_server_session_ticket_sup tls_server_sup tls_sup",
+    // Elixir
+    "Elixir.IEx.Broker Elixir.IEx.Config Elixir.IEx.Pry Elixir.IEx.Supervisor Elixir.Logger",
+    "Elixir.Logger.Supervisor Elixir.Mix.Supervisor elixir_code_server elixir_config elixir_sup",
+  ].flatMap((names) => names.split(" ")),
+);

@@ -1,0 +1,155 @@
+/**
+ * The compiled form of routes. Routes that export the same name or function to a cluster become one export with several targets.
+ * An `rpc` rule with `nodes` exports functions too, so it gets the same form.
+ */
+import { registeredName } from "@isthmus/wire";
+import { type FunctionPattern, functionKey, validFunctionPattern } from "./mfa.ts";
+import type { AnyRouteOptions, Balance, PolicyRule, RouteOptions } from "./options.ts";
+import { nameByPattern } from "./pattern.ts";
+import { PatternIndex } from "./pattern-index.ts";
+import { isTuple, parseViaName, type ViaName } from "./via-name.ts";
+
+/** Where one route, or one `rpc` rule, sends its calls. */
+export interface Target {
+  /** The entry of the configuration: `routes[2]`, or the id of the rule. */
+  readonly id: string;
+  readonly to: string;
+  /** Whether `to` belongs to another site. `nodes` then holds only that site's bridge. */
+  readonly isRemote: boolean;
+  /** Node names and patterns, in order of preference. */
+  readonly nodes: readonly string[];
+  readonly balance: Balance;
+  readonly weight: number;
+  readonly priority: number;
+  /** The registered name that a node must have to get calls. */
+  readonly ready: string | undefined;
+}
+
+/** The target of a route to a name. */
+export interface NameTarget extends Target {
+  /** The registered name or pattern in `to`, which is what rules match. With `via`, it is the exported name. */
+  readonly name: string;
+  readonly via: ViaName | undefined;
+}
+
+/** A name, or a pattern of names, that one cluster can use at the bridge's node. */
+export interface NameExport {
+  readonly from: string;
+  /** The text of the atom that callers use. */
+  readonly as: string;
+  readonly isPattern: boolean;
+  /** `as` the way the configuration writes it. */
+  readonly label: string;
+  /** Sorted by priority. */
+  readonly targets: readonly NameTarget[];
+}
+
+/** Functions that one cluster can call at the bridge's node. */
+export interface FunctionExport {
+  readonly from: string;
+  /** The function the way the route or rule writes it. */
+  readonly label: string;
+  readonly pattern: FunctionPattern;
+  /** Whether it comes from an `rpc` rule. All exports of one rule share their only target. */
+  readonly isRule: boolean;
+  /** Sorted by priority. */
+  readonly targets: readonly Target[];
+}
+
+/** Everything that is exported to one cluster, in the order in which it is matched. */
+export interface PlannedExports {
+  readonly names: readonly NameExport[];
+  /** Those of rules come first. */
+  readonly functions: readonly FunctionExport[];
+  /** `functions`, by `module:function`. */
+  readonly functionIndex: PatternIndex<FunctionExport>;
+}
+
+/** The node name of the other site's bridge, for each cluster that belongs to another site. */
+export type RemoteBridges = ReadonlyMap<string, string>;
+
+/** Compiles what the routes and rules export to the cluster `from`. */
+export function compileExports(
+  from: string,
+  routes: readonly AnyRouteOptions[],
+  rules: readonly PolicyRule[],
+  bridges: RemoteBridges,
+): PlannedExports {
+  const names = new Map<string, NameExport & { targets: NameTarget[] }>();
+  const functions = new Map<string, FunctionExport & { targets: Target[] }>();
+  routes.forEach((route, i) => {
+    if (route.from !== from) return;
+    const target = targetOf(`routes[${i}]`, route, bridges);
+    if (route.function === undefined) {
+      const label = route.as ?? route.name;
+      const as = registeredName(label);
+      if (!names.has(as)) names.set(as, { from, as, isPattern: as.includes("*"), label, targets: [] });
+      const via = viaOf(route, target.isRemote);
+      names.get(as)!.targets.push({ ...target, name: via ? as : registeredName(route.name), via });
+    } else {
+      const pattern = validFunctionPattern(route.function);
+      const key = functionKey(pattern);
+      if (!functions.has(key))
+        functions.set(key, { from, label: route.function, pattern, isRule: false, targets: [] });
+      functions.get(key)!.targets.push(target);
+    }
+  });
+  for (const { targets } of [...names.values(), ...functions.values()])
+    targets.sort((a, b) => a.priority - b.priority);
+  const ofRules = rules.flatMap((rule, i) => ruleExports(from, rule, i, bridges));
+  const all = [...ofRules, ...functions.values()];
+  const functionIndex = new PatternIndex(all, ({ pattern }) => [
+    `${pattern.module}:${pattern.function.text}`,
+  ]);
+  return { names: [...names.values()], functions: all, functionIndex };
+}
+
+/**
+ * The via name of a route, if it has one. Earlier releases read every tuple as a plain atom. So that their files still load, a tuple
+ * that cannot be used as a via name keeps that meaning, and gets a warning.
+ */
+export function viaOf({ name, as }: RouteOptions, isRemote: boolean): ViaName | undefined {
+  if (!isTuple(name) || as === undefined || isRemote) return undefined;
+  const via = parseViaName(name);
+  return typeof via === "string" ? undefined : via;
+}
+
+/** Finds the export for a name that a caller uses. A literal name wins over patterns, and an earlier pattern over a later one. */
+export function findName({ names }: PlannedExports, asked: string): NameExport | undefined {
+  const matches = ({ as, isPattern, targets }: NameExport): boolean =>
+    isPattern && targets.some(({ name }) => nameByPattern(as, name, asked) !== undefined);
+  return names.find(({ as, isPattern }) => !isPattern && as === asked) ?? names.find(matches);
+}
+
+/** The name of a rule in logs and messages. */
+export function ruleId(rule: PolicyRule, index: number): string {
+  return rule.id ?? `policy[${index}]`;
+}
+
+/** A rule without `nodes` exports nothing: it allows functions only at mirrors, where the caller chooses the node. */
+function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
+  const { action, mode, rpc = [], to: [to] = [] } = rule;
+  if (action !== "allow" || mode === "log" || to === undefined || to === from) return [];
+  if (rule.from?.includes(from) === false || (rule.nodes === undefined && !bridges.has(to))) return [];
+  const targets = [targetOf(ruleId(rule, i), { ...rule, to }, bridges)];
+  return rpc.map((label) => ({ from, label, pattern: validFunctionPattern(label), isRule: true, targets }));
+}
+
+function targetOf(
+  id: string,
+  entry: Pick<AnyRouteOptions, "to" | "nodes" | "balance" | "weight" | "priority" | "ready">,
+  bridges: RemoteBridges,
+): Target {
+  const { to, nodes = [], balance = "first_up", weight = 1, priority = 0, ready } = entry;
+  const bridge = bridges.get(to);
+  return {
+    id,
+    to,
+    isRemote: bridge !== undefined,
+    nodes: bridge === undefined ? [...nodes] : [bridge],
+    balance,
+    weight,
+    priority,
+    ready: ready === undefined ? undefined : registeredName(ready),
+  };
+}

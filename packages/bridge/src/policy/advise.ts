@@ -1,0 +1,81 @@
+import { writtenName } from "@isthmus/wire";
+import { RESERVED_NAMES } from "../plan/reserved-names.ts";
+import type { Denial } from "./audit-record.ts";
+
+/** A denied signal, and what would allow it. */
+export interface AdvisedDenial extends Denial {
+  /**
+   * An entry to add to the configuration. Missing where a person should think first: for functions of OTP and Elixir, exits, system
+   * messages, names of OTP, and for what a rule of the configuration denies.
+   */
+  readonly allow?: {
+    /** The key of the configuration that gets the entry. */
+    readonly under: "routes" | "policy";
+    /** Lines of YAML, indented by two. */
+    readonly entry: string;
+  };
+}
+
+/** What {@link advise} knows of a cluster. */
+interface KnownCluster {
+  readonly id: string;
+  /** Undefined for a cluster of another site, whose bridge chooses the node. */
+  readonly port: number | undefined;
+  readonly connected: readonly { readonly node: string; readonly hidden: boolean }[];
+}
+
+/** What a route allows. */
+const HARMLESS: ReadonlySet<string> = new Set(["call", "cast", "info", "monitor", "send"]);
+/** Names that mean the same to YAML and to every reader. Others may be made up to deceive. */
+const PLAIN = /^[a-z][\w.@-]*$/i;
+const YAML_WORDS = /^(true|false|null|yes|no|on|off|y|n)$/i;
+/**
+ * Functions of an application written in Elixir: `Shop.Orders.get/1`. The modules of Elixir itself can run any code, and the name of an
+ * Erlang module does not tell whether it is one of OTP.
+ */
+const OWN_FUNCTION =
+  /^Elixir\.(?!(?:Code|Config|EEx|ExUnit|File|Hex|IEx|Kernel|Logger|Macro|Mix|Module|Stream|Task)\.)(?:[A-Z]\w*\.)+[A-Z]\w*:[a-z_]\w*[?!]?\/\d+$/;
+const MAX_NODES = 4;
+const STARTS_FUNCTIONS =
+  "it starts functions, so a route is not enough: see “Servers that run functions” in policy.md";
+
+/**
+ * Writes the target as a configuration does, and adds the route or the rule that would allow the signal.
+ * @param others further denials, which may show that the target starts functions
+ */
+export function advise(
+  denied: Denial,
+  clusters: readonly KnownCluster[],
+  others: readonly Denial[] = [],
+): AdvisedDenial {
+  const { cluster: from, to, operation, rule, reason } = denied;
+  const target = writtenName(denied.target);
+  const denial = { ...denied, target };
+  const isFunction = OWN_FUNCTION.test(denied.target);
+  const isName = PLAIN.test(denied.target) && !YAML_WORDS.test(target) && !RESERVED_NAMES.has(denied.target);
+  if (reason !== undefined || !(isFunction || isName)) return denial;
+  if (rule !== undefined && (rule !== "default:deny" || to === undefined)) return denial;
+  const startsFunctions = (one: Denial): boolean =>
+    one.operation === "spawn" && one.cluster === from && one.target === denied.target;
+  if (isName && [denied, ...others].some(startsFunctions)) return { ...denial, reason: STARTS_FUNCTIONS };
+  if (!HARMLESS.has(operation)) return denial;
+  const [other, ...more] = clusters.filter(({ id }) => id !== from && (to ?? id) === id);
+  if (other === undefined) return denial;
+  const choice = more.length === 0 ? "" : ` # or ${more.map(({ id }) => id).join(", ")}`;
+  const between = [`from: ${from}`, `to: ${other.id}${choice}`];
+  const allow = (under: "routes" | "policy", lines: readonly string[]): AdvisedDenial => ({
+    ...denial,
+    allow: { under, entry: `  - ${lines.join("\n    ")}` },
+  });
+  if (isFunction)
+    return allow("policy", ["action: allow", ...between, `rpc: ["${target}"]`, ...nodesOf(other)]);
+  return rule === undefined
+    ? allow("routes", [...between, `name: ${target}`, ...nodesOf(other)])
+    : allow("policy", ["action: allow", ...between, `names: ${target}`]);
+}
+
+function nodesOf({ port, connected }: KnownCluster): string[] {
+  if (port === undefined) return [];
+  const nodes = connected.filter(({ node, hidden }) => !hidden && PLAIN.test(node)).map(({ node }) => node);
+  return [`nodes: [${nodes.length === 0 ? "NAME@HOST" : nodes.slice(0, MAX_NODES).join(", ")}]`];
+}

@@ -1,0 +1,113 @@
+/**
+ * Follows a question the way the router would: through the route or `rpc` rule that exports the target at the bridge's node, and
+ * through the mirrors. It asks `decide` about each kind of node that the signal could come from and go to.
+ */
+import { anyMatches, groupPattern, intersection, nameByPattern } from "../plan/pattern.ts";
+import type { Plan } from "../plan/plan.ts";
+import { findName, type NameTarget, type Target } from "../plan/routes.ts";
+import type { CompiledRule } from "../plan/rule.ts";
+import { ANY_NODE, decide, functionExports, type Question, servingExport } from "./decide.ts";
+import { outcomes } from "./outcomes.ts";
+
+/** What happens to a signal between some nodes. */
+export interface Case {
+  /** The question that the rules are asked, with the name that the process has in the receiving cluster. */
+  readonly question: Question;
+  readonly rule: CompiledRule;
+  /** Whether a route, mirror or other entry leads there. If not, the signal does not cross even though a rule allows it. */
+  readonly isExported: boolean;
+  /** The name that callers have to use, if the question has given the name in the receiving cluster instead. */
+  readonly exportedAs?: string;
+}
+
+/** Names that a mirror answers itself, unless the clusters have full trust. */
+const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
+
+/** All that can happen to a signal. There is at least one case, and the first is the most typical one. */
+export function casesOf(plan: Plan, asked: Question): Case[] {
+  const { from, to, subject } = asked;
+  // The rules see the nodes of another site only as that site's bridge. A group is shown to a whole cluster or not at all.
+  const fromNode = plan.bridges.get(from) ?? (subject === "group" ? undefined : asked.fromNode);
+  const question = { ...asked, fromNode, toNode: plan.bridges.get(to) ?? asked.toNode };
+  let found: Case[];
+  if (subject === "pid") found = casesOn(plan, question, [ANY_NODE]);
+  else if (subject === "group") found = groupCases(plan, question);
+  else {
+    const atBridge = subject === "name" ? nameCases(plan, question) : functionCases(plan, question);
+    const atMirrors = mirrorCases(plan, question, asked.toNode);
+    // It is no news that what a route exports is denied on the other mirrored nodes.
+    found = [...atBridge, ...atMirrors.filter(({ rule }) => atBridge.length === 0 || rule.allows)];
+  }
+  return found.length > 0 ? found : [{ question, rule: decide(plan, question).rule, isExported: false }];
+}
+
+/** The cases on those of `nodes` that the question includes. */
+function casesOn(plan: Plan, question: Question, nodes: readonly string[]): Case[] {
+  const receivers = nodes.flatMap((node) => intersection(node, question.toNode ?? ANY_NODE) ?? []);
+  return receivers.flatMap((toNode) =>
+    Array.from(outcomes(plan, { ...question, toNode }), ({ rule, ...between }) => ({
+      question: { ...question, ...between },
+      rule,
+      isExported: true,
+    })),
+  );
+}
+
+function nameCases(plan: Plan, question: Question): Case[] {
+  const { from, to, target: asked } = question;
+  const exports = plan.exports.get(from)!;
+  const on = ({ nodes }: NameTarget, target: string): Case[] =>
+    casesOn(plan, { ...question, target }, nodes.length === 0 ? [ANY_NODE] : nodes);
+  const exported = findName(exports, asked);
+  const targets = exported?.targets.filter((target) => target.to === to) ?? [];
+  if (exported !== undefined && targets.length > 0)
+    return targets.flatMap((target) => {
+      const name = exported.isPattern ? nameByPattern(exported.as, target.name, asked) : target.name;
+      return name === undefined ? [] : on(target, name);
+    });
+  // People also ask with the name that rules use.
+  return exports.names.flatMap(({ targets, label }) =>
+    targets
+      .filter((target) => target.to === to && target.name === asked)
+      .flatMap((target) => on(target, asked).map((one) => ({ ...one, exportedAs: label }))),
+  );
+}
+
+/** The export that serves a function can depend on the sender, so each kind of sender is followed separately. */
+function functionCases(plan: Plan, question: Question): Case[] {
+  const { from, to, target: mfa } = question;
+  const on = ({ to, nodes }: Target, asked: Question): Case[] => casesOn(plan, { ...asked, to }, nodes);
+  const targets = functionExports(plan, from, mfa).flatMap((one) => one.targets);
+  const anywhere = targets.flatMap((target) => on(target, { ...question, toNode: undefined }));
+  return [...new Set(anywhere.map((one) => one.question.fromNode))].flatMap((fromNode) => {
+    const casesAt = (among: readonly Target[]): Case[] =>
+      among
+        .flatMap((target) => (target.to === to ? on(target, { ...question, fromNode }) : []))
+        .filter((one) => one.question.fromNode === fromNode);
+    const served = casesAt(servingExport(plan, { ...question, fromNode })?.targets ?? []);
+    return served.length > 0
+      ? served
+      : casesAt(targets).map((one) => ({ ...one, isExported: !one.rule.allows }));
+  });
+}
+
+/** @param node the receiving node in the question, which for another site is not the one that the rules see */
+function mirrorCases(plan: Plan, question: Question, node = ANY_NODE): Case[] {
+  const { from, to, subject, target } = question;
+  if (subject === "name" && NOT_MIRRORED.has(target) && !plan.rules.between(from, to).isTrusted) return [];
+  const mirrors = (plan.options.mirrors ?? []).filter((one) => one.from === from && one.to === to);
+  const nodes = mirrors
+    .flatMap((one) => one.nodes ?? [ANY_NODE])
+    .flatMap((one) => intersection(one, node) ?? []);
+  if (nodes.length === 0) return [];
+  return casesOn(plan, { ...question, isAtMirror: true }, plan.bridges.has(to) ? [ANY_NODE] : nodes);
+}
+
+function groupCases(plan: Plan, question: Question): Case[] {
+  const { from, to, fromNode = ANY_NODE, target } = question;
+  const isExported = (plan.options.groups ?? []).some(
+    (one) => one.from === from && one.to === to && anyMatches(one.groups.map(groupPattern), target),
+  );
+  if (!isExported) return [];
+  return casesOn(plan, question, [ANY_NODE]).filter((one) => one.question.fromNode === fromNode);
+}

@@ -1,0 +1,114 @@
+/**
+ * The only place that answers "may this signal cross?". The router caches these answers, `--explain` prints their trace, and the
+ * warnings and the console's advice ask the same function.
+ *
+ * A question is always about one sending and one receiving node. Where a node is not known, `*` takes its place, as a name that
+ * only a pattern for every node matches. The verdict then holds for the nodes that no rule singles out, and it lists the rules that
+ * could decide otherwise. `outcomes.ts` follows those up.
+ */
+import { matchesFunction } from "../plan/mfa.ts";
+import { anyMatches } from "../plan/pattern.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { FunctionExport, Target } from "../plan/routes.ts";
+import { type CompiledRule, indexKey, type Subject } from "../plan/rule.ts";
+import { OPERATION } from "./operation.ts";
+
+/** Stands for a node that no rule singles out. */
+export const ANY_NODE = "*";
+
+/** The properties of a signal that rules match. */
+export interface Question {
+  readonly from: string;
+  readonly to: string;
+  /** @default {@link ANY_NODE} */
+  readonly fromNode?: string | undefined;
+  /** @default {@link ANY_NODE} */
+  readonly toNode?: string | undefined;
+  readonly subject: Subject;
+  /** The registered name in `to`, `module:function/arity`, or the name of the group. */
+  readonly target: string;
+  /** One of `OPERATION`. */
+  readonly operation: number;
+  /** Whether the signal was sent to a mirror instead of the bridge's own node. */
+  readonly isAtMirror?: boolean;
+}
+
+/** The answer to a {@link Question}. */
+export interface Verdict {
+  /** The rule that allows or denies the signal. */
+  readonly rule: CompiledRule;
+  /** Earlier rules with `mode: log` that would have decided. */
+  readonly tried: readonly CompiledRule[];
+  /** The rules that were matched or passed over because of the nodes. If there are none, the verdict holds for all nodes. */
+  readonly byNode: readonly CompiledRule[];
+}
+
+/** A rule that came before the deciding one, and why it did not decide. */
+export interface Passed {
+  readonly rule: string;
+  readonly why: string;
+}
+
+/**
+ * Finds the first rule that matches a signal.
+ * @param trace receives every earlier rule. Without it, only the rules that the index finds for the target are looked at.
+ */
+export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdict {
+  const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation } = question;
+  const { all, index } = plan.rules.between(from, to);
+  const tried: CompiledRule[] = [];
+  const byNode: CompiledRule[] = [];
+  // A call to a process starts with a monitor, so a rule that denies the monitor also denies the call.
+  let needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
+
+  const whyNot = (rule: CompiledRule): string | undefined => {
+    if (!rule.between(from, to)) return "other clusters";
+    if (!rule.isAbout(subject, target)) return rule.otherTargets(subject);
+    if (rule.isBridgeOnly && question.isAtMirror) return "only at the bridge's own node";
+    if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) return "other operations";
+    if (rule.fromNodes !== undefined || rule.toNodes !== undefined) byNode.push(rule);
+    if (!anyMatches(rule.fromNodes, fromNode)) return "other sending nodes";
+    if (!anyMatches(rule.toNodes, toNode)) return "other receiving nodes";
+    if (rule.allows && !rule.has(operation)) {
+      needsMonitor = rule.isTried;
+      return "other operations";
+    }
+    if (!rule.isTried) return undefined;
+    tried.push(rule);
+    return `mode: log; enforced, it would ${rule.rule.action} this`;
+  };
+
+  for (const rule of trace === undefined ? index.candidates(indexKey(subject, target)) : all) {
+    const why = whyNot(rule);
+    if (why === undefined) return { rule, tried, byNode };
+    trace?.push({ rule: rule.id, why });
+  }
+  throw new TypeError("the last rule must match everything");
+}
+
+/** A request to run a function at the bridge's own node. It does not say which cluster should run it. */
+export type FunctionQuestion = Pick<Question, "from" | "fromNode" | "target" | "operation">;
+
+/** The rules and routes that export a function to a cluster, in order. Of the routes, only the first one counts. */
+export function functionExports(plan: Plan, from: string, mfa: string): FunctionExport[] {
+  const candidates = plan.exports.get(from)?.functionIndex.candidates(mfa.slice(0, mfa.lastIndexOf("/")));
+  const matching = candidates?.filter(({ pattern }) => matchesFunction([pattern], mfa)) ?? [];
+  const route = matching.findIndex(({ isRule }) => !isRule);
+  return route < 0 ? matching : matching.slice(0, route + 1);
+}
+
+/**
+ * Finds the export that serves a request to run a function: the first `rpc` rule that decides the request on one of its nodes, or
+ * else the first matching route, if the rules allow one of its nodes.
+ */
+export function servingExport(plan: Plan, question: FunctionQuestion): FunctionExport | undefined {
+  const serves = ({ id, to, nodes }: Target, isRule: boolean): boolean =>
+    plan.rules.between(question.from, to).isTrusted ||
+    nodes.some((toNode) => {
+      const { rule } = decide(plan, { ...question, to, toNode, subject: "rpc" });
+      return rule.allows && (!isRule || rule.id === id);
+    });
+  return functionExports(plan, question.from, question.target).find(({ targets, isRule }) =>
+    targets.some((target) => serves(target, isRule)),
+  );
+}

@@ -1,0 +1,60 @@
+import { registeredName } from "@isthmus/wire";
+import { validFunctionPattern } from "../plan/mfa.ts";
+import { OPERATIONS } from "../plan/operations.ts";
+import type { AnyRouteOptions, BridgeOptions } from "../plan/options.ts";
+import { compilePlan, type Plan } from "../plan/plan.ts";
+import { viaOf } from "../plan/routes.ts";
+import type { Question } from "./decide.ts";
+import type { Explained } from "./explain.ts";
+import { deniedEverywhere } from "./outcomes.ts";
+
+/** The kinds of message that a route allows, apart from replies. */
+const MESSAGES = ["call", "cast", "info"] as const;
+/** Stands for any arity, because a rule cannot list it. */
+const ANY_ARITY = 256;
+
+/** What the rules deny of a route on all of its nodes. */
+export interface RouteDenial {
+  /** Each denied kind of message, with the id of the rule that denies it. */
+  readonly messages: ReadonlyMap<(typeof MESSAGES)[number], string>;
+  /** Whether no kind of message is left. */
+  readonly isAll: boolean;
+}
+
+/** Finds the routes of which the rules deny some kind of message, whichever nodes send and receive it. */
+export function deniedRoutes(config: Explained): ReadonlyMap<AnyRouteOptions, RouteDenial> {
+  const plan = compilePlan(config as BridgeOptions);
+  const denied = new Map<AnyRouteOptions, RouteDenial>();
+  for (const route of config.routes) {
+    const denial = routeDenial(plan, route);
+    if (denial !== undefined) denied.set(route, denial);
+  }
+  return denied;
+}
+
+/** What the rules deny of one route; undefined if they deny nothing. */
+export function routeDenial(plan: Plan, route: AnyRouteOptions): RouteDenial | undefined {
+  const { from, to } = route;
+  // In this mode denied messages still cross, but denied functions do not.
+  if (plan.options.policyMode === "log" && route.function === undefined) return undefined;
+  const kinds = MESSAGES.filter((kind) => kind !== "info" || route.function === undefined);
+  const bridge = plan.bridges.get(to);
+  const nodes = bridge === undefined ? (route.nodes ?? [undefined]) : [bridge];
+  const asked = { from, to, fromNode: plan.bridges.get(from), ...targetOf(plan, route) };
+  const messages = new Map<(typeof MESSAGES)[number], string>();
+  for (const kind of kinds) {
+    const operation = OPERATIONS.indexOf(kind);
+    const [first, ...others] = nodes.map((toNode) => deniedEverywhere(plan, { ...asked, toNode, operation }));
+    if (first !== undefined && !others.includes(undefined)) messages.set(kind, first.id);
+  }
+  return messages.size === 0 ? undefined : { messages, isAll: messages.size === kinds.length };
+}
+
+function targetOf(plan: Plan, route: AnyRouteOptions): Pick<Question, "subject" | "target"> {
+  if (route.function === undefined) {
+    const isVia = viaOf(route, plan.bridges.has(route.to)) !== undefined;
+    return { subject: "name", target: registeredName(isVia ? route.as! : route.name) };
+  }
+  const { module, function: name, arity = ANY_ARITY } = validFunctionPattern(route.function);
+  return { subject: "rpc", target: `${module}:${name.text}/${arity}` };
+}
