@@ -25,7 +25,7 @@ export const BRIDGE_ERRORS = {
   },
   MIRROR_NAME_TAKEN: {
     meaning: "Another node has the name of a mirror.",
-    cure: "Choose another `as`.",
+    cure: 'Choose another `as`. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   MIRROR_HOST_INVALID: {
     meaning: "A node with a mirror of its own name is not at the host in that name.",

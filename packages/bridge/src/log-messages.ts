@@ -80,6 +80,11 @@ export const BRIDGE_LOG = {
   "spans exported again": {
     meaning: "The collector takes spans again.",
   },
+  "spans delayed": {
+    meaning:
+      "The collector is unreachable or has asked the bridge to try again later. Spans stay queued, and each batch is retried for five minutes.",
+    cure: "Nothing, if the collector is restarting. Otherwise check `tracing.otlp`. The HTTP port is usually 4318; 4317 is for gRPC.",
+  },
   "spans lost": {
     meaning:
       "Spans do not reach the collector, or it refuses them. They are counted, and no call waits for it.",

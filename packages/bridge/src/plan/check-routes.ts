@@ -12,21 +12,24 @@ const MAX_WEIGHT = 1_000_000;
 export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report): void {
   /** The first route without `weight` and `priority`, by what it exports. */
   const unranked = new Map<string, number>();
-  routes.forEach((route, i) => {
+  for (const [i, route] of routes.entries()) {
     const path: OptionPath = ["routes", i];
     checkChoice(route, path, report);
     const exported =
       route.function === undefined ? checkName(route, path, report) : checkFunction(route, path, report);
-    if (exported === undefined || route.weight !== undefined || route.priority !== undefined) return;
+    if (exported === undefined || route.weight !== undefined || route.priority !== undefined) continue;
     const key = JSON.stringify([route.from, route.function === undefined, exported]);
     const first = unranked.get(key);
-    if (first === undefined) return void unranked.set(key, i);
+    if (first === undefined) {
+      unranked.set(key, i);
+      continue;
+    }
     const fix = route.function === undefined ? "Give one of them another name with as, or put" : "Put";
     report(
       [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
       `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] does that. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
     );
-  });
+  }
 }
 
 /** @returns the exported name, if the route has one */

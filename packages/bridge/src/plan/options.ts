@@ -14,7 +14,11 @@ export interface OwnClusterOptions {
   readonly listen?: { readonly host?: string; readonly port?: number };
   /** The epmd to register with; `false` for none. */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
-  /** Start an epmd in this process: only if none listens (`auto`), or in any case (`always`). @default "never" */
+  /**
+   * Starts an epmd in this process, either only if none is running (`auto`) or in any case (`always`). It listens on loopback and on
+   * `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Clusters with the same epmd port share it.
+   * @default "never"
+   */
   readonly embeddedEpmd?: "auto" | "always" | "never";
   readonly resolver?: NodeResolver;
   /** Distribution over TLS, as `-proto_dist inet_tls` does it. @default plain TCP */
@@ -127,6 +131,8 @@ export interface MirrorOptions {
   /**
    * The name of a mirror. `{name}` and `{host}` are the two parts of the node's name. A mirror with exactly that name,
    * `{name}@{host}`, is not registered with epmd and does not listen: it connects to the nodes of `from` by itself.
+   * Before the `@`, the dots and colons of `{host}` become dashes, so `{name}-{host}@...` gives replicas such as `app@10.0.0.5`
+   * different names.
    * @default `{name}@` and the host of the bridge's own name in `from`
    */
   readonly as?: string;

@@ -112,7 +112,7 @@ function describeCases(plan: Plan, cases: readonly Case[]): string[] {
 function describeFirst(plan: Plan, cases: readonly Case[], shown: string): string[] {
   const first = cases[0]!;
   const { question, rule, isExported, exportedAs } = first;
-  const { from, to, subject } = question;
+  const { from, to } = question;
   const trace: Passed[] = [];
   decide(plan, question, trace);
   const isTrusted = plan.rules.between(from, to).isTrusted;
@@ -130,7 +130,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
   if (rule.allows && isExported) return lines;
   // A signal that a rule allows lacks only a route. One that a rule denies would not be helped by a route.
-  const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY);
+  const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY && question.subject === "name");
   const operation = rule.allows ? "call" : OPERATIONS[question.operation]!;
   return [...lines, ...howToAllow(plan.options, question, operation, lacksRoute ? undefined : rule.id)];
 }

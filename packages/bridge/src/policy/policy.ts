@@ -87,7 +87,7 @@ export class Policy {
 
   /** Some cluster in which `from` may run functions; undefined if there is none. */
   runsAt(from: string): string | undefined {
-    return this.plan.exports.get(from)?.functions[0]?.targets[0]!.to;
+    return this.plan.exports.get(from)?.functions[0]?.targets[0]?.to;
   }
 
   /**

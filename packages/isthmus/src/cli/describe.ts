@@ -1,5 +1,5 @@
 import { relative } from "node:path";
-import type { PolicyRule } from "@isthmus/bridge";
+import type { AnyRouteOptions, PolicyRule } from "@isthmus/bridge";
 import {
   DEFAULT_MAX_MIRRORS,
   dialledNodes,
@@ -136,8 +136,9 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
   const { clusters, routes, mirrors, groups } = config;
   const lines: string[] = [];
   const denied = deniedRoutes(config);
-  for (const route of routes) {
-    const { from, as, name, to, nodes = [], balance } = route;
+  for (const route of routes as readonly AnyRouteOptions[]) {
+    const { from, as, to, nodes = [], balance } = route;
+    const name = route.function ?? route.name;
     if (from !== id) continue;
     const { isAll = false, messages = new Map<string, string>() } = denied.get(route) ?? {};
     if (isAll) {
@@ -148,7 +149,12 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     const but = denials.length === 0 ? "" : `, but not ${denials.join(", ")}`;
     const choice = nodes.length > 1 ? `, ${BALANCE[balance ?? "first_up"]}` : "";
     const where = isRemote(clusters[to]!) ? "where the other bridge says" : `on ${nodes.join(", ")}${choice}`;
-    lines.push(`  may use      ${name} of ${to}${but}${renamed(name, as)}, ${where}`);
+    const verb = route.function === undefined ? "may use " : "may call";
+    lines.push(`  ${verb}     ${name} of ${to}${but}${renamed(name, as)}, ${where}${describeChoice(route)}`);
+    if (route.function !== undefined) {
+      lines.push(`                 pids that are passed or returned can be used in both directions`);
+      continue;
+    }
     const exported = registeredName(as ?? name);
     if (node !== undefined && !exported.includes("*") && !messages.has("call"))
       lines.push(...calls(exported, node));
@@ -169,6 +175,14 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     );
   }
   return lines.length === 0 ? ["  may use      nothing of the other clusters"] : lines;
+}
+
+function describeChoice({ ready, priority, weight }: AnyRouteOptions): string {
+  return [
+    ready === undefined ? "" : `, while ${ready} is registered`,
+    priority === undefined ? "" : `, with priority ${priority}`,
+    weight === undefined ? "" : `, with weight ${weight}`,
+  ].join("");
 }
 
 function renamed(name: string, as: string | undefined): string {
@@ -228,6 +242,10 @@ const EMBEDDED = {
   never: "",
 } as const;
 
-const BALANCE = { first_up: "the first that is up", round_robin: "in turn" } as const;
+const BALANCE = {
+  first_up: "the first that is up",
+  round_robin: "in turn",
+  least_busy: "the least busy",
+} as const;
 
 const MODE = { members: "the members", fan_out: "one process for all members" } as const;
