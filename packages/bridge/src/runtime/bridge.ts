@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from "node:util";
 import type { HiddenNode, NodeEvent } from "@isthmus/core";
 import { type Atom, atom } from "@isthmus/etf";
 import {
@@ -16,8 +15,7 @@ import { bridgeError } from "../errors.ts";
 import { GroupFederation } from "../groups/group-federation.ts";
 import { Mirrors } from "../mirror/mirrors.ts";
 import { requireValid } from "../plan/check-options.ts";
-import { withImplied } from "../plan/implied-entries.ts";
-import { type JoinedClusters, joinedClusters } from "../plan/joined-clusters.ts";
+import type { JoinedClusters } from "../plan/joined-clusters.ts";
 import {
   type BridgeOptions,
   type ClusterOptions,
@@ -27,7 +25,7 @@ import {
   type ReloadOptions,
   type RouteOptions,
 } from "../plan/options.ts";
-import { compilePlan } from "../plan/plan.ts";
+import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import type { RouterContext } from "../router/context.ts";
 import { Router } from "../router/router.ts";
@@ -41,7 +39,8 @@ import { TrafficMeter } from "../traffic/meter.ts";
 import type { TapOptions } from "../traffic/tap.ts";
 import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
 import { clusterLogger } from "./cluster-logger.ts";
-import { fixedOptions, type Member, startMembership } from "./membership.ts";
+import { keptClusters } from "./kept-clusters.ts";
+import { type Member, startMembership } from "./membership.ts";
 import { StateFile } from "./state-file.ts";
 
 /**
@@ -65,17 +64,17 @@ export async function startBridge(options: BridgeOptions): Promise<Bridge> {
 
 const START = Symbol("start");
 
-/** A running bridge. Made by {@link startBridge}. */
+/** A running bridge, as {@link startBridge} returns it. */
 export class Bridge implements AsyncDisposable {
-  #options: BridgeOptions;
+  /** What the bridge runs. During a reload it is already the new plan, while `#context.policy` still has the old one. */
+  #plan: Plan;
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #context: RouterContext;
   readonly #state: StateFile;
-  /** Also of removed clusters: if one comes back, the proxy pids of its processes are valid again. */
+  /** The router of a removed cluster is kept, so that its processes' proxy pids are valid again if the cluster comes back. */
   readonly #routers = new Map<string, Router>();
   readonly #members = new Map<string, Member>();
-  #joined: readonly JoinedClusters[] = [];
   #sites: Sites | undefined;
   readonly #groups: GroupFederation;
   readonly #mirrors: Mirrors;
@@ -86,7 +85,7 @@ export class Bridge implements AsyncDisposable {
 
   /** Use {@link startBridge}. */
   constructor(options: BridgeOptions, logger: Logger, clock: Clock) {
-    this.#options = withImplied(options);
+    this.#plan = compilePlan(options);
     this.#logger = logger;
     this.#clock = clock;
     const router = (id: string): Router => this.router(id);
@@ -96,15 +95,17 @@ export class Bridge implements AsyncDisposable {
       audit: new AuditLog(logger, clock),
       traffic: new TrafficMeter(clock),
       calls: this.#calls,
-      policy: this.#policy(this.#options),
+      policy: new Policy(this.#plan, clock),
       cluster: router,
       states: new Map(),
       limits: DEFAULT_BRIDGE_LIMITS,
       clock,
     };
     this.#mirrors = new Mirrors({
-      ...{ router, logger, clock },
-      cluster: (id) => this.#options.clusters[id]!,
+      router,
+      logger,
+      clock,
+      cluster: (id) => this.#plan.options.clusters[id]!,
       limits: () => this.#context.limits,
       hosts: (id) => this.#hosts(id),
       siteNodes: (id) => this.#remotes().find(({ joined }) => joined.id === id)?.nodes,
@@ -112,20 +113,23 @@ export class Bridge implements AsyncDisposable {
         this.#wantsVisible(one, other) && this.#isWhole(one) === true && this.#isWhole(other) === true,
     });
     this.#groups = new GroupFederation({
-      ...{ router, context: this.#context },
-      isRemote: (id) => isRemote(this.#options.clusters[id]!),
-      ...{ logger, clock },
+      router,
+      context: this.#context,
+      isRemote: (id) => isRemote(this.#plan.options.clusters[id]!),
+      logger,
+      clock,
     });
     const own = (): Router[] => [...this.#members.keys()].map(router).filter((one) => !one.isRemote);
     this.#isolation = new IsolationWatch({
       clusters: own,
       remoteClusterOf: (node) => this.#remotes().find(({ nodes }) => nodes.has(node))?.joined.id,
       onChange: (cluster, node) => this.#groups.refresh(cluster, node),
-      ...{ logger, clock },
+      logger,
+      clock,
     });
     this.#state = new StateFile(options.stateFile, options.takeover);
     this.#addRouters();
-    // nodes may use their proxies as soon as they are connected
+    // Restore first, because nodes may use their proxy pids as soon as they connect.
     this.#state.restore(this.#routers);
     this.#configure();
   }
@@ -143,10 +147,10 @@ export class Bridge implements AsyncDisposable {
     return this.router(cluster).node;
   }
 
-  /** The present state, with counters. */
+  /** The current state and counters. */
   status(): BridgeStatus {
     return bridgeStatus({
-      options: this.#options,
+      options: this.#plan.options,
       context: this.#context,
       members: this.#members,
       routers: this.#routers,
@@ -160,30 +164,30 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Reports messages as they cross, at most 200 a second; others are counted. Costs nothing when it is not used.
-   * @returns stops the reports
+   * Reports up to 200 messages a second as they cross, and counts the rest. Without a tap, this feature costs nothing.
+   * @returns a function that stops the reports
    */
   tap(options: TapOptions): () => void {
     return this.#context.traffic.taps.add(options);
   }
 
   /**
-   * Changes the options. Routes and rules are replaced all at once; connections, links, monitors and pids stay valid; rates and
-   * counters start again at 0. The bridge's node in a cluster restarts only if its name, address or epmd changes. After an error the
-   * present options are valid again. Wait for one call before the next.
+   * Changes the options of the running bridge. All routes and rules are replaced at once. Connections, links, monitors and pids stay
+   * valid, and the rules' rate limits and counters start again. The bridge's node in a cluster restarts only if its name, address or
+   * epmd changes. If the reload fails, the previous options apply again. Wait for one reload to finish before you start the next.
    * @throws IsthmusError the codes of {@link startBridge}; `NAME_TAKEN` when a process of this program has the name of a `pg` scope
    */
   async reload(changes: ReloadOptions): Promise<void> {
-    const before = this.#options;
-    const unchanged = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
-    const given = { ...before, ...unchanged, ...changes } as BridgeOptions;
-    requireValid(given);
-    const options = withImplied(given);
+    const before = this.#plan;
+    const removed = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
+    const clusters = changes.clusters ?? before.options.clusters;
+    const options = { ...before.options, ...removed, ...changes, clusters } as BridgeOptions;
+    requireValid(options);
     if (this.#closing) return;
     try {
-      await this.#apply(options);
+      await this.#apply(before, compilePlan(options));
     } catch (error) {
-      await this.#apply(before);
+      await this.#apply(this.#plan, before);
       throw error;
     }
   }
@@ -202,7 +206,7 @@ export class Bridge implements AsyncDisposable {
       await new Promise<void>((resolve) => this.#clock.after(50, resolve));
     }
     const left = (): number => Math.max(0, deadline - this.#clock.now());
-    // what was lost is in the log
+    // A failed flush has already been logged.
     await Promise.allSettled([
       ...members.map(({ node }) => node.flushed(left())),
       this.#mirrors.flushed(left()),
@@ -210,7 +214,7 @@ export class Bridge implements AsyncDisposable {
     await this.#sites?.drain(left());
   }
 
-  /** Closes all connections and listeners at once. May be called again. */
+  /** Closes all connections and listeners at once. It is safe to call this twice. */
   async close(): Promise<void> {
     this.#closing = true;
     this.#isolation.close();
@@ -229,53 +233,58 @@ export class Bridge implements AsyncDisposable {
   async [START](): Promise<void> {
     await this.#startMembers();
     await this.#state.start(this.#clock, this.#logger);
-    await this.#apply(this.#options);
+    await this.#apply(this.#plan, this.#plan);
   }
 
-  /** Stops, starts and configures the parts of the bridge that differ. */
-  async #apply(options: BridgeOptions): Promise<void> {
-    const before = this.#options;
-    const [was, is] = [fixedParts(before), fixedParts(options)];
-    const isKept = (id: string): boolean =>
-      this.#members.has(id) && isDeepStrictEqual(was.get(id), is.get(id));
-    const stopping = [...this.#members].filter(([id]) => !isKept(id));
-    if (stopping.length > 0) {
-      // groups and mirrors use the nodes that stop
-      const stays = ({ from, to }: { from: string; to: string }): boolean => isKept(from) && isKept(to);
-      this.#groups.configure((before.groups ?? []).filter(stays));
-      this.#configureMirrors((before.mirrors ?? []).filter(stays));
-      for (const [id] of stopping) {
-        this.#members.delete(id);
-        // its next node must not get the rights of this one
-        this.router(id).isOpen = false;
-      }
-      await Promise.all(stopping.map(([, member]) => member.close()));
-    }
-    this.#options = options;
+  /** Takes the bridge from one plan to the next. Only the nodes whose fixed options differ are restarted. */
+  async #apply(before: Plan, next: Plan): Promise<void> {
+    await this.#stopMembers(before, keptClusters(before, next));
+    this.#plan = next;
     this.#addRouters();
     await this.#startMembers();
     if (!this.#closing) {
-      this.#groups.prepare(options.groups ?? []);
+      const { groups = [] } = next.options;
+      this.#groups.prepare(groups);
       this.#configure();
       for (const router of this.#routers.values()) router.isOpen = true;
-      this.#groups.configure(options.groups ?? []);
+      this.#groups.configure(groups);
       this.#configureMirrors();
-      const { maxMessageBytes } = this.#context.limits;
-      for (const [id, member] of this.#members) {
-        const cluster = options.clusters[id]!;
-        const hasVisible = Object.keys(options.clusters).some((other) => this.#wantsVisible(id, other));
-        if (!isRemote(cluster))
-          await member.configure({ cluster, maxMessageBytes }, this.#hosts(id), hasVisible);
-      }
+      await this.#configureMembers();
       await this.#configureSites();
     }
-    // what has started since then
+    // The bridge was closed in the meantime, so stop whatever has started since then.
     if (this.#closing) await this.close();
   }
 
+  /** Stops the bridge's nodes outside `kept`, after the groups and mirrors that use them. */
+  async #stopMembers({ options }: Plan, kept: ReadonlySet<string>): Promise<void> {
+    const stopping = [...this.#members].filter(([id]) => !kept.has(id));
+    if (stopping.length === 0) return;
+    const stays = ({ from, to }: { from: string; to: string }): boolean =>
+      [from, to].every((id) => kept.has(id) && this.#members.has(id));
+    this.#groups.configure((options.groups ?? []).filter(stays));
+    this.#configureMirrors((options.mirrors ?? []).filter(stays));
+    for (const [id] of stopping) {
+      this.#members.delete(id);
+      // The cluster's next node must not forward anything under the old rules.
+      this.router(id).isOpen = false;
+    }
+    await Promise.all(stopping.map(([, member]) => member.close()));
+  }
+
+  async #configureMembers(): Promise<void> {
+    const { options, limits } = this.#plan;
+    const { maxMessageBytes } = limits;
+    for (const [id, member] of this.#members) {
+      const cluster = options.clusters[id]!;
+      const hasVisible = Object.keys(options.clusters).some((other) => this.#wantsVisible(id, other));
+      if (!isRemote(cluster))
+        await member.configure({ cluster, maxMessageBytes }, this.#hosts(id), hasVisible);
+    }
+  }
+
   #addRouters(): void {
-    this.#joined = joinedClusters(this.#options);
-    for (const [id, cluster] of Object.entries(this.#options.clusters)) {
+    for (const [id, cluster] of Object.entries(this.#plan.options.clusters)) {
       if (this.#routers.has(id)) continue;
       const self: Atom = atom(isRemote(cluster) ? this.#joinedAs(id)!.node : cluster.node);
       const map = this.#state.map(id, self, this.#context.limits.maxIdentities);
@@ -283,14 +292,14 @@ export class Bridge implements AsyncDisposable {
     }
   }
 
-  /** Applies routes, rules and limits, between two signals. */
+  /** Switches to the routes, rules and limits of the plan. It is synchronous, so no signal sees a mix of old and new. */
   #configure(): void {
     const context = this.#context;
-    const { limits, policyMode, routes, stateFile, tracing } = this.#options;
+    const { policyMode, routes, stateFile, tracing } = this.#plan.options;
     this.#tracer.configure(tracing);
     this.#state.path = stateFile;
-    context.limits = { ...DEFAULT_BRIDGE_LIMITS, ...limits };
-    context.policy = this.#policy(this.#options);
+    context.limits = this.#plan.limits;
+    context.policy = new Policy(this.#plan, this.#clock);
     context.audit.dryRun = policyMode === "log";
     context.audit.denials.forget();
     const exported = this.#routes(routes.filter((route) => route.function === undefined));
@@ -299,7 +308,7 @@ export class Bridge implements AsyncDisposable {
   }
 
   async #configureSites(): Promise<void> {
-    const { trunk } = this.#options;
+    const { trunk } = this.#plan.options;
     if (this.#sites !== undefined && this.#sites.site !== trunk?.site) {
       await this.#sites.close();
       this.#sites = undefined;
@@ -309,9 +318,9 @@ export class Bridge implements AsyncDisposable {
     await this.#sites.configure(trunk, this.#remotes());
   }
 
-  /** Starts the missing nodes. None of them connects yet: the first signal may be for any cluster. */
+  /** Starts the missing nodes. They do not dial yet, because the first signal may be for a cluster whose node has not started. */
   async #startMembers(): Promise<void> {
-    for (const [id, cluster] of Object.entries(this.#options.clusters)) {
+    for (const [id, cluster] of Object.entries(this.#plan.options.clusters)) {
       if (this.#members.has(id)) continue;
       const member = await this.#startMember(id, cluster);
       this.#members.set(id, member);
@@ -330,8 +339,8 @@ export class Bridge implements AsyncDisposable {
     this.#nameNodes();
   }
 
-  /** Starts the mirrors. Those that may become visible wait until it is known whether they may. */
-  #configureMirrors(mirrors = this.#options.mirrors ?? []): void {
+  /** Starts the mirrors. Mirrors that should be visible wait until the bridge knows whether it reaches every node. */
+  #configureMirrors(mirrors = this.#plan.options.mirrors ?? []): void {
     if (this.#closing) return;
     const isKnown = ({ from, to }: MirrorOptions): boolean =>
       !this.#wantsVisible(from, to) || [from, to].every((id) => this.#isWhole(id) !== undefined);
@@ -339,7 +348,7 @@ export class Bridge implements AsyncDisposable {
   }
 
   #wantsVisible(one: string, other: string): boolean {
-    return (this.#options.pairs ?? []).some(
+    return (this.#plan.options.pairs ?? []).some(
       ({ clusters, visible }) => visible === true && clusters.includes(one) && clusters.includes(other),
     );
   }
@@ -348,7 +357,7 @@ export class Bridge implements AsyncDisposable {
     return this.#members.get(id)?.isWhole;
   }
 
-  /** Whether a node is, or was, one of another cluster, and not of `cluster`. */
+  /** Whether a node has been seen in another cluster, and never in `cluster`. */
   #isElsewhere(cluster: string, node: Atom): boolean {
     if (this.router(cluster).connected.seen.has(node)) return false;
     return (
@@ -362,7 +371,7 @@ export class Bridge implements AsyncDisposable {
     return [...this.#members.values()].filter((member) => member instanceof RemoteCluster);
   }
 
-  /** Notifies other sites of the names of our nodes, so that each notices direct connections. */
+  /** Tells other sites the names of our nodes, so that they can detect connections that bypass the bridges. */
   #nameNodes(): void {
     for (const { nodes, joined } of this.#remotes())
       if (this.#members.has(joined.own)) nodes.name(this.router(joined.own), this.router(joined.id));
@@ -376,10 +385,12 @@ export class Bridge implements AsyncDisposable {
       return isRemote(cluster)
         ? await startRemoteCluster({ ...common, joined: this.#joinedAs(id)! })
         : await startMembership({
-            ...{ ...common, cluster, givesWay: (name) => this.#mirrors.givesWay(id, name) },
+            ...common,
+            cluster,
+            givesWay: (name) => this.#mirrors.givesWay(id, name),
             isElsewhere: (node) => this.#isElsewhere(id, node),
             onWhole: () => this.#configureMirrors(),
-            replacesOthers: this.#options.replacesOthers === true,
+            replacesOthers: this.#plan.options.replacesOthers === true,
           });
     } catch (error) {
       if (!isIsthmusError(error)) throw error;
@@ -393,17 +404,13 @@ export class Bridge implements AsyncDisposable {
 
   /** The nodes that the bridge dials in a cluster. */
   #hosts(id: string): string[] {
-    const cluster = this.#options.clusters[id]!;
-    return isRemote(cluster) ? [] : dialledNodes(id, cluster.hosts ?? [], this.#options);
+    const cluster = this.#plan.options.clusters[id]!;
+    return isRemote(cluster) ? [] : dialledNodes(id, cluster.hosts ?? [], this.#plan.options);
   }
 
-  #policy(options: BridgeOptions): Policy {
-    return new Policy(compilePlan(options), this.#clock);
-  }
-
-  /** The cluster `id` of another site, with ours. */
+  /** How the cluster `id` of another site is joined with one of ours; undefined for a cluster of this site. */
   #joinedAs(id: string): JoinedClusters | undefined {
-    return this.#joined.find((one) => one.id === id);
+    return this.#plan.joined.find((one) => one.id === id);
   }
 
   /** Resolves the clusters and nodes of the routes. */
@@ -427,12 +434,4 @@ export class Bridge implements AsyncDisposable {
       this.#logger.warn({ cluster, node: event.node, code, reason: message, ...err }, "node disconnected");
     }
   }
-}
-
-/** What a new node is needed for, by cluster. */
-function fixedParts(options: BridgeOptions): Map<string, unknown> {
-  const own = Object.entries(options.clusters).map(
-    ([id, one]) => [id, isRemote(one) || fixedOptions(one)] as const,
-  );
-  return new Map<string, unknown>([...own, ...joinedClusters(options).map((one) => [one.id, one] as const)]);
 }

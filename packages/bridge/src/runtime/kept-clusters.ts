@@ -1,0 +1,17 @@
+import { isDeepStrictEqual } from "node:util";
+import { isRemote } from "../plan/options.ts";
+import type { Plan } from "../plan/plan.ts";
+import { fixedOptions } from "./membership.ts";
+
+/** The clusters in which the bridge's node can keep running when one plan replaces another. */
+export function keptClusters(before: Plan, next: Plan): Set<string> {
+  const ids = Object.keys(next.options.clusters);
+  return new Set(ids.filter((id) => isDeepStrictEqual(fixedPart(before, id), fixedPart(next, id))));
+}
+
+/** The options of a cluster that cannot change without a new node. */
+function fixedPart({ options, joined }: Plan, id: string): unknown {
+  const cluster = options.clusters[id];
+  if (cluster === undefined) return undefined;
+  return isRemote(cluster) ? joined.find((one) => one.id === id) : fixedOptions(cluster);
+}
