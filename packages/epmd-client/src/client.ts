@@ -1,9 +1,9 @@
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { type Clock, isIsthmusError, systemClock } from "@isthmus/wire";
 import { limitAdvice } from "@isthmus/wire/internal";
 import { epmdEnvironment } from "./environment.ts";
 import { epmdError } from "./errors.ts";
-import { lookupHost } from "./host-lookup.ts";
+import { connectToHost } from "./host-lookup.ts";
 import { checkInteger, type EpmdNodeInfo } from "./names.ts";
 import type { EpmdNames } from "./replies.ts";
 import { namesFormat, port2Format, type ReplyFormat, ReplyReader } from "./reply-reader.ts";
@@ -60,11 +60,10 @@ export async function exchange<T>(
 
   const reader = new ReplyReader(format, options.maxReplyBytes);
   return await new Promise<Exchanged<T>>((resolve, reject) => {
-    const socket = connect({
+    const socket = connectToHost({
       host,
       port,
       noDelay: true,
-      lookup: lookupHost,
       ...(options.family === undefined ? {} : { family: options.family }),
     });
     let connected = false;

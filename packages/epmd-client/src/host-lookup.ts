@@ -1,85 +1,158 @@
-import { type LookupAddress, promises } from "node:dns";
-import { readFileSync } from "node:fs";
-import { isIP, type LookupFunction } from "node:net";
-import { networkInterfaces } from "node:os";
-import { readSearchList, searchNames } from "./domain-name.ts";
+// Our own host name lookup. `dns.lookup` takes a thread for each call and Node.js runs only two at once, so two names without an
+// answer would hold up all others, even those in the hosts file. The process cannot exit while such a call runs, either.
+//
+// So we read the hosts file and ask the name servers ourselves, following the system's configuration. The system is asked only if it
+// has other sources for the name, such as mDNS or LDAP.
+import { type LookupAddress, type LookupOptions, promises } from "node:dns";
+import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
 import { epmdError } from "./errors.ts";
+import { type HostFiles, hostsEntries, type LookupPlan, lookupPlan, MACHINE_FILES } from "./host-files.ts";
+import { askNameServers, delay } from "./name-servers.ts";
 
-/** Milliseconds for an answer of one name server, and how often it is asked. */
-const PATIENCE = { timeout: 500, tries: 2 };
-/** The same for name servers that were silent, and may be slow. */
-const LONG_PATIENCE = { timeout: 5000, tries: 4 };
-/** Time limit of a lookup for its caller: below the limits of requests, so that the error names the cause. */
-const LIMIT_MS = 4000;
-
-/** How long an answer of the system is kept that may have come too late for its callers. */
+/** The time limit of a lookup. It is just below that of an epmd request, so that the error names the real cause. */
+const LIMIT_MS = 4750;
+/** How long the name servers may be silent before the system's other sources are asked as well. */
+const SILENCE_MS = 1500;
+/** An answer that took longer than this is remembered, because connecting to a node looks its host up twice. */
+const SLOW_MS = 400;
 const KEEP_MS = 10_000;
 
 type Addresses = readonly LookupAddress[];
 
 /** What a lookup reads and asks. */
-export interface HostSources {
-  readonly hostsFile: string;
-  readonly resolvConf: string;
-  /** Lists where the system looks for hosts. Default: it may look anywhere. */
-  readonly nsswitchConf?: string;
-  /** Name servers instead of those of the machine. */
+export interface HostSources extends HostFiles {
+  /** Name servers to ask instead of the machine's. */
   readonly servers?: readonly string[];
   /** The system's own lookup, `getaddrinfo`. */
   readonly system: (host: string) => Promise<Addresses>;
 }
 
-/** Elsewhere the system has name servers that are in no file, such as those of a VPN. */
-const isReadable = process.platform === "linux";
-const MACHINE: HostSources = {
-  hostsFile: "/etc/hosts",
-  resolvConf: "/etc/resolv.conf",
-  nsswitchConf: "/etc/nsswitch.conf",
-  system: (host) => promises.lookup(host, { all: true }),
-};
+const MACHINE: HostSources = { ...MACHINE_FILES, system: (host) => promises.lookup(host, { all: true }) };
 
-/**
- * Makes a function for the option `lookup` of `net.connect` and `http.request`. Their default, `dns.lookup`, takes a thread for each
- * call, and Node.js has two for this: two names without an answer hold up all others, even those in the hosts file.
- *
- * Here each name has one lookup, for all who ask. It reads the hosts file and asks the name servers as the system does, but without a
- * thread. What these do not have, the system may know from elsewhere (mDNS, LDAP): it is asked, too. While the name servers are silent
- * it is asked for one name at a time, and only if it has such sources: a process cannot end while the system looks.
- */
-export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
-  const ask = oneForEach((host) => askHere(host, sources));
-  const askSystem = oneForEach(sources.system);
-  let previous: Promise<unknown> = Promise.resolve();
-  const late = new Map<string, Addresses>();
-  const askSystemInTurn = (host: string): Promise<Addresses> => {
-    const answer = previous.then(() => askSystem(host));
-    previous = answer.catch(() => undefined);
-    return answer;
-  };
-  const askAgain = oneForEach(async (host) => {
-    const found = await (knowsMore(sources) ? askSystemInTurn(host) : askHere(host, sources, LONG_PATIENCE));
-    if (found === "silence" || found.length === 0) throw notFound(host, "4 or 6");
-    late.set(host, found);
-    setTimeout(() => late.delete(host), KEEP_MS).unref();
-    return found;
-  });
-  const find = async (host: string): Promise<Addresses> => {
-    const found = late.get(host) ?? (await ask(host));
-    if (found === "silence")
-      return await askAgain(host).catch((cause) => Promise.reject(noAnswer(host, cause)));
-    return found.length > 0 ? found : await askSystem(host);
-  };
-  return (host, { all, family = 0 }, callback) => {
+/** A lookup in progress, shared by everyone who asks for the name. It is cancelled when the last of them has left. */
+interface Shared {
+  readonly found: Promise<Addresses>;
+  readonly abort: AbortController;
+  callers: number;
+}
+
+class HostFinder {
+  readonly #sources: HostSources;
+  readonly #running = new Map<string, Shared>();
+  readonly #kept = new Map<string, Addresses>();
+  /** Calls of the system cannot be cancelled, so they outlive the lookups that started them. */
+  readonly #systemCalls = new Map<string, Promise<Addresses>>();
+  #systemQueue: Promise<unknown> = Promise.resolve();
+
+  constructor(sources: HostSources) {
+    this.#sources = sources;
+  }
+
+  /** Resolves with no addresses if the host does not exist. @throws IsthmusError `HOST_LOOKUP_FAILED` */
+  async find(host: string, preferred: 4 | 6, signal: AbortSignal | undefined): Promise<Addresses> {
+    const key = `${preferred} ${host}`;
+    const kept = this.#kept.get(key);
+    if (kept !== undefined) return kept;
+    const shared = this.#running.get(key) ?? this.#start(key, host, preferred);
+    shared.callers++;
+    let leave = (): void => undefined;
     let timer: NodeJS.Timeout | undefined;
-    const tooLate = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(noAnswer(host)), LIMIT_MS);
+    try {
+      return await new Promise<Addresses>((resolve, reject) => {
+        leave = () => reject(noAnswer(host, signal?.reason));
+        timer = setTimeout(leave, LIMIT_MS);
+        signal?.addEventListener("abort", leave);
+        if (signal?.aborted) leave();
+        shared.found.then(resolve, reject);
+      }).then((found) => (found.length > 0 ? found : ownAddresses(host)));
+    } catch (error) {
+      const own = ownAddresses(host);
+      if (own.length === 0 || signal?.aborted) throw error;
+      return this.#keep(key, own);
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", leave);
+      if (--shared.callers === 0) {
+        this.#running.delete(key);
+        shared.abort.abort();
+      }
+    }
+  }
+
+  #start(key: string, host: string, preferred: 4 | 6): Shared {
+    const abort = new AbortController();
+    const started = performance.now();
+    const found = this.#search(host, preferred, abort.signal).then((addresses) =>
+      addresses.length > 0 && performance.now() - started > SLOW_MS ? this.#keep(key, addresses) : addresses,
+    );
+    const shared = { found, abort, callers: 0 };
+    this.#running.set(key, shared);
+    return shared;
+  }
+
+  #keep(key: string, addresses: Addresses): Addresses {
+    this.#kept.set(key, addresses);
+    void delay(KEEP_MS).then(() => this.#kept.delete(key));
+    return addresses;
+  }
+
+  async #search(host: string, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses> {
+    // other systems have name servers that are in no file, such as those of a VPN
+    if (process.platform !== "linux") return await this.#askSystem(host);
+    const plan = lookupPlan(host, this.#sources);
+    const inFile = inOrder(hostsEntries(host, this.#sources));
+    if (inFile.length > 0 && !plan.isDnsFirst) return inFile;
+    const inDns = this.#askDns(plan, preferred, signal);
+    const early = plan.hasOtherSources ? await Promise.race([inDns, delay(SILENCE_MS)]) : await inDns;
+    if (early?.length) return early;
+    if (inFile.length > 0) return inFile;
+    if (early !== undefined) return plan.hasOtherSources ? await this.#askSystem(host) : [];
+    if (!plan.hasOtherSources) throw noAnswer(host);
+    const sources = [inDns, this.#askSystemInTurn(host, signal)];
+    const withAddresses = sources.map(async (source) => {
+      const found = await source;
+      return found?.length ? found : Promise.reject(notFound(host));
     });
-    const found = Promise.race([find(host), tooLate]).finally(() => clearTimeout(timer));
-    found.then(
+    return await Promise.any(withAddresses).catch((cause) => Promise.reject(noAnswer(host, cause)));
+  }
+
+  async #askDns(plan: LookupPlan, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses | undefined> {
+    const families = plan.isIpv4Only ? [4 as const] : ([preferred, preferred === 4 ? 6 : 4] as const);
+    const found = await askNameServers({
+      names: plan.names,
+      families,
+      servers: this.#sources.servers,
+      signal,
+    });
+    return found && inOrder(found);
+  }
+
+  #askSystem(host: string): Promise<Addresses> {
+    const call =
+      this.#systemCalls.get(host) ?? this.#sources.system(host).finally(() => this.#systemCalls.delete(host));
+    this.#systemCalls.set(host, call);
+    return call;
+  }
+
+  /** While the name servers are silent the system is slow too, so these calls share one thread and leave the other free. */
+  #askSystemInTurn(host: string, signal: AbortSignal): Promise<Addresses> {
+    const answer = this.#systemQueue.then(() => (signal.aborted ? [] : this.#askSystem(host)));
+    this.#systemQueue = answer.catch(() => undefined);
+    return answer;
+  }
+}
+
+/** Makes a function for the `lookup` option of `net.connect` and `http.request`. Its options may include a `signal`. */
+export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
+  const finder = new HostFinder(sources);
+  return (host, { all, family = 0, signal }: LookupOptions & { signal?: AbortSignal }, callback) => {
+    const only = Number(String(family).slice(-1));
+    finder.find(host, only === 6 ? 6 : 4, signal).then(
       (addresses) => {
-        const wanted = addresses.filter((one) => [0, one.family, `IPv${one.family}`].includes(family));
+        const wanted = addresses.filter((one) => only === 0 || one.family === only);
         const [first] = wanted;
-        if (first === undefined) callback(notFound(host, family), "");
+        if (first === undefined) callback(notFound(host, only), "");
         else if (all === true) callback(null, wanted);
         else callback(null, first.address, first.family);
       },
@@ -91,75 +164,34 @@ export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
 /** The lookup that all connections of this process share. */
 export const lookupHost: LookupFunction = hostLookup();
 
-/** Callers that ask for the same host at the same time share one answer. */
-function oneForEach<T>(run: (host: string) => Promise<T>): (host: string) => Promise<T> {
-  const pending = new Map<string, Promise<T>>();
-  return (host) => {
-    const known = pending.get(host);
-    if (known !== undefined) return known;
-    const answer = run(host).finally(() => pending.delete(host));
-    pending.set(host, answer);
-    return answer;
-  };
+/** Like {@link lookupHost}, but gives up when `signal` is aborted, so that it does not delay the process's exit. */
+export function lookupUntil(signal: AbortSignal | undefined): LookupFunction {
+  return (host, options, callback) => lookupHost(host, { ...options, signal } as LookupOptions, callback);
 }
 
-/** The addresses in the hosts file, else in DNS; none when both do not have the name. */
-async function askHere(
-  host: string,
-  sources: HostSources,
-  patience = PATIENCE,
-): Promise<Addresses | "silence"> {
-  if (!isReadable) return [];
-  const inFile = hostsEntries(read(sources.hostsFile), host);
-  if (inFile.length > 0) return inFile;
-  // a new resolver uses the present name servers
-  const resolver = new promises.Resolver(patience);
-  if (sources.servers !== undefined) resolver.setServers(sources.servers);
-  for (const name of searchNames(host, readSearchList(read(sources.resolvConf)))) {
-    const answers = await Promise.allSettled([resolver.resolve4(name), resolver.resolve6(name)]);
-    const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
-    if (found.length > 0) return inOrder(found);
-    if (answers.some((answer) => answer.status === "rejected" && isSilence(answer.reason))) return "silence";
-  }
-  return [];
+/** `net.connect` with our lookup, which is cancelled when the socket closes. */
+export function connectToHost(options: TcpNetConnectOpts): Socket {
+  const closed = new AbortController();
+  const socket = connect({ ...options, lookup: lookupUntil(closed.signal) });
+  const cancel = (): void => closed.abort();
+  return socket.once("close", cancel).once("connect", () => socket.off("close", cancel));
 }
 
-/** Whether the system looks elsewhere than in the hosts file and in DNS. */
-function knowsMore({ nsswitchConf }: HostSources): boolean {
-  if (nsswitchConf === undefined) return true;
-  const [, listed = ""] = /^\s*hosts:([^#\n]*)/m.exec(read(nsswitchConf)) ?? [];
-  return listed.replace(/\[.*?\]|\b(files|dns)\b/g, "").trim() !== "";
+/** Like a BEAM, we take the machine's own name for loopback when nothing else knows it. RFC 6761 says the same of `localhost`. */
+function ownAddresses(host: string): Addresses {
+  const own = hostname().toLowerCase();
+  const name = host.toLowerCase();
+  const isOwn = name === own || name === own.split(".")[0] || /(^|\.)localhost$/.test(name);
+  return isOwn ? ["127.0.0.1", "::1"].map((address) => ({ address, family: isIP(address) })) : [];
 }
 
-function isSilence({ code }: NodeJS.ErrnoException): boolean {
-  return code === "ETIMEOUT" || code === "ECONNREFUSED";
-}
-
-/** The addresses of `host` in the text of a hosts file. */
-function hostsEntries(text: string, host: string): Addresses {
-  const wanted = host.toLowerCase();
-  const addresses = text.split("\n").flatMap((line) => {
-    const [address = "", ...names] = line.replace(/#.*/, "").trim().toLowerCase().split(/\s+/);
-    return isIP(address) > 0 && names.includes(wanted) ? [address] : [];
-  });
-  return inOrder(addresses);
-}
-
-/** IPv6 first if this machine has such an address: the order of the system. */
+/** Sorts as the system does: IPv6 comes first if this machine has a global IPv6 address. */
 function inOrder(addresses: readonly string[]): Addresses {
   const own = Object.values(networkInterfaces()).flatMap((one) => one ?? []);
   const first = own.some((one) => one.family === "IPv6" && !one.internal && one.scopeid === 0) ? 6 : 4;
   return [...new Set(addresses)]
     .map((address) => ({ address, family: isIP(address) }))
     .sort((a, b) => Number(b.family === first) - Number(a.family === first));
-}
-
-function read(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return "";
-  }
 }
 
 function noAnswer(host: string, cause?: unknown): Error {
@@ -170,7 +202,8 @@ function noAnswer(host: string, cause?: unknown): Error {
   );
 }
 
-function notFound(host: string, family: unknown): Error {
-  const text = `getaddrinfo ENOTFOUND ${host}: it has no address of family ${family}`;
+/** The error that `dns.lookup` would give, because libraries check its code. */
+function notFound(host: string, family = 0): Error {
+  const text = `getaddrinfo ENOTFOUND ${host}${family === 0 ? "" : `: it has no IPv${family} address`}`;
   return Object.assign(new Error(text), { code: "ENOTFOUND", hostname: host });
 }

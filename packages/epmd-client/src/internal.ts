@@ -4,5 +4,6 @@
  */
 export { isDomainName, readSearchList, type SearchList, searchNames } from "./domain-name.ts";
 export { EPMD_ERRORS } from "./errors.ts";
-export { lookupHost } from "./host-lookup.ts";
+export { ownLongHost } from "./host-files.ts";
+export { connectToHost, lookupHost, lookupUntil } from "./host-lookup.ts";
 export { EPMD_LOG } from "./log-messages.ts";

@@ -1,8 +1,11 @@
-import type { LookupAddress, LookupOptions } from "node:dns";
+import { createSocket } from "node:dgram";
+import { type LookupAddress, type LookupOptions, promises } from "node:dns";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { addressesTo, answerTo, NameServer } from "../../strategies/test/dns/name-server.ts";
 import { type HostSources, hostLookup } from "../src/host-lookup.ts";
 import { freePort } from "./support/tcp.ts";
@@ -108,8 +111,109 @@ describe.runIf(process.platform === "linux")("a lookup of a host name", () => {
     await expect.poll(() => machine.asked).toEqual(["old-1.shop", "old-2.shop"]);
     machine.answer();
     expect(await second).toBe("10.0.0.1");
-    // a slow name server answers when its callers have given up, and the next one needs the answer
-    expect(await machine.find("old-2.shop", {})).toBe("10.0.0.1");
-    expect(machine.asked).toHaveLength(2);
+  });
+});
+
+describe.runIf(process.platform === "linux")("a lookup on a difficult network", () => {
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(folder, name), text);
+    return join(folder, name);
+  };
+  const plain = () => ({
+    resolvConf: file("two.conf", "search one.test two.test\n"),
+    nsswitchConf: file("plain.conf", "hosts: files mdns4_minimal [NOTFOUND=return] dns myhostname\n"),
+  });
+  /** A name server that knows db.two.test. `delayOf` returns undefined to drop a query. */
+  async function serve(delayOf: (query: { name: string; type: string }) => number | undefined) {
+    const asked: string[] = [];
+    const udp = createSocket("udp4");
+    let isOpen = true;
+    udp.on("message", async (bytes, from) => {
+      const labels = [];
+      let at = 12;
+      for (; bytes[at] !== 0; at += bytes[at]! + 1)
+        labels.push(bytes.toString("latin1", at + 1, at + 1 + bytes[at]!));
+      const query = {
+        name: labels.join(".").toLowerCase(),
+        type: bytes.readUInt16BE(at + 1) === 1 ? "A" : "AAAA",
+      };
+      asked.push(`${query.type} ${query.name}`);
+      const ms = delayOf(query);
+      if (ms === undefined) return;
+      await sleep(ms);
+      const exists = query.name === "db.two.test";
+      const record =
+        exists && query.type === "A" ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4, 10, 0, 0, 2] : [];
+      const header = [0x81, exists ? 0x80 : 0x83, 0, 1, 0, record.length > 0 ? 1 : 0, 0, 0, 0, 0];
+      const answer = [...bytes.subarray(0, 2), ...header, ...bytes.subarray(12, at + 5), ...record];
+      if (isOpen) udp.send(Buffer.from(answer), from.port, "127.0.0.1");
+    });
+    await once(udp.bind(0, "127.0.0.1"), "listening");
+    onTestFinished(() => {
+      isOpen = false;
+      udp.close();
+    });
+    return { port: udp.address().port, asked };
+  }
+
+  it("continues through the search list when AAAA queries are dropped", async () => {
+    const { port } = await serve(({ type }) => (type === "A" ? 0 : undefined));
+    const machine = new Machine(port, plain());
+    const missing = expect(machine.find("gone")).rejects.toMatchObject({ code: "ENOTFOUND" });
+    expect(await machine.find("db", {})).toBe("10.0.0.2");
+    await missing;
+    expect(machine.asked).toEqual([]);
+  });
+
+  it("accepts slow answers for a whole search list, and remembers them for the next connection", async () => {
+    const { port, asked } = await serve(() => 2400);
+    const machine = new Machine(port, plain());
+    expect(await machine.find("db", {})).toBe("10.0.0.2");
+    asked.length = 0;
+    expect(await machine.find("db", {})).toBe("10.0.0.2");
+    expect(asked).toEqual([]);
+  });
+
+  it("asks the next server when the first is dead", async () => {
+    const servers = [await serve(() => undefined), await serve(() => 0)].map(
+      ({ port }) => `127.0.0.1:${port}`,
+    );
+    expect(await new Machine(0, { ...plain(), servers }).find("db", {})).toBe("10.0.0.2");
+  });
+
+  it("follows LOCALDOMAIN, RES_OPTIONS and the order in nsswitch.conf", async () => {
+    const { port, asked } = await serve(() => 0);
+    vi.stubEnv("LOCALDOMAIN", "two.test");
+    vi.stubEnv("RES_OPTIONS", "no-aaaa");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const hostsFile = file("db.hosts", "10.0.0.3 db\n");
+    const find = (order: string) =>
+      new Machine(port, { hostsFile, nsswitchConf: file("order.conf", `hosts: ${order}\n`) }).find("db", {});
+    expect(await find("files dns")).toBe("10.0.0.3");
+    expect(await find("dns files")).toBe("10.0.0.2");
+    expect(new Set(asked)).toEqual(new Set(["A db.two.test"]));
+  });
+
+  it("takes the machine's own name for loopback when nothing knows it", async () => {
+    const { port } = await serve(() => 0);
+    for (const at of [port, await freePort()])
+      expect(await new Machine(at, plain()).find(hostname(), {})).toBe("127.0.0.1");
+  });
+
+  it("is not held up by six dead names, and cancels their queries when the callers leave", async () => {
+    const { port } = await serve(({ name }) => (name.startsWith("dead") ? undefined : 0));
+    const machine = new Machine(port, plain());
+    const cancel = vi.spyOn(promises.Resolver.prototype, "cancel");
+    onTestFinished(() => cancel.mockRestore());
+    const leave = new AbortController();
+    const dead = [1, 2, 3, 4, 5, 6].map((n) =>
+      machine.find(`dead${n}`, { signal: leave.signal } as LookupOptions),
+    );
+    expect(await Promise.race([machine.find("db", {}), ...dead])).toBe("10.0.0.2");
+    cancel.mockClear();
+    leave.abort();
+    await Promise.allSettled(dead);
+    expect(cancel).toHaveBeenCalledTimes(6);
+    expect(machine.asked).toEqual([]);
   });
 });

@@ -1,6 +1,6 @@
-import { connect, createServer, Socket, type SocketConstructorOpts } from "node:net";
+import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";
-import { lookupHost } from "@isthmus/epmd-client/internal";
+import { connectToHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
 import { isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
@@ -19,7 +19,7 @@ export interface DialTarget {
 export function openSocket(target: DialTarget): Promise<Socket> {
   const { host, port, node, timeoutMs, signal } = target;
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, noDelay: true, keepAlive: true, lookup: lookupHost });
+    const socket = connectToHost({ host, port, noDelay: true, keepAlive: true });
     const settle = (error: unknown): void => {
       clearTimeout(timer);
       signal.removeEventListener("abort", onAbort);

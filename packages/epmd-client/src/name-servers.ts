@@ -1,0 +1,115 @@
+// Looks a host up in DNS without a thread. The system's resolver waits for one query after the other, so one dead server or a slow
+// search domain costs it seconds. Here a query that is slow stays open while the next one starts, and the order decides only
+// which answer counts.
+import { promises } from "node:dns";
+
+/** How long a query runs alone before the next server, or the rest of the search list, is asked too. */
+const STAGGER_MS = 500;
+/** How long we wait for the second address family. Some servers and firewalls drop AAAA queries (RFC 4074). */
+const SECOND_FAMILY_MS = 500;
+/** How long we wait for the preferred family when the other one has addresses. */
+const PREFERRED_FAMILY_MS = 3000;
+/** Each server is asked twice, because a packet may be lost. */
+const ROUNDS = 2;
+const QUERY = { timeout: 5000, tries: 1 };
+
+/** The addresses of a name, which are empty if it has none, or undefined if no server answered. */
+export type Answer = readonly string[] | undefined;
+
+/** One lookup in DNS. */
+export interface DnsLookup {
+  /** The absolute names to try, in the order of the search list. */
+  readonly names: readonly string[];
+  /** The address families to ask for, the preferred one first. */
+  readonly families: readonly (4 | 6)[];
+  /** @default the machine's current name servers */
+  readonly servers?: readonly string[] | undefined;
+  /** Cancels all queries. Abort it after the answer too, or open queries keep the process alive. */
+  readonly signal: AbortSignal;
+}
+
+/** Returns the addresses of the first name that has any. */
+export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
+  const { names, families, servers = new promises.Resolver().getServers(), signal } = lookup;
+  const resolvers = servers.map((server) => {
+    const resolver = new promises.Resolver(QUERY);
+    resolver.setServers([server]);
+    return resolver;
+  });
+  signal.addEventListener("abort", () => {
+    for (const resolver of resolvers) resolver.cancel();
+  });
+  const queries = new Map<string, Promise<Answer>[]>();
+  const start = (name: string): Promise<Answer>[] => {
+    if (!queries.has(name))
+      queries.set(
+        name,
+        families.map((family) => query(resolvers, name, family, signal)),
+      );
+    return queries.get(name)!;
+  };
+  void delay(STAGGER_MS).then(() => signal.aborted || names.forEach(start));
+  for (const name of names) {
+    const answer = await bothFamilies(start(name));
+    if (answer === undefined || answer.length > 0) return answer;
+  }
+  // a name may still turn out to have addresses of the second family
+  const late = Promise.all([...queries.values()].flat());
+  return (await Promise.race([late, delay(SECOND_FAMILY_MS)]))?.find((answer) => answer?.length) ?? [];
+}
+
+/** Combines the answers for one name. An answer for one family is enough. */
+async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer> {
+  const answers: Answer[] = [];
+  await new Promise((enough) => {
+    const all = queries.map(async (pending, i) => {
+      const answer = await pending;
+      answers[i] = answer;
+      if (i === 0 && answer !== undefined) void delay(SECOND_FAMILY_MS).then(enough);
+      else if (answer?.length) void delay(PREFERRED_FAMILY_MS).then(enough);
+    });
+    void Promise.all(all).then(enough);
+  });
+  return answers.some((answer) => answer !== undefined) ? answers.flatMap((one) => one ?? []) : undefined;
+}
+
+/** Asks one server after the other, and takes the first answer. */
+function query(
+  resolvers: readonly promises.Resolver[],
+  name: string,
+  family: 4 | 6,
+  signal: AbortSignal,
+): Promise<Answer> {
+  return new Promise((resolve) => {
+    let isAnswered = false;
+    /** Like the system, we move on to the next name when the servers only report failures, such as SERVFAIL. */
+    let failure: Answer;
+    const ask = async (resolver: promises.Resolver): Promise<void> => {
+      try {
+        resolve(await (family === 4 ? resolver.resolve4(name) : resolver.resolve6(name)));
+        isAnswered = true;
+      } catch (error) {
+        const { code = "" } = error as NodeJS.ErrnoException;
+        if (code === "ENOTFOUND" || code === "ENODATA") {
+          resolve([]);
+          isAnswered = true;
+        } else if (!["ETIMEOUT", "ECONNREFUSED", "ECANCELLED"].includes(code)) failure = [];
+      }
+    };
+    const askAll = async (): Promise<Answer> => {
+      const asked: Promise<void>[] = [];
+      for (let i = 0; i < ROUNDS * resolvers.length && !isAnswered && !signal.aborted; i++) {
+        asked.push(ask(resolvers[i % resolvers.length]!));
+        await Promise.race([asked.at(-1), delay(STAGGER_MS)]);
+      }
+      await Promise.all(asked);
+      return failure;
+    };
+    void askAll().then(resolve);
+  });
+}
+
+/** A pause that does not keep the process alive. */
+export function delay(ms: number): Promise<undefined> {
+  return new Promise((resolve) => setTimeout(() => resolve(undefined), ms).unref());
+}
