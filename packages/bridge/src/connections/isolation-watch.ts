@@ -35,6 +35,8 @@ export class IsolationWatch {
   readonly #context: IsolationWatchContext;
   /** By the node that was asked. */
   readonly #found = new Map<Atom, readonly DirectConnection[]>();
+  /** Unconfirmed findings, by the node that was asked. A mirror that has just stopped looks like a direct connection for a moment. */
+  readonly #suspected = new Map<Atom, ReadonlySet<string>>();
   #turn = 0;
   #timer: Timer | undefined;
 
@@ -58,12 +60,16 @@ export class IsolationWatch {
       for (const cluster of clusters) {
         const nodes = cluster.connected.names().filter((node) => cluster.node.connection(node)?.isBeam);
         const asked = nodes[this.#turn % nodes.length];
-        for (const node of nodes) if (node === asked || this.#found.size > 0) void this.#ask(cluster, node);
+        for (const node of nodes)
+          if (node === asked || this.#suspected.size > 0) void this.#ask(cluster, node);
         for (const node of cluster.connected.direct.keys())
           if (!cluster.connected.has(node)) this.#set(cluster, node, []);
       }
-      for (const node of this.#found.keys())
-        if (!clusters.some(({ connected }) => connected.has(node))) this.#found.delete(node);
+      for (const node of this.#suspected.keys()) {
+        if (clusters.some(({ connected }) => connected.has(node))) continue;
+        this.#suspected.delete(node);
+        this.#found.delete(node);
+      }
       this.#turn++;
       this.#next();
     });
@@ -83,17 +89,27 @@ export class IsolationWatch {
     this.#set(cluster, node, found);
   }
 
+  /** Reports the connections that `node` has listed twice in a row. */
+  #report(node: Atom, found: readonly DirectConnection[]): void {
+    const confirmed = found.filter(({ peer }) => this.#suspected.get(node)?.has(peer));
+    if (found.length === 0) this.#suspected.delete(node);
+    else this.#suspected.set(node, new Set(found.map(({ peer }) => peer)));
+    const [first] = confirmed;
+    if (first === undefined) this.#found.delete(node);
+    else {
+      if (!this.#found.has(node)) this.#context.logger.error({ ...first }, "clusters connected directly");
+      this.#found.set(node, confirmed);
+    }
+  }
+
   #set(cluster: Router, node: Atom, found: readonly DirectConnection[]): void {
     const { direct } = cluster.connected;
     const isMirror = (peer: string): boolean =>
       cluster.mirrors.get(atom(peer))?.connection(node) !== undefined;
-    const pastUs = found.filter(({ peer }) => !isMirror(peer));
-    const [first] = pastUs;
-    if (first === undefined) this.#found.delete(node);
-    else {
-      if (!this.#found.has(node)) this.#context.logger.error({ ...first }, "clusters connected directly");
-      this.#found.set(node, pastUs);
-    }
+    this.#report(
+      node,
+      found.filter(({ peer }) => !isMirror(peer)),
+    );
     const before = direct.get(node) ?? new Set();
     const now = new Set(found.map(({ peer }) => atom(peer)));
     if (now.size === 0) direct.delete(node);

@@ -10,13 +10,13 @@ import {
   OWN_NAMES,
   type OwnClusterOptions,
 } from "../plan/options.ts";
-import { anyMatches, type Pattern, pattern } from "../policy/pattern.ts";
+import { anyMatches, type Pattern, pattern } from "../plan/pattern.ts";
 import type { Router } from "../router/router.ts";
 import { BRIDGE_FLAGS, nodeOptions } from "../runtime/membership.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { hold } from "./hold.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";
-import type { MirrorNames } from "./mirror-names.ts";
+import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
 
 /** The state of a mirror. */
 export interface MirrorStatus {
@@ -188,9 +188,9 @@ export class MirrorEntry {
       this.#isFull = true;
       return;
     }
-    // `as` can make a long name too long
-    if (!isNodeName(name)) {
-      logger.error({ ...about, code: "NODE_NAME_INVALID" }, "mirror start failed");
+    const reason = mirrorNameProblem(name);
+    if (reason !== undefined) {
+      logger.error({ ...about, code: "NODE_NAME_INVALID", reason }, "mirror start failed");
       return;
     }
     if (announced === undefined && !this.#isAtItsHost(connection)) {
@@ -205,7 +205,8 @@ export class MirrorEntry {
       return;
     }
     if (!names.take(from.id, name, to.id)) {
-      logger.error({ ...about, code: "MIRROR_NAME_TAKEN" }, "mirror name taken");
+      const reason = `The name ${name} belongs to the mirror of another node. If nodes share the part before the @, as replicas do, set as: "{name}-{host}@${parseNodeName(name).host}".`;
+      logger.error({ ...about, code: "MIRROR_NAME_TAKEN", reason }, "mirror name taken");
       return;
     }
     if (from.isRemote) {
@@ -266,11 +267,10 @@ export class MirrorEntry {
   }
 
   #nameOf(node: string): string {
-    const { name, host } = parseNodeName(node);
     const cluster = this.#context.cluster();
     if (cluster === undefined) return node;
     const { as = `{name}@${parseNodeName(cluster.node).host}` } = this.options;
-    return as.replaceAll("{name}", name).replaceAll("{host}", host);
+    return mirrorName(as, node);
   }
 
   async #startMirrorNode(

@@ -1,4 +1,29 @@
-/** Names that stay with one cluster. */
+import { nodeNameProblem, parseNodeName } from "@isthmus/wire";
+
+/** A BEAM does not take an atom for a node name if it has one of these ASCII characters before the `@`. */
+const NOT_IN_NAME = /[^\w\u0080-\uffff-]/g;
+
+/** Fills in the `as` template of a mirror. Before the `@`, the dots and colons of `{host}` become dashes. */
+export function mirrorName(as: string, node: string): string {
+  const { name, host } = parseNodeName(node);
+  return as.replace(/\{name\}|\{host\}/g, (found, at: number) => {
+    if (found === "{name}") return name;
+    return at < as.indexOf("@") ? host.replace(NOT_IN_NAME, "-") : host;
+  });
+}
+
+/** Explains why BEAM nodes could not reach a mirror with this name. */
+export function mirrorNameProblem(name: string): string | undefined {
+  const problem = nodeNameProblem(name);
+  if (problem !== undefined) return `The mirror's name ${problem}`;
+  const [character] = parseNodeName(name).name.match(NOT_IN_NAME) ?? [];
+  return (
+    character &&
+    `Erlang does not allow "${character}" before the @ of a node name. Use letters, digits, - and _ in as.`
+  );
+}
+
+/** How many mirror names stay reserved for the nodes of one cluster. */
 const MAX_OWNED = 10_000;
 
 /** The names of all mirrors, by cluster. */
