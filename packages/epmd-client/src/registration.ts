@@ -79,18 +79,28 @@ interface Announced {
   readonly creation: number;
 }
 
+/** The registrations of this process that are waiting for epmd's answer. */
+const announcing = new Set<{ readonly name: string; readonly port: number }>();
+
+/** Whether this process is registering that node right now. It lets an embedded epmd tell our nodes from those of other programs. */
+export function isAnnouncing(name: string, port: number): boolean {
+  return [...announcing].some((node) => node.name === name && node.port === port);
+}
+
 /** One attempt to register. The registration lasts as long as the returned socket is open. */
 async function announce(
   request: Buffer,
   options: RegisterOptions,
   signal: AbortSignal | undefined,
 ): Promise<Announced> {
+  const node = { name: options.name, port: options.port };
+  announcing.add(node);
   const { reply, socket } = await exchange(request, alive2Format, {
     ...options.epmd,
     timeoutMs: options.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     ...(signal === undefined ? {} : { signal }),
     ...(options.clock === undefined ? {} : { clock: options.clock }),
-  });
+  }).finally(() => announcing.delete(node));
   if (reply.ok) return { socket, creation: reply.creation };
   // epmd keeps the connection of a refused node open, so we must close it.
   discard(socket);

@@ -1,4 +1,4 @@
-import { createServer, isIP, isIPv6, type Server, type Socket } from "node:net";
+import { type AddressInfo, createServer, isIP, isIPv6, type Server, type Socket } from "node:net";
 import {
   type Clock,
   isIsthmusError,
@@ -13,6 +13,7 @@ import { listNames } from "./client.ts";
 import { epmdEnvironment } from "./environment.ts";
 import { type EpmdErrorCode, epmdError } from "./errors.ts";
 import { checkInteger } from "./names.ts";
+import { isAnnouncing } from "./registration.ts";
 import { NodeRegistry, type RegistryLimits } from "./registry.ts";
 import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machine.ts";
 
@@ -34,6 +35,8 @@ export interface EpmdServerOptions extends RegistryLimits {
   readonly packetTimeoutMs?: number;
   /** Maximum of connections without a registration; beyond it the oldest is closed. Default 256. */
   readonly maxConnections?: number;
+  /** Called when a node of another process has registered. Such a node cannot be found while this server is down. */
+  readonly onForeignNode?: (name: string) => void;
   readonly logger?: Logger;
   readonly clock?: Clock;
   /** Seconds since 1970, used as the first creation of a new name. Default the system time. */
@@ -47,6 +50,11 @@ export interface EpmdServer extends AsyncDisposable {
   readonly addresses: readonly string[];
   /** Registered nodes, the newest first. */
   names(): { readonly name: string; readonly port: number; readonly creation: number }[];
+  /**
+   * Listens on these addresses and on loopback from now on. Registered nodes stay registered.
+   * @throws IsthmusError as {@link startEpmdServer}; the server then keeps its previous addresses
+   */
+  setAddresses(addresses: readonly string[]): Promise<void>;
   /** Closes all connections and thereby removes all registrations. May be called repeatedly. */
   close(): Promise<void>;
 }
@@ -68,8 +76,8 @@ class EmbeddedEpmd implements EpmdServer {
   readonly #connections = new Map<number, Connection>();
   /** Connections without a registration. */
   readonly #unregistered: Strangers<Connection>;
-  #listeners: Server[] = [];
-  #addresses: string[] = [];
+  /** By address. */
+  readonly #listeners = new Map<string, Server>();
   #port = 0;
   #nextId = 1;
   #closing: Promise<void> | undefined;
@@ -96,7 +104,7 @@ class EmbeddedEpmd implements EpmdServer {
   }
 
   get addresses(): readonly string[] {
-    return this.#addresses;
+    return [...this.#listeners.keys()];
   }
 
   names(): { name: string; port: number; creation: number }[] {
@@ -105,29 +113,50 @@ class EmbeddedEpmd implements EpmdServer {
       .map(({ name, port, creation }) => ({ name: name.toString("utf8"), port, creation }));
   }
 
-  /** Listens on all addresses with the same port, or on none. Skips a loopback address that the host does not have. */
-  async listen(addresses: readonly string[], port: number, required: readonly string[]): Promise<void> {
+  /** Listens on all addresses with the same port, or on none. */
+  async listen(wanted: readonly string[], port: number): Promise<void> {
     this.#port = port;
     try {
-      for (const address of addresses) {
-        const listener = await listenOn(address, this.#port, this.#logger, (socket) => this.#accept(socket));
-        if (listener === undefined) {
-          if (required.includes(address))
-            throw listenFailed(address, this.#port, "the host has no such address");
-          continue;
-        }
-        this.#listeners.push(listener);
-        this.#addresses.push(address);
-        const bound = listener.address();
-        if (bound !== null && typeof bound === "object") this.#port = bound.port;
-      }
-      if (this.#listeners.length === 0)
-        throw listenFailed(addresses.join(", "), port, "the host has no such address");
+      await this.#bind(wanted);
     } catch (error) {
       await this.#stop();
       throw error;
     }
-    this.#logger.info({ port: this.#port, addresses: this.#addresses }, "epmd server started");
+    this.#logger.info({ port: this.#port, addresses: this.addresses }, "epmd server started");
+  }
+
+  async setAddresses(addresses: readonly string[]): Promise<void> {
+    if (this.#closing !== undefined) return;
+    const before = this.addresses;
+    try {
+      await this.#bind(addresses);
+    } catch (error) {
+      await this.#bind(before);
+      throw error;
+    }
+  }
+
+  async #bind(wanted: readonly string[]): Promise<void> {
+    const addresses = withLoopback(wanted);
+    // first, because a wildcard address cannot be bound while a specific one is, and the other way round
+    for (const [address, listener] of this.#listeners) {
+      if (addresses.includes(address)) continue;
+      listener.close();
+      this.#listeners.delete(address);
+    }
+    for (const address of addresses.filter((one) => !this.#listeners.has(one))) {
+      const listener = await listenOn(address, this.#port, this.#logger, (socket) => this.#accept(socket));
+      if (this.#closing !== undefined) return void listener?.close();
+      if (listener !== undefined) {
+        this.#listeners.set(address, listener);
+        this.#port = (listener.address() as AddressInfo).port;
+      } else if (wanted.includes(address) && !(address === "::" && wanted.includes("0.0.0.0"))) {
+        // a host may lack IPv6, so loopback and "all addresses" are satisfied by one family
+        throw listenFailed(address, this.#port, "the host has no such address");
+      }
+    }
+    if (this.#listeners.size === 0)
+      throw listenFailed(addresses.join(", "), this.#port, "the host has no such address");
   }
 
   close(): Promise<void> {
@@ -145,9 +174,8 @@ class EmbeddedEpmd implements EpmdServer {
   }
 
   async #stop(): Promise<void> {
-    const listeners = this.#listeners;
-    this.#listeners = [];
-    this.#addresses = [];
+    const listeners = [...this.#listeners.values()];
+    this.#listeners.clear();
     const stopped = listeners.map((listener) => new Promise((resolve) => listener.close(resolve)));
     for (const { socket } of this.#connections.values()) socket.destroy();
     await Promise.all(stopped);
@@ -197,6 +225,7 @@ class EmbeddedEpmd implements EpmdServer {
         this.#unregistered.delete(connection);
         connection.timer?.cancel();
         socket.write(action.reply!);
+        this.#noteRegistration(connection);
         return;
       case "refused":
         // No time limit, but it may be closed to make room for others.
@@ -208,6 +237,12 @@ class EmbeddedEpmd implements EpmdServer {
         socket.destroySoon();
         return;
     }
+  }
+
+  #noteRegistration({ id }: Connection): void {
+    const { onForeignNode } = this.#options;
+    const node = onForeignNode && this.#registry.active().find(({ owner }) => owner === id);
+    if (node !== undefined && !isAnnouncing(String(node.name), node.port)) onForeignNode!(String(node.name));
   }
 
   #logRefusal(connection: Connection, code: EpmdErrorCode, reason: string): void {
@@ -256,6 +291,22 @@ function listenFailed(address: string, port: number, reason: string, cause?: unk
 }
 
 const LOOPBACK = ["127.0.0.1", "::1"];
+
+/** Adds loopback to `wanted`, and leaves out what a wildcard address covers. @throws IsthmusError `EPMD_OPTIONS_INVALID` */
+function withLoopback(wanted: readonly string[]): string[] {
+  const invalid = wanted.find((address) => isIP(address) === 0);
+  if (invalid !== undefined) {
+    throw epmdError(
+      "EPMD_OPTIONS_INVALID",
+      `${JSON.stringify(invalid)} is not an IP address. Give the addresses to listen on as IP addresses.`,
+    );
+  }
+  return [...new Set([...LOOPBACK, ...wanted])].filter((address) => {
+    const wildcard = isIPv6(address) ? "::" : "0.0.0.0";
+    return address === wildcard || !wanted.includes(wildcard);
+  });
+}
+
 /** Attempts to find a port that is free on all addresses, when `port` is 0. */
 const FREE_PORT_ATTEMPTS = 20;
 const ENSURE_ATTEMPTS = 3;
@@ -275,21 +326,10 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
   const environment = epmdEnvironment();
   const port = checkInteger("port", options.port ?? environment.port, 0, 65535);
   const wanted = options.addresses ?? environment.addresses;
-  for (const address of wanted) {
-    if (isIP(address) === 0) {
-      throw epmdError(
-        "EPMD_OPTIONS_INVALID",
-        `${JSON.stringify(address)} is not an IP address. Give the addresses to listen on as IP addresses.`,
-      );
-    }
-  }
-  const addresses = [
-    ...new Set([...LOOPBACK.filter((own) => !wanted.includes(isIPv6(own) ? "::" : "0.0.0.0")), ...wanted]),
-  ];
   const server = new EmbeddedEpmd(options);
   for (let attempt = 1; ; attempt++) {
     try {
-      await server.listen(addresses, port, wanted);
+      await server.listen(wanted, port);
       return server;
     } catch (error) {
       const again = port === 0 && attempt < FREE_PORT_ATTEMPTS;

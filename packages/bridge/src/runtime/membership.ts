@@ -1,17 +1,9 @@
-import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import type { FragmentRoom } from "@isthmus/core/channel";
 import { FLAG, HIDDEN_FULL } from "@isthmus/dist-handshake";
-import {
-  type EpmdServer,
-  ensureEpmdServer,
-  epmdResolver,
-  startEpmdServer,
-  staticResolver,
-} from "@isthmus/epmd-client";
+import { epmdResolver, staticResolver } from "@isthmus/epmd-client";
 import { type Atom, atom, tuple } from "@isthmus/etf";
-import { internWeakly } from "@isthmus/etf/raw";
 import {
   type Cluster,
   type ClusterHooks,
@@ -23,6 +15,8 @@ import {
 } from "@isthmus/strategies";
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { ClusterMembers } from "../connections/cluster-members.ts";
+import { type EpmdUse, useEmbeddedEpmd } from "../connections/embedded-epmd.ts";
+import { endpointToDial } from "../connections/known-hosts.ts";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
 
@@ -85,12 +79,8 @@ export function nodeOptions(
       stallMs: STALL_MS,
     },
     ...(cluster.epmd === undefined ? {} : { epmd: cluster.epmd }),
-    // any peer can mention nodes, and the bridge looks up no names for strangers: they are dialled at their last address
     resolver: async (node, within) => {
-      const { host: named = node.host, port } = router.endpointOf(node.full) ?? {};
-      const isKnown = isIP(named) > 0 || router.dials(node.full);
-      const host = isKnown ? named : router.connected.seen.get(internWeakly(node.full))?.address;
-      if (host === undefined) throw new Error(`Neither hosts nor discovery have ${node.full}: add it there.`);
+      const { host, port } = endpointToDial(node, router);
       const lookUp = port === undefined ? resolver : staticResolver({ [node.full]: { port } });
       return lookUp({ ...node, host }, within);
     },
@@ -130,7 +120,7 @@ export interface MembershipOptions {
  */
 export async function startMembership(options: MembershipOptions): Promise<Membership> {
   const { cluster, router, maxMessageBytes, givesWay, logger, clock } = options;
-  const server = await startEpmd(cluster, logger);
+  const server = await useEmbeddedEpmd(cluster, logger);
   try {
     const own = nodeOptions(cluster, router, maxMessageBytes);
     const allow = (peer: string): boolean | undefined =>
@@ -176,7 +166,7 @@ export interface Member {
 export class Membership implements Member {
   readonly node: HiddenNode;
   readonly #options: MembershipOptions;
-  readonly #epmd: EpmdServer | undefined;
+  readonly #epmd: EpmdUse | undefined;
   readonly #topologies = new Map<string, TopologySpecification>();
   readonly #members: ClusterMembers;
   /** Nodes that stop are no failures, and the bridge closes no connection of theirs. */
@@ -184,10 +174,10 @@ export class Membership implements Member {
   #discovery: Cluster | undefined;
 
   /** Use {@link startMembership}. */
-  constructor(options: MembershipOptions, node: HiddenNode, epmdServer: EpmdServer | undefined) {
+  constructor(options: MembershipOptions, node: HiddenNode, epmdUse: EpmdUse | undefined) {
     this.#options = options;
     this.node = node;
-    this.#epmd = epmdServer;
+    this.#epmd = epmdUse;
     const { router: cluster, isElsewhere, onWhole: onChange, logger, clock } = options;
     cluster.dials = (peer) => this.#discovery?.dials(peer) === true;
     cluster.endpointOf = (peer) => this.#discovery?.endpointOf(peer);
@@ -278,12 +268,4 @@ export class Membership implements Member {
     await Promise.all([this.#discovery?.stop(), this.node.close()]);
     await this.#epmd?.close();
   }
-}
-
-async function startEpmd(cluster: OwnClusterOptions, logger: Logger): Promise<EpmdServer | undefined> {
-  const mode = cluster.embeddedEpmd ?? "never";
-  if (mode === "never" || cluster.epmd === false) return undefined;
-  const port = cluster.epmd?.port;
-  const options = { ...(port === undefined ? {} : { port }), logger };
-  return mode === "always" ? startEpmdServer(options) : ensureEpmdServer(options);
 }

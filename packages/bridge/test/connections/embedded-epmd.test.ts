@@ -1,0 +1,86 @@
+import { once } from "node:events";
+import { connect, createServer } from "node:net";
+import { encodeAlive2Request, listNames, register } from "@isthmus/epmd-client";
+import { silentLogger } from "@isthmus/wire";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { freePort } from "../../../epmd-client/test/support/tcp.ts";
+import { useEmbeddedEpmd } from "../../src/connections/embedded-epmd.ts";
+
+let port: number;
+const warn = vi.fn();
+beforeEach(async () => {
+  port = await freePort();
+  vi.stubEnv("ERL_EPMD_ADDRESS", "");
+});
+afterEach(() => {
+  warn.mockClear();
+  vi.unstubAllEnvs();
+});
+
+async function join(host?: string) {
+  const cluster = { node: "b@h", cookie: "c", epmd: { port }, listen: host ? { host } : {} };
+  const use = await useEmbeddedEpmd({ ...cluster, embeddedEpmd: "auto" }, { ...silentLogger, warn });
+  onTestFinished(() => use?.close());
+  return use!;
+}
+
+/** The last numbers of the addresses from 127.0.0.1 to 127.0.0.3 on which epmd answers. */
+async function reachable() {
+  const asked = [1, 2, 3].map((n) =>
+    listNames({ host: `127.0.0.${n}`, port }).then(
+      () => [n],
+      () => [],
+    ),
+  );
+  return (await Promise.all(asked)).flat();
+}
+
+it.runIf(process.platform === "linux")(
+  "listens where its clusters listen, until the last one leaves",
+  async () => {
+    const narrow = await join("127.0.0.2");
+    await using registration = await register({ name: "b", port: 1, epmd: { port }, keep: false });
+    expect(await reachable()).toEqual([1, 2]);
+    const wide = await join();
+    expect(await reachable()).toEqual([1, 2, 3]);
+    await wide.close();
+    expect(await reachable()).toEqual([1, 2]);
+    const last = await join("localhost");
+    await narrow.close();
+    expect(await reachable()).toEqual([1]);
+    expect(registration.registered).toBe(true);
+    await last.close();
+    expect(await reachable()).toEqual([]);
+    expect(warn).not.toHaveBeenCalled();
+  },
+);
+
+it.runIf(process.platform === "linux")("ERL_EPMD_ADDRESS takes precedence", async () => {
+  vi.stubEnv("ERL_EPMD_ADDRESS", "127.0.0.3");
+  await join();
+  expect(await reachable()).toEqual([1, 3]);
+});
+
+it.runIf(process.platform === "linux")(
+  "stays on loopback, with a warning, when its address is taken",
+  async () => {
+    const other = createServer().listen(port, "127.0.0.2");
+    onTestFinished(() => void other.close());
+    await once(other, "listening");
+    await join();
+    expect((await listNames({ port })).nodes).toEqual([]);
+    expect(warn.mock.calls).toMatchObject([[{ code: "EPMD_PORT_IN_USE" }, "epmd address not available"]]);
+  },
+);
+
+it("warns once when nodes of other programs register", async () => {
+  await join("127.0.0.1");
+  for (const name of ["shop", "billing"]) {
+    const socket = connect(port, "127.0.0.1");
+    onTestFinished(() => void socket.destroy());
+    socket.write(encodeAlive2Request({ name, port: 1 }));
+    await once(socket, "data");
+  }
+  const reason = expect.stringMatching(/loopback only.*ERL_EPMD_ADDRESS.*epmd\.embedded: never/);
+  expect(warn.mock.calls).toEqual([[{ node: "shop", port, reason }, "node depends on embedded epmd"]]);
+});
