@@ -1,13 +1,15 @@
+import { readFileSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { decodeText } from "@isthmus/wire/internal";
 import { strategiesError } from "./errors.ts";
 
-/** Longest file. */
+/** The size limit for every file that a strategy reads. */
 export const MAX_FILE_BYTES = 1024 * 1024;
+const TOO_LARGE = "it is larger than the limit of 1 MiB";
 
 /**
- * Reads a file of UTF-8; undefined when it does not exist.
- * @throws IsthmusError `DISCOVERY_FAILED` when it is unreadable, longer than a mebibyte, or not UTF-8
+ * Reads a UTF-8 file. Returns undefined if it does not exist.
+ * @throws IsthmusError `DISCOVERY_FAILED` if it is unreadable, larger than 1 MiB, or not UTF-8
  */
 export async function readTextFile(path: string): Promise<string | undefined> {
   try {
@@ -17,10 +19,8 @@ export async function readTextFile(path: string): Promise<string | undefined> {
     for (let read = -1; read !== 0 && length < buffer.length; length += read) {
       read = (await file.read(buffer, length, buffer.length - length)).bytesRead;
     }
-    if (length === buffer.length) throw new RangeError(`it is longer than ${MAX_FILE_BYTES} bytes`);
-    const text = decodeText(buffer.subarray(0, length));
-    if (typeof text !== "string") throw new TypeError(`it ${text.problem}, line ${text.line}`);
-    return text;
+    if (length === buffer.length) throw new RangeError(TOO_LARGE);
+    return decoded(buffer.subarray(0, length));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ENOTDIR") return undefined;
@@ -33,6 +33,21 @@ export async function readTextFile(path: string): Promise<string | undefined> {
       },
     );
   }
+}
+
+/** Reads a file while options are being checked, which cannot wait. @throws Error whose message gives the reason */
+export function readTextFileSync(path: string): string {
+  const stats = statSync(path);
+  // A device such as /dev/zero has size 0 but no end.
+  if (stats.isCharacterDevice()) throw new TypeError("it is a device, not a file");
+  if (stats.size > MAX_FILE_BYTES) throw new RangeError(TOO_LARGE);
+  return decoded(readFileSync(path));
+}
+
+function decoded(bytes: Buffer): string {
+  const text = decodeText(bytes);
+  if (typeof text !== "string") throw new TypeError(`it ${text.problem}, line ${text.line}`);
+  return text;
 }
 
 /** Reads a file. @throws IsthmusError `DISCOVERY_FAILED`, also when it does not exist */

@@ -1,6 +1,7 @@
 import { type BackoffOptions, type Clock, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
+import { backoffDelays } from "@isthmus/wire/internal";
 import { type Connecting, Connections } from "./cluster/connections.ts";
-import { backoffDelays, DialLimit, fixedDelays } from "./cluster/dialer.ts";
+import { DialLimit, fixedDelays } from "./cluster/dialer.ts";
 import { type Connector, hooksOf } from "./cluster/node-hooks.ts";
 import { RunningTopology } from "./cluster/running-topology.ts";
 import type { Removal, RemovalRules, ShrinkGuardOptions } from "./cluster/wanted-nodes.ts";

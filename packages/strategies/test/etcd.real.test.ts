@@ -72,6 +72,16 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
     await expect.poll(b.nodes).toEqual(["a@h"]);
   });
 
+  it("a user works while authentication is still off, also from the variables of etcdctl", async () => {
+    await ctl("put /early/a a@h");
+    const reader = { prefix: "/early", announce: false };
+    await expect.poll(node("b@h", { ...reader, username: "shop", password: "x" }).nodes).toEqual(["a@h"]);
+    vi.stubEnv("ETCDCTL_ENDPOINTS", url.replace("http://", ""));
+    const run = node("b@h", { ...reader, endpoints: undefined });
+    vi.unstubAllEnvs();
+    await expect.poll(run.nodes).toEqual(["a@h"]);
+  });
+
   it("a user logs in, also again when the token is void", async () => {
     const rights = ["role add shop", "role grant-permission shop --prefix readwrite /shop/"];
     const users = ["user add root:root", "user add shop:hunter2", "user grant-role shop shop"];
@@ -82,6 +92,13 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
     await ctl("auth enable");
     await ctl("--user=root:root put /shop/b b@h");
     await expect.poll(a.nodes).toEqual(["a@h", "b@h"]);
+    vi.stubEnv("ETCDCTL_ENDPOINTS", url);
+    vi.stubEnv("ETCDCTL_USER", "shop:hunter2");
+    const fromEnvironment = node("d@h", { endpoints: undefined, announce: false });
+    const elsewhere = node("d@h", { announce: false });
+    vi.unstubAllEnvs();
+    await expect.poll(fromEnvironment.nodes).toEqual(["a@h", "b@h"]);
+    await expect.poll(() => elsewhere.failure()?.message).toMatch(/user name is empty/);
     const wrong = node("c@h", { username: "shop", password: "hunter3" });
     await expect.poll(() => wrong.failure()?.message).toMatch(/authentication failed/);
   });

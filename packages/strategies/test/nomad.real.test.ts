@@ -99,6 +99,7 @@ describe.skipIf(installed === "none")("with a real Nomad", () => {
   it.each([
     [{ token: "" }, /403: Permission denied/],
     [{ namespace: "other" }, /403: Permission denied/],
+    [{ region: "mars" }, /No path to region/],
     [{ filter: "live in" }, /400: .*filter/],
   ])("says why it refuses %j", async (options, message) => {
     const run = find(options);

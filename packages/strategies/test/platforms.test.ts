@@ -95,8 +95,12 @@ describe("ecs", () => {
   });
 
   it.each([
-    [{ __type: "ThrottlingException", message: "Rate exceeded" }, /400: ThrottlingException Rate exceeded\./],
+    [
+      { __type: "ThrottlingException", message: "Rate exceeded" },
+      /400: ThrottlingException Rate exceeded\..*raise polling_interval/,
+    ],
     [{ __type: "Expired", Message: "s3ssion is old\nmore" }, /400: Expired \*\*\* is old\. Check/],
+    [{ __type: "AccessDeniedException" }, /Check the credentials and their permissions/],
   ])("says why AWS refuses, without the token: %j", async (body, message) => {
     const { url } = await jsonService(() => new Reply(body, 400));
     const run = runStrategy(ecs({ cluster: "live", service: ["shop"], region: "eu-west-1", endpoint: url }));
@@ -160,7 +164,11 @@ describe("gce", () => {
       .toEqual([{ ok: true, nodes: ["me@shop-1.europe-west1-b.c.acme.internal", "me@a.example"] }]);
     expect(run.requests.at(-1)).toMatchObject({
       url: expect.stringMatching(/^\/compute\/v1\/projects\/acme\/aggregated\/instances\?/),
-      query: { filter: '(labels.app = "shop") (labels.tier = "1")', returnPartialSuccess: "true" },
+      query: {
+        filter: '(labels.app = "shop") (labels.tier = "1")',
+        returnPartialSuccess: "true",
+        fields: expect.stringContaining("items/*/instances(name,zone,hostname,status,networkInterfaces("),
+      },
     });
   });
 
@@ -177,6 +185,7 @@ describe("gce", () => {
       new Reply({ error: { code: 403, message: "Request had insufficient authentication scopes." } }, 403),
       /scopes/,
     ],
+    [new Reply({ error: { errors: [{ reason: "rateLimitExceeded" }] } }, 403), /raise polling_interval/],
     [{ hello: "world" }, /not that of Compute Engine/],
     [{ kind, nextPageToken: "0" }, /more than 100 pages/],
   ])("fails for %j", async (page, message) => {
@@ -290,6 +299,30 @@ describe("custom", () => {
     await expect.poll(run.nodes).toEqual(["shop@fd00::1"]);
   });
 
+  it("leaves out the placeholders that tools print for a missing address", async () => {
+    const discover = () => ["<none>", "10.0.0.1", "null", "None", "web@<none>"];
+    await expect
+      .poll(runStrategy(custom({ discover, nodeBasename: "shop" })).nodes)
+      .toEqual(["shop@10.0.0.1"]);
+  });
+
+  it.each(["{}", "<html>", "10.0.0.1,10.0.0.2", "10.0.0.1:4369", "[fd00::1]", "-", "a@{}"])(
+    "does not take %s for a host",
+    async (host) => {
+      const run = runStrategy(custom({ discover: () => [host], nodeBasename: "shop" }));
+      await expect.poll(() => run.failure()?.message).toMatch(/not a valid (host|node name)/);
+    },
+  );
+
+  it("limits the number of names on all pages together", async () => {
+    const { url } = await jsonService(({ query: { page = "a" } }) => {
+      const names = Array.from({ length: 6000 }, (_, i) => `${page}${i}@h`);
+      return new Reply(names, 200, page === "a" ? { link: '<?page=b>; rel="next"' } : {});
+    });
+    const run = runStrategy(custom({ url }));
+    await expect.poll(() => run.failure()?.message).toMatch(/has 12000 names.*at most 10000/);
+  });
+
   it.each([
     [[{ name: "a@h", at: { ip: "10.0.0.1", port: "http" } }], /invalid address or port/],
     [[{ name: "a@h" }], /no item with name and at.ip and at.port/],
@@ -304,7 +337,7 @@ describe("custom", () => {
 it.each<[string, object, RegExp]>([
   ["gce", {}, /Set labels or filter/],
   ["ecs", { service: [] }, /is empty/],
-  ["nomad", { service: "a", base_url: "nomad:4646" }, /no URL of Nomad/],
+  ["nomad", { service: "a", base_url: "nomad:4646" }, /not a valid URL/],
   ["etcd", { prefix: "/a", username: "u" }, /Set both/],
   ["custom", { file: "a", name_path: "name" }, /Set path/],
 ])("%s refuses %j", async (name, options, message) => {

@@ -1,3 +1,9 @@
+// A client for the AWS APIs that speak JSON (ECS and Cloud Map), built on the SDK for EC2.
+//
+// Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Everything that depends on the environment is
+// the same in every AWS client, so we ask that one: the region, the credentials, the signature, a configured endpoint, FIPS,
+// dual-stack, and the domain of the region's partition. Only the service's own name comes from here.
+
 import { loadOptional } from "@isthmus/wire";
 import * as v from "valibot";
 import { strategiesError } from "../errors.ts";
@@ -5,51 +11,86 @@ import { httpJson } from "../http/http-client.ts";
 import { asObject, type JsonObject } from "../json.ts";
 import { about, httpUrl, text } from "../schemas.ts";
 
-/** The options of every API of AWS. */
+/** The options that all AWS strategies share. */
 export const AWS_OPTIONS = {
-  region: about("Default: `AWS_REGION`, or `AWS_DEFAULT_REGION`.", v.optional(text)),
+  region: about(
+    "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region of the AWS profile.",
+    v.optional(text),
+  ),
   endpoint: about(
-    "Another URL of the API, such as a VPC endpoint. Default: `AWS_ENDPOINT_URL`, or that of the region.",
+    "The URL of the API, such as a VPC endpoint. Default: the URL that the AWS SDK would use, which follows `AWS_ENDPOINT_URL`, `AWS_USE_FIPS_ENDPOINT` and its other settings.",
     v.optional(httpUrl()),
   ),
 };
 
-/** An API of AWS that speaks JSON. */
+/** The names under which AWS knows a service. */
 export interface AwsService {
+  /** The strategy that uses it, for error messages. */
   readonly strategy: string;
-  /** Its name in signatures. */
+  /** The service ID of the SDK, which names the variable `AWS_ENDPOINT_URL_<ID>`. */
+  readonly id: string;
+  /** The service name in signatures. */
   readonly name: string;
-  /** The first part of its host name. */
+  /** The first label of its host name. */
   readonly host: string;
-  /** What precedes an action in `X-Amz-Target`. */
+  /** The prefix of an action in `X-Amz-Target`. */
   readonly target: string;
 }
 
-/** Calls an action. @throws IsthmusError `DISCOVERY_FAILED` without credentials, and as `httpJson` */
+/** Calls an action. @throws IsthmusError `DISCOVERY_FAILED` without credentials, and the errors of `httpJson` */
 export type AwsCall = (action: string, input: object, signal: AbortSignal) => Promise<JsonObject>;
 
+/** The part of the SDK's signer that we use. */
+interface Signer {
+  sign(request: object, options: { signingService: string }): Promise<{ headers: Record<string, string> }>;
+}
+
+interface AwsOptions {
+  readonly region: string | undefined;
+  readonly endpoint: string | undefined;
+}
+
 /**
- * Opens an API. The SDK for EC2 finds the credentials and signs, so that one package serves all strategies for AWS.
- * @throws IsthmusError `PEER_DEPENDENCY_MISSING`; `DISCOVERY_FAILED` without a region
+ * Finds out where the service is, without sending it a request.
+ * @throws IsthmusError `PEER_DEPENDENCY_MISSING`; `DISCOVERY_FAILED` without a region or with invalid AWS settings
  */
-export async function awsApi(
+export async function locateAws(
   service: AwsService,
-  options: { readonly region: string | undefined; readonly endpoint: string | undefined },
-): Promise<AwsCall> {
-  const { AWS_REGION, AWS_DEFAULT_REGION, AWS_ENDPOINT_URL } = process.env;
-  const region = options.region || AWS_REGION || AWS_DEFAULT_REGION;
-  if (!region || !/^[a-z0-9-]+$/.test(region)) {
-    const message = `${service.strategy} has no valid region. Set region, or AWS_REGION.`;
-    throw strategiesError("DISCOVERY_FAILED", message);
-  }
-  const domain = region.startsWith("cn-") ? "amazonaws.com.cn" : "amazonaws.com";
-  const url = new URL(options.endpoint || AWS_ENDPOINT_URL || `https://${service.host}.${region}.${domain}`);
+  options: AwsOptions,
+): Promise<{ url: URL; signer: Signer }> {
   const who = `The strategy ${service.strategy}`;
   const sdk = await loadOptional(who, "@aws-sdk/client-ec2", () => import("@aws-sdk/client-ec2"));
-  const signer = await new sdk.EC2Client({ region }).config.signer();
+  // The CLI reads AWS_DEFAULT_REGION, but the JavaScript SDK does not.
+  const given = options.region || process.env["AWS_REGION"] || process.env["AWS_DEFAULT_REGION"];
+  const { config } = new sdk.EC2Client({ serviceId: service.id, ...(given && { region: given }) });
+  const region = await config.region().catch((cause: unknown) => {
+    const message = `${who} has no valid AWS region. Set region, or AWS_REGION.`;
+    throw strategiesError("DISCOVERY_FAILED", message, { cause });
+  });
+  try {
+    const configured = options.endpoint || (await config.serviceConfiguredEndpoint?.());
+    if (configured) return { url: new URL(configured), signer: await config.signer() };
+    const UseFIPS = await config.useFipsEndpoint();
+    const UseDualStack = await config.useDualstackEndpoint();
+    const { hostname } = config.endpointProvider({ Region: region, UseFIPS, UseDualStack }).url;
+    const host = hostname.replace(/^[^.]+/, UseFIPS ? `${service.host}-fips` : service.host);
+    return { url: new URL(`https://${host}`), signer: await config.signer() };
+  } catch (cause) {
+    const reason = (cause as Error).message.replace(/\.$/, "");
+    const message = `${who} cannot work out the URL of the AWS API: ${reason}. Check the AWS_* variables and the AWS profile, or set endpoint.`;
+    throw strategiesError("DISCOVERY_FAILED", message, { cause });
+  }
+}
+
+/** Returns a function that sends signed requests to the service. @throws IsthmusError as {@link locateAws} */
+export async function awsApi(service: AwsService, options: AwsOptions): Promise<AwsCall> {
+  const { url, signer } = await locateAws(service, options);
   return async (action, input, signal) => {
     const request = {
-      ...{ method: "POST", protocol: url.protocol, hostname: url.hostname, path: url.pathname },
+      method: "POST",
+      protocol: url.protocol,
+      hostname: url.hostname,
+      path: url.pathname,
       headers: {
         host: url.host,
         "content-type": "application/x-amz-json-1.1",
@@ -58,7 +99,7 @@ export async function awsApi(
       body: JSON.stringify(input),
     };
     const { headers } = await signer.sign(request, { signingService: service.name }).catch((cause: Error) => {
-      const message = `${who} has no credentials of AWS: ${cause.message}. Give the task or instance a role.`;
+      const message = `The strategy ${service.strategy} found no AWS credentials: ${cause.message}. Give the task or instance an IAM role.`;
       throw strategiesError("DISCOVERY_FAILED", message, { cause });
     });
     return asObject(

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { AWS_OPTIONS, type AwsCall, awsApi } from "../aws/json-api.ts";
+import { CLOUD_MAP } from "../aws/services.ts";
 import { defineStrategy } from "../define-strategy.ts";
 import { notFrom } from "../http/pages.ts";
 import { instancesStrategy, usePort } from "../instances.ts";
@@ -26,12 +27,6 @@ const OPTIONS = {
 /** Options of {@link cloudMap}. */
 export type CloudMapOptions = OptionsInput<typeof OPTIONS>;
 
-const CLOUD_MAP = {
-  strategy: "cloud-map",
-  name: "servicediscovery",
-  host: "data-servicediscovery",
-  target: "Route53AutoNaming_v20170314",
-};
 /** The longest answer. There is no next page: of more instances each answer has a random part. */
 const MAX_RESULTS = 1000;
 

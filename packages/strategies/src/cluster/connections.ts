@@ -1,10 +1,11 @@
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
+import type { RetryDelays } from "@isthmus/wire/internal";
 import { toIsthmusError } from "../errors.ts";
 import type { NodeEvent } from "../events.ts";
 import type { ClusterHooks, Endpoint } from "../strategy.ts";
 import { connectReason, publish } from "../telemetry.ts";
 import type { TopologyNode } from "../topology.ts";
-import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt, type RetryDelays } from "./dialer.ts";
+import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt } from "./dialer.ts";
 
 /** A topology that uses connections. */
 export interface ConnectionOwner {

@@ -1,4 +1,5 @@
-import { type BackoffOptions, backoffDelay, type Clock, type IsthmusError, type Timer } from "@isthmus/wire";
+import type { Clock, IsthmusError, Timer } from "@isthmus/wire";
+import type { RetryDelays } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 
 /** An attempt that failed. */
@@ -218,34 +219,6 @@ export class Dialer {
     });
     this.#state = { is: "waiting", timer, until: clock.now() + ms };
   }
-}
-
-/** When a node is dialed again. All in milliseconds. */
-export interface RetryDelays {
-  /**
-   * @param failures failed attempts since the last connection, from 1
-   * @param refused whether the node runs, and has refused us
-   */
-  afterFailure(failures: number, refused?: boolean): number;
-  /** @param quickLosses lost connections in a row that were short, from 0 */
-  afterLoss(quickLosses: number): number;
-  /** A shorter connection counts as a quick loss. */
-  readonly lastingMs: number;
-}
-
-/** Upper bound of the delay for a node that refuses us: it logs each attempt. */
-const REFUSED_MS = 15_000;
-
-/** Delays that double and are random by half. After the loss of a lasting connection there is none. */
-export function backoffDelays(options: BackoffOptions, random: () => number): RetryDelays {
-  return {
-    afterFailure(failures, refused = false) {
-      const maxMs = refused ? Math.max(options.maxMs, REFUSED_MS) : options.maxMs;
-      return backoffDelay(failures - 1, { ...options, maxMs }, random());
-    },
-    afterLoss: (quickLosses) => (quickLosses <= 1 ? 0 : backoffDelay(quickLosses - 2, options, random())),
-    lastingMs: options.maxMs,
-  };
 }
 
 /** A constant delay, as libcluster, which retries in its next poll. */

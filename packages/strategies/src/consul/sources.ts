@@ -1,10 +1,10 @@
-import { readFileSync } from "node:fs";
 import * as v from "valibot";
 import { optionInvalid } from "../errors.ts";
 import { isObject } from "../json.ts";
 import { nodeName, ownBasename } from "../node-names.ts";
 import { type OptionsOf, readOptions } from "../options.ts";
-import { about, flag, list, oneOf, parsed, text } from "../schemas.ts";
+import { about, filePath, flag, list, oneOf, parsed, text } from "../schemas.ts";
+import { readTextFileSync } from "../text-file.ts";
 import type { ConsulAccess } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
 import type { MultisiteLookup } from "./multisite.ts";
@@ -47,7 +47,10 @@ export const SOURCE_OPTIONS = {
     "`host`: names have the name of the Consul node; for `health` and `catalog`. Default: `ip`.",
     v.optional(oneOf(["ip", "host"])),
   ),
-  caFile: about("Certificates to trust, PEM. Default: `CONSUL_CACERT`.", v.optional(text)),
+  caFile: about(
+    "A PEM file with the CA certificates to trust. Default: `CONSUL_CACERT`.",
+    v.optional(filePath),
+  ),
   disableVerifySsl: about("`true`: accepts any certificate.", v.optional(flag), {
     aliases: ["disable_verify_ssl?"],
   }),
@@ -116,9 +119,9 @@ function consulUrl(text: string): string {
 
 function readCa(path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return readTextFileSync(path);
   } catch (cause) {
-    const message = `ca_file (or CONSUL_CACERT) cannot be read: ${path}. Correct the path.`;
+    const message = `ca_file (or CONSUL_CACERT) cannot be read: ${path} (${(cause as Error).message}). Correct the file or its path.`;
     throw optionInvalid("consul", "ca_file", message, cause);
   }
 }

@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid } from "../errors.ts";
+import { optionInvalid, strategiesError } from "../errors.ts";
 import { httpRequest, requireSuccess } from "../http/http-client.ts";
 import { eachPage, nextPage } from "../http/pages.ts";
 import { BASENAME, basenames } from "../node-names.ts";
@@ -9,10 +9,11 @@ import { type PollAnswer, pollingStrategy } from "../polling-strategy.ts";
 import {
   about,
   anyMap,
+  commandLine,
+  filePath,
   flag,
   fn,
   httpUrl,
-  list,
   milliseconds,
   pollingInterval,
   text,
@@ -30,6 +31,9 @@ export type { CustomModuleContext } from "./module.ts";
 /** Returns the names of the nodes, or hosts with `nodeBasename`. An error is a failed discovery. */
 export type CustomDiscover = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
+/** The limit for all pages of one answer together. */
+const MAX_TOTAL_BYTES = 64 * 1024 * 1024;
+
 const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
@@ -39,15 +43,15 @@ const OPTIONS = {
     { secret: true },
   ),
   headers: about("Header fields of the requests to `url`.", v.optional(textMap, {}), { secret: true }),
-  caFile: about("Certificates to trust at `url` instead of the system's, PEM.", v.optional(text)),
-  command: about("A program that prints the names, and its arguments, as a list.", v.optional(list(text)), {
+  caFile: about("Certificates to trust at `url` instead of the system's, PEM.", v.optional(filePath)),
+  command: about("A program that prints the names, and its arguments, as a list.", v.optional(commandLine), {
     secret: true,
   }),
   shell: about("`true`: `command` is one text for `/bin/sh`.", v.optional(flag, false)),
-  file: about("A file with the names. Replace it instead of writing to it.", v.optional(text)),
+  file: about("A file with the names. Replace it instead of writing to it.", v.optional(filePath)),
   module: about(
     "Path or `file:` URL of JavaScript whose default export is a strategy, or a function that returns the names.",
-    v.optional(text),
+    v.optional(filePath),
   ),
   options: about("Options for `module`.", v.optional(anyMap, {})),
   discover: about("In programs: a function that returns the names.", v.optional(fn<CustomDiscover>())),
@@ -72,7 +76,7 @@ const OPTIONS = {
   ),
   maxBytes: about(
     "Longest answer of `command` or `url`.",
-    v.optional(whole(1, 64 * 1024 * 1024), 1024 * 1024),
+    v.optional(whole(1, MAX_TOTAL_BYTES), 1024 * 1024),
   ),
 };
 
@@ -119,7 +123,11 @@ type ReadNames = (signal: AbortSignal) => Promise<PollAnswer>;
 function readerOf(given: Options): ReadNames {
   const { discover, command, shell, file, url, maxBytes, nodeBasename, path } = given;
   const parse = (texts: readonly string[], source: string): PollAnswer => {
-    if (path === undefined) return { nodes: texts.flatMap((one) => parseNames(one, source, nodeBasename)) };
+    if (path === undefined) {
+      const names = texts.flatMap((one) => parseNames(one, source, nodeBasename));
+      // The limit on the number of names applies to all pages together.
+      return { nodes: checkNames(names, source) };
+    }
     return nodesIn(
       texts.flatMap((one) => textsAt(one, path, source)),
       given,
@@ -150,10 +158,16 @@ async function pagesOf(
   const ca = caFile === undefined ? undefined : await requiredFile(caFile);
   const { origin } = new URL(first);
   const pages: string[] = [];
+  let bytes = 0;
   await eachPage(origin, async (url = first) => {
     const request = { url, headers, maxBytes, ca, signal };
     const answer = await httpRequest(request);
     requireSuccess(request, answer);
+    bytes += Buffer.byteLength(answer.body);
+    if (bytes > MAX_TOTAL_BYTES) {
+      const message = `The pages from ${origin} add up to more than 64 MiB. Ask for fewer items or fewer fields.`;
+      throw strategiesError("HTTP_BODY_INVALID", message);
+    }
     pages.push(answer.body);
     return nextPage(url, /<([^<>]*)>[^,<]*;\s*rel="?next\b/i.exec(String(answer.headers["link"]))?.[1]);
   });

@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import { isNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { strategiesError } from "../errors.ts";
@@ -19,7 +20,7 @@ export const MAX_NAMES = 10_000;
 export function parseNames(text: string, source: string, basename?: string): string[] {
   const plain = text.replace(/^\uFEFF/, "").trim();
   if (!plain.startsWith("[")) {
-    const lines = plain.split(/\r?\n/).map((line) => line.trim());
+    const lines = plain.split(/[\r\n]+/).map((line) => line.trim());
     const names = lines.filter((line) => line !== "" && !line.startsWith("#"));
     return checkNames(names, source, basename);
   }
@@ -112,14 +113,26 @@ export function checkNames(value: unknown, source: string, basename?: string): s
   for (const one of value as readonly unknown[]) {
     const isHost = basename !== undefined && typeof one === "string" && !one.includes("@");
     const name = isHost ? `${basename}@${canonicalAddress(one)}` : one;
-    if (typeof name !== "string" || !isNodeName(name)) {
+    const host = typeof name === "string" ? /@(.*)/s.exec(name)?.[1] : undefined;
+    if (host !== undefined && NO_ADDRESS.test(host)) continue;
+    if (typeof name !== "string" || !isNodeName(name) || !isHostName(host!)) {
       const shown =
         typeof one === "string" ? JSON.stringify(one.slice(0, 100)) : `a value of type ${typeof one}`;
-      throw invalid(source, `has ${shown}, which is not a valid node name. Write name@host`);
+      const expected = isHost
+        ? "host. Write a host name or an IP address, without a port"
+        : "node name. Write name@host";
+      throw invalid(source, `has ${shown}, which is not a valid ${expected}`);
     }
     names.add(name);
   }
   return [...names];
+}
+
+/** What kubectl, jq, the AWS CLI and Go templates print for a machine that has no address yet. */
+const NO_ADDRESS = /^(<none>|<nil>|<no value>|<pending>|null|None)$/;
+
+function isHostName(host: string): boolean {
+  return isIPv6(host) || /^[\p{L}\p{N}_][\p{L}\p{N}_.-]*$/u.test(host);
 }
 
 function invalid(source: string, problem: string, cause?: unknown): Error {

@@ -1,5 +1,6 @@
 import { loadOptional } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
+import { throttlingAdvice } from "../http/advice.ts";
 import { asObject } from "../json.ts";
 
 /** A filter of `DescribeInstances`. One of the values must match; `*` and `?` are wildcards. */
@@ -103,6 +104,16 @@ export async function ec2Api(
   };
 }
 
+/** The region of the AWS profile, if the SDK is installed and finds one. */
+export async function profileRegion(): Promise<string | undefined> {
+  try {
+    const { EC2Client } = await import("@aws-sdk/client-ec2");
+    return await new EC2Client({}).config.region();
+  } catch {
+    return undefined;
+  }
+}
+
 function instancesOf({ Reservations = [] }: DescribedInstances): Ec2Instance[] {
   return Reservations.flatMap(({ Instances = [] }) => Instances);
 }
@@ -111,7 +122,7 @@ function failed(error: unknown): Error {
   const { name, message } = error instanceof Error ? error : new Error(String(error));
   const todo = /Unauthorized|AccessDenied/.test(name)
     ? "Allow ec2:DescribeInstances."
-    : "Check region, credentials and network.";
+    : (throttlingAdvice(name) ?? "Check the region, the credentials and the network.");
   const text = `EC2 DescribeInstances failed: ${name}: ${message}. ${todo}`;
   const retryAfter = asObject(asObject(asObject(error)["$response"])["headers"])["retry-after"];
   return strategiesError("DISCOVERY_FAILED", text, { cause: error, context: { retryAfter } });

@@ -18,7 +18,7 @@ import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
 import { about, fn, httpUrl, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
 import type { Strategy } from "../strategy.ts";
-import { ec2Api } from "./ec2-api.ts";
+import { ec2Api, profileRegion } from "./ec2-api.ts";
 import { Ec2Discovery, type Ec2Filters, type TagValue } from "./ec2-discovery.ts";
 import { instanceMetadata } from "./instance-metadata.ts";
 
@@ -48,7 +48,7 @@ const OPTIONS = {
     v.optional(parsed("filter names, each with text or a list of texts", readFilters), {}),
   ),
   region: about(
-    "Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or that of the own instance.",
+    "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, this instance's region, or the region of the AWS profile.",
     v.optional(text),
   ),
   endpoint: AWS_OPTIONS.endpoint,
@@ -73,7 +73,15 @@ export const ec2 = defineStrategy({
     const metadata = instanceMetadata(
       options.metadataEndpoint ?? (fromEnvironment || "http://169.254.169.254"),
     );
-    const discovery = new Ec2Discovery(options, metadata, (region) => ec2Api(region, endpoint));
+    // Outside EC2, the AWS profile may name the region. The SDK cannot be told about `metadata_endpoint`, so it is not asked then.
+    const region = (signal: AbortSignal): Promise<string> =>
+      metadata.region(signal).catch(async (error: unknown) => {
+        const found = options.metadataEndpoint === undefined && !signal.aborted && (await profileRegion());
+        return found || Promise.reject(error);
+      });
+    const discovery = new Ec2Discovery(options, { ...metadata, region }, (region) =>
+      ec2Api(region, endpoint),
+    );
     const polling = pollingStrategy(({ logger }) => ({
       intervalMs,
       wanted: `the tag ${options.tagName}`,

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { AWS_OPTIONS, awsApi } from "../aws/json-api.ts";
+import { ECS } from "../aws/services.ts";
 import { strategiesError } from "../errors.ts";
 import { httpJson, urlAt } from "../http/http-client.ts";
 import { eachPage, notFrom } from "../http/pages.ts";
@@ -26,7 +27,6 @@ export const TASK_OPTIONS = {
 };
 type TaskSearch = OptionsOf<typeof TASK_OPTIONS>;
 
-const ECS = { strategy: "ecs", name: "ecs", host: "ecs", target: "AmazonEC2ContainerServiceV20141113" };
 /** Tasks that one request can describe. */
 const BATCH = 100;
 /** While a task is activating, its containers run, and its load balancer may wait until it has a cluster. */

@@ -3,7 +3,7 @@ import { defineStrategy } from "../define-strategy.ts";
 import { REGISTERED_OPTIONS, registeredNodes } from "../local-epmd/registered-nodes.ts";
 import type { OptionsInput } from "../options.ts";
 import { pollingStrategy } from "../polling-strategy.ts";
-import { about, milliseconds, orInfinity, text } from "../schemas.ts";
+import { about, filePath, milliseconds, orInfinity } from "../schemas.ts";
 import { hostsFilePaths, MAX_HOSTS, parseHostsFile, readFirst } from "./hosts-file.ts";
 import { HostsRound, PARALLEL_HOSTS } from "./hosts-round.ts";
 
@@ -12,7 +12,7 @@ const DEFAULT_INTERVAL_MS = 5000;
 const OPTIONS = {
   file: about(
     "Default: the first `.hosts.erlang` in the working directory, the home folder, or the root of Erlang.",
-    v.optional(text),
+    v.optional(filePath),
   ),
   ...REGISTERED_OPTIONS,
   pollingInterval: about(

@@ -1,30 +1,42 @@
+import { isIsthmusError } from "@isthmus/wire";
 import * as v from "valibot";
+import { optionInvalid, strategiesError } from "../errors.ts";
 import { httpJson, isRefusal, urlAt } from "../http/http-client.ts";
 import { notFrom } from "../http/pages.ts";
 import { readTls, TLS_OPTIONS } from "../http/tls-files.ts";
 import { asObject, asText, isObject, type JsonObject } from "../json.ts";
 import type { OptionsOf } from "../options.ts";
-import { about, httpUrl, list, milliseconds, text } from "../schemas.ts";
+import { about, accepted, httpUrl, list, milliseconds, text } from "../schemas.ts";
 
-/** The members of an etcd, and the credentials for them. */
+/** The members of an etcd cluster, and the credentials for them. */
 export const ETCD_OPTIONS = {
   endpoints: about(
-    "URLs of the members. When one fails, the next is asked.",
-    v.optional(list(httpUrl()), ["http://127.0.0.1:2379"]),
+    "The URLs of the members. When one fails, the next is asked. Default: `ETCDCTL_ENDPOINTS`, together with etcdctl's variables for the user and the certificates, or `http://127.0.0.1:2379`.",
+    v.optional(list(httpUrl())),
     { aliases: ["etcd_nodes"] },
   ),
   username: about("A user who may read and write the keys.", v.optional(text)),
-  password: about("The password of this user.", v.optional(text), { secret: true }),
+  password: about("That user's password.", v.optional(text), { secret: true }),
   ...TLS_OPTIONS,
-  timeout: about("Milliseconds for the answer of one member.", v.optional(milliseconds(), 3000)),
+  timeout: about("How long to wait for one member, in milliseconds.", v.optional(milliseconds(), 3000)),
 };
+
+type Options = OptionsOf<typeof ETCD_OPTIONS>;
 
 /** Sends a request; `path` starts after `/v3`. @throws IsthmusError as `httpJson` */
 type EtcdCall = (path: string, body: object, signal: AbortSignal) => Promise<JsonObject>;
 
-/** The JSON gateway of etcd 3. It stays with a member until that fails. */
-export function etcdApi(options: OptionsOf<typeof ETCD_OPTIONS>): EtcdCall {
-  const { endpoints, username: name, password, timeout: timeoutMs } = options;
+/**
+ * A client for the JSON gateway of etcd 3. It keeps using one member until that member fails.
+ * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
+ */
+export function etcdApi(given: Options): EtcdCall {
+  const options = given.endpoints === undefined ? withEnvironment(given) : given;
+  const { endpoints = ["http://127.0.0.1:2379"], username: name, password, timeout: timeoutMs } = options;
+  if (endpoints.length === 0)
+    throw optionInvalid("etcd", "endpoints", "endpoints of etcd is empty. Name at least one member.");
+  if ((name === undefined) !== (password === undefined))
+    throw optionInvalid("etcd", "username", "etcd has only one of username and password. Set both.");
   let current = 0;
   let token: string | undefined;
   return async (path, body, signal) => {
@@ -32,24 +44,60 @@ export function etcdApi(options: OptionsOf<typeof ETCD_OPTIONS>): EtcdCall {
       const headers = authorization === undefined ? {} : { authorization };
       const request = { url: urlAt(member, `/v3${to}`), method: "POST", body: JSON.stringify(json), headers };
       const tls = await readTls(options);
-      const answer = asObject(await httpJson({ ...request, ...tls, timeoutMs, signal, explains: true }));
-      // the renewal of a lease is a stream, whose items are wrapped
-      const result = asObject(answer["result"] ?? answer);
-      if (!isObject(result["header"])) throw notFrom("etcd 3", "endpoints");
-      return result;
+      return resultOf(asObject(await httpJson({ ...request, ...tls, timeoutMs, signal, explains: true })));
     };
+    const logIn = (member: string): Promise<string | undefined> =>
+      post(member, "/auth/authenticate", { name, password }).then(
+        (answer) => asText(answer["token"]),
+        // Like etcd's own client, carry on without a token. Clients get their users before authentication is turned on.
+        (error: unknown) => (isAuthenticationOff(error) ? undefined : Promise.reject(error)),
+      );
     for (let index = current, left = endpoints.length, expired = 0; ; ) {
       const [member, hadToken] = [endpoints[index] as string, token !== undefined];
       try {
-        if (name) token ??= asText((await post(member, "/auth/authenticate", { name, password }))["token"]);
+        if (name) token ??= await logIn(member);
         return await post(member, path, body, token);
       } catch (error) {
         token = undefined;
-        // tokens expire; the status for that differs between releases
+        // The token may have expired. The status for that differs between etcd releases.
         if (isRefusal(error) && hadToken && expired++ === 0) continue;
         if (signal.aborted || isRefusal(error) || --left === 0) throw error;
         current = index = (index + 1) % endpoints.length;
       }
     }
   };
+}
+
+/** Renewing a lease is a streaming call: its result is wrapped, and an error arrives with status 200. */
+function resultOf(answer: JsonObject): JsonObject {
+  const problem = asText(asObject(answer["error"])["message"]);
+  if (problem !== undefined) {
+    const message = `etcd reported an error: ${problem.slice(0, 300)}. Check the health of the etcd cluster.`;
+    throw strategiesError("DISCOVERY_FAILED", message);
+  }
+  const result = asObject(answer["result"] ?? answer);
+  if (!isObject(result["header"])) throw notFrom("etcd 3", "endpoints");
+  return result;
+}
+
+function isAuthenticationOff(error: unknown): boolean {
+  return isIsthmusError(error) && String(error.context["body"]).includes("authentication is not enabled");
+}
+
+/** The variables of etcdctl describe one cluster, so its credentials are never sent to the `endpoints` of the options. */
+function withEnvironment(given: Options): Options {
+  const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;
+  const members = variable("ENDPOINTS")?.split(",");
+  if (members === undefined) return given;
+  const { caFile = variable("CACERT"), certFile = variable("CERT"), keyFile = variable("KEY") } = given;
+  const scheme = (caFile ?? certFile) === undefined ? "http" : "https";
+  const urls = members.map((one) => (one.includes("://") ? one.trim() : `${scheme}://${one.trim()}`));
+  const endpoints = accepted(list(httpUrl()), urls);
+  if (endpoints === undefined) {
+    const message = "ETCDCTL_ENDPOINTS is not a list of http or https URLs. Correct it, or set endpoints.";
+    throw optionInvalid("etcd", "endpoints", message);
+  }
+  const [, user, ownPassword] = /^([^:]+)(?::(.*))?$/s.exec(variable("USER") ?? "") ?? [];
+  const { username = user, password = username && (variable("PASSWORD") ?? ownPassword) } = given;
+  return { ...given, endpoints, caFile, certFile, keyFile, username, password };
 }

@@ -1,7 +1,6 @@
 import { isNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid } from "../errors.ts";
 import { asObjects } from "../json.ts";
 import type { OptionsInput } from "../options.ts";
 import { startPolling } from "../polling-strategy.ts";
@@ -33,11 +32,7 @@ export const etcd = defineStrategy({
   name: "etcd",
   options: OPTIONS,
   create(options) {
-    const { endpoints, username, password, announce, ttl: ttlMs, pollingInterval: intervalMs } = options;
-    if (endpoints.length === 0)
-      throw optionInvalid("etcd", "endpoints", "endpoints of etcd is empty. Name a member.");
-    if ((username === undefined) !== (password === undefined))
-      throw optionInvalid("etcd", "username", "etcd has only one of username and password. Set both.");
+    const { announce, ttl: ttlMs, pollingInterval: intervalMs } = options;
     // with the slash, so that /shop does not have the nodes of /shop2; 0 is the character after it
     const folder = options.prefix.replace(/\/$/, "");
     const range = { key: base64(`${folder}/`), range_end: base64(`${folder}0`) };

@@ -7,7 +7,7 @@ import { type Instance, instancesStrategy } from "../instances.ts";
 import { asObject, asObjects, asText, type JsonObject } from "../json.ts";
 import { ownBasename } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
-import { about, httpUrl, oneOf, pollingInterval, text, textMap } from "../schemas.ts";
+import { about, filePath, httpUrl, oneOf, pollingInterval, text, textMap } from "../schemas.ts";
 import { requiredFile } from "../text-file.ts";
 
 const OPTIONS = {
@@ -27,8 +27,8 @@ const OPTIONS = {
     v.optional(oneOf(["ipv4", "ipv6", "name", "hostname"]), "ipv4"),
   ),
   tokenFile: about(
-    "A file with an access token, which is read in each round. Default: the token of the own instance.",
-    v.optional(text),
+    "A file with an access token, which is read before every poll. Default: the token of this instance's service account.",
+    v.optional(filePath),
   ),
   endpoint: about("The API.", v.optional(httpUrl(), "https://compute.googleapis.com")),
   metadataEndpoint: about(
@@ -38,6 +38,11 @@ const OPTIONS = {
   // all nodes of a project share its requests
   pollingInterval: pollingInterval(10_000),
 };
+
+/** A whole instance includes its startup script and SSH keys, up to 512 KiB, so we ask only for the fields that we read. */
+const INSTANCE_FIELDS = "name,zone,hostname,status,networkInterfaces(networkIP,ipv6Address)";
+const ONE_ZONE_FIELDS = `kind,nextPageToken,warning/code,items(${INSTANCE_FIELDS})`;
+const ALL_ZONES_FIELDS = `kind,nextPageToken,warning/code,unreachables,items/*/warning/code,items/*/instances(${INSTANCE_FIELDS})`;
 
 /** Options of {@link gce}. */
 export type GceOptions = OptionsInput<typeof OPTIONS>;
@@ -65,11 +70,12 @@ export const gce = defineStrategy({
       const { zone, endpoint } = options;
       const scope = zone === undefined ? "aggregated" : `zones/${encodeURIComponent(zone)}`;
       const path = `/compute/v1/projects/${encodeURIComponent(project)}/${scope}/instances`;
+      const fields = zone === undefined ? ALL_ZONES_FIELDS : ONE_ZONE_FIELDS;
       const instances: Instance[] = [];
       let partial = false;
       await eachPage("Compute Engine", async (pageToken) => {
         // without returnPartialSuccess one zone that is down fails the whole list
-        const url = urlAt(endpoint, path, { filter, returnPartialSuccess: "true", pageToken });
+        const url = urlAt(endpoint, path, { filter, fields, returnPartialSuccess: "true", pageToken });
         const page = asObject(await httpJson({ url, headers, signal, explains: true }));
         if (!String(page["kind"]).startsWith("compute#instance")) throw notFrom("Compute Engine", "endpoint");
         const zones = zone === undefined ? asObjects(Object.values(asObject(page["items"]))) : [];

@@ -5,6 +5,7 @@ import { lookupHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
 import { asObject, asText } from "../json.ts";
+import { certificateAdvice, statusAdvice } from "./advice.ts";
 
 /** A request to a discovery service. Redirects are not followed: a token must not travel to another host. */
 export interface HttpRequest {
@@ -134,7 +135,7 @@ async function exchange<T>(
     // errors of the transport have a code of the system, or that of lookupHost
     const isOurs = isIsthmusError(cause) && cause.code !== "HOST_LOOKUP_FAILED";
     if (!(cause instanceof Error && "code" in cause) || isOurs) throw cause;
-    throw failed(request, `cannot be reached (${cause.code})`, cause);
+    throw failed(request, `cannot be reached (${cause.code})`, cause, certificateAdvice(String(cause.code)));
   } finally {
     clearTimeout(timer);
   }
@@ -176,8 +177,7 @@ export function requireSuccess(request: HttpRequest, { status, headers, body }: 
     .reduce((text, [, value]) => text.replaceAll(value.trim().split(" ").at(-1) as string, "***"), body);
   const shown = masked.slice(0, 500);
   const reason = request.explains === true ? reasonIn(masked) : "";
-  const todo =
-    status === 401 || status === 403 ? "Check the token and its rights." : "Check the URL and the service.";
+  const todo = statusAdvice(status, masked);
   throw strategiesError(
     "HTTP_STATUS",
     `${where(request)} answered with status ${status}${reason && `: ${reason}`}. ${todo}`,
@@ -232,9 +232,14 @@ function tooLong(request: HttpRequest, maxBytes: number): Error {
   return failed(request, `answered with more than ${maxBytes} bytes`);
 }
 
-function failed(request: HttpRequest, what: string, cause?: unknown): Error {
+function failed(
+  request: HttpRequest,
+  what: string,
+  cause?: unknown,
+  advice = "Check the URL and the network.",
+): Error {
   const url = where(request);
-  const message = `${url} ${what}. Check the URL and the network.`;
+  const message = `${url} ${what}. ${advice}`;
   return strategiesError("HTTP_FAILED", message, { cause, context: { url } });
 }
 

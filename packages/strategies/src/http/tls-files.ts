@@ -1,22 +1,35 @@
 import * as v from "valibot";
 import type { OptionsOf } from "../options.ts";
-import { about, text } from "../schemas.ts";
+import { about, filePath, text } from "../schemas.ts";
 import { requiredFile } from "../text-file.ts";
 import type { HttpRequest } from "./http-client.ts";
 
-/** The options for a service with certificates of its own. */
+/** The options for a service that has a private certificate authority or asks for a client certificate. */
 export const TLS_OPTIONS = {
-  caFile: about("Certificates to trust instead of the system's, PEM.", v.optional(text)),
-  certFile: about("A client certificate, PEM.", v.optional(text)),
-  keyFile: about("Its key, PEM.", v.optional(text)),
+  caFile: about(
+    "A PEM file with the CA certificates to trust instead of the system's.",
+    v.optional(filePath),
+  ),
+  certFile: about("A PEM file with a client certificate.", v.optional(filePath)),
+  keyFile: about("A PEM file with the client certificate's private key.", v.optional(filePath)),
+  tlsServerName: about(
+    "The name that the server's certificate must have. Default: the host in the URL.",
+    v.optional(text),
+  ),
 };
 
-/** Reads the files; for each request, because certificates are renewed. @throws IsthmusError `DISCOVERY_FAILED` */
-export async function readTls({
-  caFile,
-  certFile,
-  keyFile,
-}: OptionsOf<typeof TLS_OPTIONS>): Promise<Pick<HttpRequest, "ca" | "cert" | "key">> {
+/**
+ * Reads the files. Call it for every request, because certificates are renewed while we run.
+ * @throws IsthmusError `DISCOVERY_FAILED`
+ */
+export async function readTls(
+  options: OptionsOf<typeof TLS_OPTIONS>,
+): Promise<Pick<HttpRequest, "ca" | "cert" | "key" | "servername">> {
   const read = (path: string | undefined) => (path === undefined ? undefined : requiredFile(path));
-  return { ca: await read(caFile), cert: await read(certFile), key: await read(keyFile) };
+  return {
+    ca: await read(options.caFile),
+    cert: await read(options.certFile),
+    key: await read(options.keyFile),
+    servername: options.tlsServerName,
+  };
 }

@@ -1,9 +1,9 @@
-import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { isIsthmusError } from "@isthmus/wire";
 import { optionInvalid, strategiesError } from "../errors.ts";
 import { type HttpRequest, httpJson, httpLines } from "../http/http-client.ts";
+import { readTextFile } from "../text-file.ts";
 import { asLabel } from "./lookup.ts";
 
 /** Options of {@link kubernetesApi}. Defaults are those of every container in Kubernetes. */
@@ -68,7 +68,7 @@ export class ApiAccess {
     const { namespace, serviceAccountPath } = this.#options;
     if (namespace !== undefined) return namespace;
     const file = join(serviceAccountPath, "namespace");
-    const own = asLabel((await read(file))?.toString("utf8").trim());
+    const own = asLabel((await readTextFile(file))?.trim());
     if (own !== undefined) return own;
     throw failed(`${file} has no namespace. Set the option namespace.`, { file });
   }
@@ -123,7 +123,9 @@ export class ApiAccess {
     const [token, ca, cert, key] = await Promise.all([
       this.#token(),
       this.#options.ca ??
-        (caFile === undefined ? read(join(serviceAccountPath, "ca.crt")) : required(caFile, "ca_file")),
+        (caFile === undefined
+          ? readTextFile(join(serviceAccountPath, "ca.crt"))
+          : required(caFile, "ca_file")),
       certFile === undefined ? undefined : required(certFile, "cert_file"),
       keyFile === undefined ? undefined : required(keyFile, "key_file"),
     ]);
@@ -140,7 +142,7 @@ export class ApiAccess {
     const { token: given, tokenFile, certFile, serviceAccountPath } = this.#options;
     if (given !== undefined) return given;
     const file = tokenFile ?? join(serviceAccountPath, "token");
-    const token = (await read(file))?.toString("utf8").trim();
+    const token = (await readTextFile(file))?.trim();
     if (token || (certFile !== undefined && tokenFile === undefined)) return token || undefined;
     const todo = "In a pod set automountServiceAccountToken; elsewhere set token_file or cert_file.";
     throw failed(`There is no token in ${file}. ${todo}`, { file });
@@ -153,23 +155,14 @@ export function statusOf(error: unknown): number | undefined {
   return typeof status === "number" ? status : undefined;
 }
 
-async function read(file: string): Promise<Buffer | undefined> {
-  try {
-    return await readFile(file);
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw failed(`${file} cannot be read. Check its permissions.`, { file }, cause);
-  }
-}
-
-async function required(file: string, option: string): Promise<Buffer> {
-  const content = await read(file);
+async function required(file: string, option: string): Promise<string> {
+  const content = await readTextFile(file);
   if (content === undefined) throw failed(`${file} does not exist. Correct ${option}.`, { file });
   return content;
 }
 
-function failed(message: string, context: Readonly<Record<string, unknown>>, cause?: unknown): Error {
-  return strategiesError("DISCOVERY_FAILED", message, { cause, context });
+function failed(message: string, context: Readonly<Record<string, unknown>>): Error {
+  return strategiesError("DISCOVERY_FAILED", message, { context });
 }
 
 /** Options of {@link apiUrl}. */

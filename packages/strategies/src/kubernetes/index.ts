@@ -1,11 +1,12 @@
-import type { Logger } from "@isthmus/wire";
+import { type Logger, parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
 import { optionInvalid } from "../errors.ts";
+import { TLS_OPTIONS } from "../http/tls-files.ts";
 import { asObject, type JsonObject } from "../json.ts";
 import { BASENAME, basenames, nodeName, nodeNames } from "../node-names.ts";
 import type { OptionsInput, OptionsOf } from "../options.ts";
-import { about, flag, milliseconds, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
+import { about, filePath, flag, milliseconds, oneOf, parsed, pollingInterval, text } from "../schemas.ts";
 import type { Strategy, StrategyContext } from "../strategy.ts";
 import { ApiAccess, apiUrl, SERVICE_ACCOUNT_PATH } from "./access.ts";
 import { Follower } from "./follow.ts";
@@ -16,6 +17,7 @@ import {
   hostOf,
   LOOKUPS,
   type Lookup,
+  likelyFamily,
   MODES,
   onePerPod,
   type PodAddress,
@@ -65,7 +67,7 @@ const OPTIONS = {
     v.optional(oneOf(CONDITIONS)),
   ),
   ipFamily: about(
-    "`ipv4` or `ipv6`, for pods with both. Default: `ipv4`; for `pods` their first.",
+    "The address to use for pods that have both: `ipv4` or `ipv6`. Default: the family of the address in this node's name, or else the cluster's primary family.",
     v.optional(oneOf(["ipv4", "ipv6"])),
   ),
   watch: about(
@@ -85,13 +87,16 @@ const OPTIONS = {
   ),
   serviceAccountPath: about(
     "Folder with `token`, `ca.crt` and `namespace`. Files are read for each request.",
-    v.optional(text, SERVICE_ACCOUNT_PATH),
+    v.optional(filePath, SERVICE_ACCOUNT_PATH),
     { aliases: ["kubernetes_service_account_path"] },
   ),
-  tokenFile: about("Replaces `token` of that folder.", v.optional(text)),
-  caFile: about("Replaces `ca.crt` of that folder.", v.optional(text)),
-  certFile: about("A client certificate, PEM.", v.optional(text)),
-  keyFile: about("Its key, PEM.", v.optional(text)),
+  tokenFile: about("A token file to use instead of the service account's.", v.optional(filePath)),
+  caFile: about(
+    "A PEM file with the CA certificates to trust instead of the service account's.",
+    v.optional(filePath),
+  ),
+  certFile: TLS_OPTIONS.certFile,
+  keyFile: TLS_OPTIONS.keyFile,
   insecureSkipTlsVerify: about(
     "`true`: accepts any certificate. Every server on the way can get the token.",
     v.optional(flag, false),
@@ -142,6 +147,8 @@ function follow(context: StrategyContext, given: Options): Follower {
   const { ipLookupMode: lookup = compat ? "endpoints" : undefined, selector } = given;
   const condition = given.condition ?? defaultCondition(lookup, compat);
   const family = given.ipFamily === undefined ? undefined : given.ipFamily === "ipv6" ? 6 : 4;
+  const preferred =
+    family ?? likelyFamily(parseNodeName(context.self).host, process.env["KUBERNETES_SERVICE_HOST"]);
   const domain = domainOf(given);
   // libcluster uses the service's name, and no CLUSTER_DOMAIN in node names
   const master = given.master ?? (compat ? "kubernetes.default.svc" : undefined);
@@ -161,7 +168,7 @@ function follow(context: StrategyContext, given: Options): Follower {
       return addressesOf(kind, object, condition, family);
     },
     names: (addresses) =>
-      namesOf(logger, given.nodeBasename, onePerPod(addresses, family, given.mode === "hostname"), naming),
+      namesOf(logger, given.nodeBasename, onePerPod(addresses, preferred, given.mode === "hostname"), naming),
   });
 }
 

@@ -12,7 +12,7 @@ export type Lookup = (typeof LOOKUPS)[number];
  *
  * | | pods | endpoints | endpoint_slices |
  * |---|---|---|---|
- * | `ready` | running, condition Ready, not being deleted | `addresses` | `ready` |
+ * | `ready` | running, condition Ready, not being deleted | `addresses` | `ready`, not `terminating` |
  * | `serving` | running, condition Ready, even while being deleted | `addresses` | `serving` |
  * | `running` | running, not being deleted | also `notReadyAddresses` | not `terminating` |
  * | `any` | all with an address | also `notReadyAddresses` | all |
@@ -78,6 +78,16 @@ export function onePerPod(
     if (other === undefined || named > 0 || (named === 0 && fits > 0)) chosen.set(key, address);
   }
   return [...chosen.values()];
+}
+
+/**
+ * The address family that node names most likely use, for pods that have both. Names are usually made from `status.podIP`, which
+ * has the cluster's primary family, but EndpointSlices do not say which family that is. Our own node name shows it if it has a pod
+ * address. Otherwise the address of the `kubernetes` service does, which is always in the primary family.
+ */
+export function likelyFamily(ownHost: string, apiHost = ""): 4 | 6 {
+  const isPodAddress = isIP(ownHost) !== 0 && !/^(127\.|::1$)/.test(ownHost);
+  return isIP(isPodAddress ? ownHost : apiHost) === 6 ? 6 : 4;
 }
 
 function ofPod(pod: JsonObject, condition: Condition, family: 4 | 6 | undefined): readonly PodAddress[] {
@@ -146,7 +156,8 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
 /** Without a condition, `ready` and `serving` are true and `terminating` is false (discovery.k8s.io/v1). */
 function endpointMatches(conditions: JsonObject, condition: Condition): boolean {
   const { ready, serving = ready, terminating } = conditions;
-  if (condition === "ready") return ready !== false;
+  // With `publishNotReadyAddresses`, the controller also reports a terminating pod as ready.
+  if (condition === "ready") return ready !== false && terminating !== true;
   if (condition === "serving") return serving !== false;
   return condition === "any" || terminating !== true;
 }

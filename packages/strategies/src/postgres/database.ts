@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { strategiesError } from "../errors.ts";
+import { readTextFileSync } from "../text-file.ts";
 
 /** Where a PostgreSQL server is, and how to log in. What is missing comes from `PGHOST` and its like. */
 export interface DatabaseOptions {
@@ -113,9 +113,12 @@ function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object
 
 function readPem(name: string, path: string): string {
   try {
-    return readFileSync(path, "utf8");
+    return readTextFileSync(path);
   } catch (cause) {
-    throw optionError(`The file ${path}, which ${name} in the url of postgres names, cannot be read.`, cause);
+    throw optionError(
+      `The file ${path}, which ${name} in the url of postgres names, cannot be read: ${(cause as Error).message}.`,
+      cause,
+    );
   }
 }
 

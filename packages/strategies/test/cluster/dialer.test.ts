@@ -1,7 +1,8 @@
 import { IsthmusError } from "@isthmus/wire";
+import { backoffDelays } from "@isthmus/wire/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import { backoffDelays, Dialer, DialLimit, fixedDelays } from "../../src/cluster/dialer.ts";
+import { Dialer, DialLimit, fixedDelays } from "../../src/cluster/dialer.ts";
 import { type Attempt, settled } from "../support/fake-cluster.ts";
 
 let clock: FakeClock;

@@ -125,8 +125,8 @@ describe("a command", () => {
   const node = (script: string): string[] => [process.execPath, "-e", script];
 
   it("is run without a shell", async () => {
-    const { nodes } = run({ command: ["printf", "%s\n", "a@h;echo", "$HOME@h", "a@*"] });
-    await expect.poll(nodes).toEqual(["$HOME@h", "a@*", "a@h;echo"]);
+    const { nodes } = run({ command: ["printf", "%s\n", "a;echo@h", "$HOME@h", "[a-z]@h"] });
+    await expect.poll(nodes).toEqual(["$HOME@h", "[a-z]@h", "a;echo@h"]);
     await expect.poll(run({ command: ["echo", '["b@h"]'] }).nodes).toEqual(["b@h"]);
   });
 

@@ -1,0 +1,18 @@
+import type { AwsService } from "./json-api.ts";
+
+export const ECS: AwsService = {
+  strategy: "ecs",
+  id: "ECS",
+  name: "ecs",
+  host: "ecs",
+  target: "AmazonEC2ContainerServiceV20141113",
+};
+
+/** `DiscoverInstances` is served by the hosts that start with `data-`. */
+export const CLOUD_MAP: AwsService = {
+  strategy: "cloud-map",
+  id: "ServiceDiscovery",
+  name: "servicediscovery",
+  host: "data-servicediscovery",
+  target: "Route53AutoNaming_v20170314",
+};

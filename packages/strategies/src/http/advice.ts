@@ -1,0 +1,32 @@
+// What to tell the user when an HTTP request to a discovery service fails.
+
+/** Advice if `reason` is how AWS or Google say that we send too many requests. They use status 400, 403 or 503 for that. */
+export function throttlingAdvice(reason: string): string | undefined {
+  const isThrottled = /Throttl|RequestLimitExceeded|RateLimitExceeded|RATE_LIMIT_EXCEEDED|TooManyRequests/i;
+  return isThrottled.test(reason) ? THROTTLED : undefined;
+}
+
+const THROTTLED = "The service is limiting the request rate. If this happens often, raise polling_interval.";
+
+/** Advice for a response whose status is not 2xx. */
+export function statusAdvice(status: number, body: string): string {
+  if (status === 429 || throttlingAdvice(body) !== undefined) return THROTTLED;
+  // AWS answers with status 400 here.
+  if (/AccessDenied|UnrecognizedClient|ExpiredToken|InvalidSignature/.test(body))
+    return "Check the credentials and their permissions.";
+  if (status === 401 || status === 403) return "Check the token and its permissions.";
+  return status >= 500 ? "Check the health of the service." : "Check the URL and the service.";
+}
+
+/** Advice for a Node.js error code, if the code is about TLS certificates. */
+export function certificateAdvice(code: string): string | undefined {
+  if (/SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY)/.test(code))
+    return "Its certificate is not signed by a trusted CA. Set ca_file if the strategy has that option, or else NODE_EXTRA_CA_CERTS.";
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return "Its certificate is for another name. Use that name in the URL, or set tls_server_name if the strategy has that option.";
+  if (/CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA/.test(code))
+    return "It requires a client certificate that it trusts. Check cert_file and key_file.";
+  if (/^ERR_OSSL_/.test(code))
+    return "Check that the certificate and key files are PEM files that belong together.";
+  return undefined;
+}

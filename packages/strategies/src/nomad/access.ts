@@ -1,0 +1,86 @@
+// How to reach a Nomad agent. Whatever the options leave open comes from the environment variables of Nomad's own CLI.
+
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
+import * as v from "valibot";
+import { optionInvalid, strategiesError } from "../errors.ts";
+import { httpJson, urlAt } from "../http/http-client.ts";
+import { readTls, TLS_OPTIONS } from "../http/tls-files.ts";
+import type { OptionsOf } from "../options.ts";
+import { about, parsed, text } from "../schemas.ts";
+import { requiredFile } from "../text-file.ts";
+
+export const ACCESS_OPTIONS = {
+  namespace: about("The service's namespace. Default: `NOMAD_NAMESPACE`, or `default`.", v.optional(text)),
+  region: about("The service's region. Default: `NOMAD_REGION`, or the agent's region.", v.optional(text)),
+  baseUrl: about(
+    "The URL of an agent. Inside a task, use `unix:///secrets/api.sock`. Default: `NOMAD_ADDR`, or `http://127.0.0.1:4646`.",
+    v.optional(text),
+    { aliases: ["nomad_server_url"] },
+  ),
+  // An empty string is allowed because it is the default of the libcluster strategy.
+  token: about(
+    "An ACL token with the `read-job` capability. Default: `NOMAD_TOKEN`.",
+    v.optional(parsed("a string", (value) => (typeof value === "string" ? value : undefined))),
+    { secret: true },
+  ),
+  ...TLS_OPTIONS,
+};
+
+type Options = OptionsOf<typeof ACCESS_OPTIONS>;
+type Get = (path: string, filter: string | undefined, signal: AbortSignal) => Promise<unknown>;
+
+const variable = (name: string): string | undefined => process.env[`NOMAD_${name}`] || undefined;
+
+/** Returns a function that reads a path of the API. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
+export function nomadApi(options: Options): Get {
+  const { namespace = variable("NAMESPACE"), region = variable("REGION") } = options;
+  const address = options.baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
+  const socketPath = /^unix:\/\/(\/.+)/.exec(address)?.[1];
+  if (socketPath === undefined && !(/^https?:\/\//.test(address) && URL.canParse(address))) {
+    const message = "base_url (or NOMAD_ADDR) is not a valid URL. Write it like http://127.0.0.1:4646.";
+    throw optionInvalid("nomad", "base_url", message);
+  }
+  const base = socketPath === undefined ? address : "http://localhost";
+  const headers = credentials(options.token || variable("TOKEN"), variable("HTTP_AUTH"));
+  return async (path, filter, signal) => {
+    const url = urlAt(base, path, { namespace, region, filter });
+    const tls = url.protocol === "https:" ? await tlsOf(options) : {};
+    return httpJson({ url, socketPath, headers, signal, explains: true, ...tls });
+  };
+}
+
+/** @param login `user:password` for a proxy in front of Nomad, which then occupies the `authorization` header */
+function credentials(token: string | undefined, login: string | undefined): Record<string, string> {
+  if (login === undefined) return token ? { authorization: `Bearer ${token}` } : {};
+  const basic = Buffer.from(login.includes(":") ? login : `${login}:`).toString("base64");
+  return { authorization: `Basic ${basic}`, ...(token && { "x-nomad-token": token }) };
+}
+
+async function tlsOf(options: Options) {
+  const tls = await readTls({
+    caFile: options.caFile ?? variable("CACERT"),
+    certFile: options.certFile ?? variable("CLIENT_CERT"),
+    keyFile: options.keyFile ?? variable("CLIENT_KEY"),
+    tlsServerName: options.tlsServerName ?? variable("TLS_SERVER_NAME"),
+  });
+  const folder = variable("CAPATH");
+  // A CA in the options is an explicit wish to verify, which the environment must not undo.
+  const skipsVerification =
+    options.caFile === undefined && /^(1|t|true)$/i.test(variable("SKIP_VERIFY") ?? "");
+  return {
+    ...tls,
+    ca: tls.ca ?? (folder && (await certificatesIn(folder))),
+    rejectUnauthorized: !skipsVerification,
+  };
+}
+
+async function certificatesIn(folder: string): Promise<string> {
+  const entries = await readdir(folder, { withFileTypes: true }).catch((cause: NodeJS.ErrnoException) => {
+    const message = `The folder ${folder} cannot be read (${cause.code}). Correct NOMAD_CAPATH.`;
+    throw strategiesError("DISCOVERY_FAILED", message, { cause });
+  });
+  // A folder mounted by Kubernetes also has links to hidden folders.
+  const files = entries.filter((entry) => !entry.isDirectory() && !entry.name.startsWith("."));
+  return (await Promise.all(files.map(({ name }) => requiredFile(join(folder, name))))).join("\n");
+}
