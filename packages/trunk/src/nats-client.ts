@@ -1,4 +1,5 @@
 import { type IsthmusError, loadOptional } from "@isthmus/wire";
+import { certificateAdvice } from "./certificate-advice.ts";
 import { trunkError } from "./errors.ts";
 import { type NatsOptions, natsTarget } from "./nats-target.ts";
 import { CONNECTION_ID_BYTES, MAX_MESSAGE_BYTES } from "./protocol.ts";
@@ -34,7 +35,6 @@ interface Denial {
 }
 
 interface NatsSubscribe {
-  readonly queue?: string;
   readonly callback: (
     error: unknown,
     message: { readonly subject: string; readonly data: Uint8Array },
@@ -51,9 +51,14 @@ const SUCCESSOR: string = "@nats-io/transport-node";
 const loadNats = (): Promise<NatsPackage> => import(/* @vite-ignore */ SUCCESSOR).catch(() => import("nats"));
 
 const DRAIN_MS = 2_000;
-/** A server that answers neither of two questions is lost at the third: after 27 s. */
+/** The client gives up on a server when the third ping is due and two are unanswered, which is after 27 s at most. */
 const HEARTBEAT = { pingInterval: 9_000, maxPingOut: 2 };
-/** Longest message that a trunk sends over NATS. */
+/**
+ * How long one server may take to accept a connection before the client tries the next. The client's own default of 20 s would
+ * let one hanging server use up most of a session's grace time.
+ */
+const CONNECT_TIMEOUT_MS = 4_000;
+/** The largest message that a trunk sends over NATS. */
 const LONGEST_BYTES = CONNECTION_ID_BYTES + MAX_MESSAGE_BYTES;
 
 /**
@@ -73,13 +78,16 @@ export async function connectNats(
     connection = await connect({
       ...HEARTBEAT,
       ...target,
+      timeout: CONNECT_TIMEOUT_MS,
       name: "isthmus trunk",
       reconnect: false,
       noEcho: true,
     });
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw trunkError("TRUNK_UNREACHABLE", `NATS cannot be reached: ${why}.`, { cause });
+    throw trunkError("TRUNK_UNREACHABLE", `NATS cannot be reached: ${why}.${adviceFor(cause, why)}`, {
+      cause,
+    });
   }
   if (signal.aborted) {
     await connection.close();
@@ -93,6 +101,12 @@ export async function connectNats(
     `The NATS server takes messages of ${limit} bytes; a trunk needs ${LONGEST_BYTES}. Raise max_payload there.`,
     { context: { limit } },
   );
+}
+
+function adviceFor(cause: unknown, why: string): string {
+  if (/authorization violation|authentication expired/i.test(why))
+    return " The server refused the login. Check the NATS user and password, or the token.";
+  return certificateAdvice(cause, "nats.tls.ca");
 }
 
 /** Calls `denied` with each subject that the server does not let us publish to, until the connection is closed. */

@@ -34,7 +34,10 @@ export function natsDialer(options: NatsDialerOptions): OpenWire {
     const subjects = names.dialing(options.site, options.peer, link);
     const connection = await connectNats(options, signal, options.load);
     const wire = new NatsWire({
-      ...{ connection, subjects, id: randomBytes(CONNECTION_ID_BYTES), dials: true },
+      connection,
+      subjects,
+      id: randomBytes(CONNECTION_ID_BYTES),
+      dials: true,
       onClosed: () => void drainNats(connection),
     });
     connection.subscribe(subjects.incoming, {
@@ -54,8 +57,9 @@ export function natsDialer(options: NatsDialerOptions): OpenWire {
     const abort = (): void => wire.close();
     signal.addEventListener("abort", abort, { once: true });
     try {
-      // the answer needs the subscriptions
-      await connection.flush();
+      // The server must know our subscriptions before the remote site answers. If it denies one, we learn that here.
+      await connection.flush().catch((error: unknown) => Promise.reject(wire.failure ?? error));
+      if (wire.failure !== undefined) throw wire.failure;
     } finally {
       signal.removeEventListener("abort", abort);
     }

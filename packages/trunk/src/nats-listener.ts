@@ -92,15 +92,7 @@ class Listener implements NatsListener {
     void watchDenied(connection, (subject) => {
       for (const wire of [...this.#wires.values()]) wire.denied(subject);
     });
-    const hellos = this.#subjects.hellos(acceptor.site);
-    connection.subscribe(hellos, {
-      // if two listen in spite of that, one of them gets it
-      queue: "isthmus",
-      callback: (error, message) => {
-        if (error === null) this.#hello(connection, message.subject, message.data);
-        else this.#refused(hellos);
-      },
-    });
+    this.#subscribe(connection);
     for (const { peer, name } of acceptor.links)
       connection.publish(this.#subjects.listening(acceptor.site, peer, name));
     this.#logger.info(
@@ -116,7 +108,7 @@ class Listener implements NatsListener {
       { attempt: this.#attempt, reason: error instanceof Error ? error.message : String(error) },
       "trunk cannot reach NATS",
     );
-    this.#later();
+    this.#reconnect();
   }
 
   async close(): Promise<void> {
@@ -153,10 +145,28 @@ class Listener implements NatsListener {
     wire.receive(data);
   }
 
-  /** No site can connect to us. */
-  #refused(subject: string): void {
+  /**
+   * Subscribes without a queue group. A server that hangs keeps our old subscription alive for minutes, and a queue group would
+   * send half of the hellos there.
+   */
+  #subscribe(connection: NatsConnection): void {
+    const hellos = this.#subjects.hellos(this.#options.acceptor.site);
+    connection.subscribe(hellos, {
+      callback: (error, message) => {
+        if (error === null) this.#hello(connection, message.subject, message.data);
+        else this.#refused(connection, hellos);
+      },
+    });
+  }
+
+  /** The server has dropped the subscription and will not restore it when the permission is granted, so we keep asking. */
+  #refused(connection: NatsConnection, subject: string): void {
+    if (this.#connection !== connection) return;
     const { code, message } = natsDenied("subscribe", subject);
     this.#logger.error({ code, reason: message }, "trunk cannot listen over NATS");
+    this.#later(() => {
+      if (!connection.isClosed()) this.#subscribe(connection);
+    });
   }
 
   #lost(error: unknown): void {
@@ -165,14 +175,16 @@ class Listener implements NatsListener {
     const reason = natsClosed(error);
     for (const wire of [...this.#wires.values()]) wire.fail(reason);
     this.#logger.warn({ code: reason.code, reason: reason.message }, "trunk lost NATS");
-    this.#later();
+    this.#reconnect();
   }
 
-  #later(): void {
+  #reconnect(): void {
+    this.#later(() => void this.connect().catch((error: unknown) => this.failed(error)));
+  }
+
+  #later(retry: () => void): void {
     const { backoff = { firstMs: 200, maxMs: 10_000 } } = this.#options;
-    const delay = backoffDelay(this.#attempt++, backoff, Math.random());
-    this.#timer = this.#clock.after(delay, () => {
-      this.connect().catch((error: unknown) => this.failed(error));
-    });
+    this.#timer?.cancel();
+    this.#timer = this.#clock.after(backoffDelay(this.#attempt++, backoff, Math.random()), retry);
   }
 }

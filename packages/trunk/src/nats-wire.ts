@@ -25,6 +25,8 @@ export class NatsWire implements Wire {
   readonly description: string;
   readonly certificateNames = undefined;
   events: WireEvents | undefined;
+  /** Why the wire failed. It can fail while it is being opened, before anybody listens to its events. */
+  failure: IsthmusError | undefined;
   readonly #options: NatsWireOptions;
   #subject: string;
   #closed = false;
@@ -61,6 +63,7 @@ export class NatsWire implements Wire {
   /** Closes it, and reports why. */
   fail(reason: IsthmusError): void {
     const { events } = this;
+    this.failure ??= reason;
     this.close();
     events?.closed(reason);
   }

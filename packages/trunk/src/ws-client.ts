@@ -3,6 +3,7 @@ import { BlockList, isIP, type Socket } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import { HttpsProxyAgent } from "https-proxy-agent";
 import { WebSocket } from "ws";
+import { certificateAdvice } from "./certificate-advice.ts";
 import type { OpenWire } from "./dial.ts";
 import { trunkError } from "./errors.ts";
 import { SUBPROTOCOL } from "./protocol.ts";
@@ -95,7 +96,7 @@ function open(
       reject(
         trunkError(
           "TRUNK_UNREACHABLE",
-          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message.replace(/\.$/, "")}.${ownProblem(tls)}`,
+          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message.replace(/\.$/, "")}.${certificateAdvice(error, "tls.ca")}${ownProblem(tls)}`,
           { cause: error, context: { host: url.host } },
         ),
       );

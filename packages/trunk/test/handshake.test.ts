@@ -86,6 +86,21 @@ describe("the handshake", () => {
     expect(accepting.established).toMatchObject({ resumed: true, acknowledged: 33 });
   });
 
+  it.each([
+    ["when it asked for a new one", undefined],
+    ["when it asked for another one", 33],
+  ])("the dialing side refuses a resumed session %s", (_when, resume) => {
+    const { dialing, accepting } = setUp({ resume });
+    const hello = accepting.receive(dialing.first)!;
+    dialing.receive(hello);
+    // The proof is valid, so only the session is wrong.
+    const state = { session: Buffer.alloc(16, 8), resumed: true, acknowledged: 44 };
+    const proof = acceptingProof(Buffer.from(SECRET), { dialing: dialing.first, accepting: hello }, state);
+    const welcome = encodeMessage(KIND.WELCOME, state.session, true, 44, proof);
+    expect(() => dialing.receive(welcome)).toThrow(/resumed a session that was not asked for/);
+    expect(dialing.established).toBeUndefined();
+  });
+
   const refused = (setup: Setup): unknown => {
     const { dialing, accepting } = setUp(setup);
     try {

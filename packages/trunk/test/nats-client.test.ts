@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import { makeCertificates, type SiteCertificate } from "../../../test/trunk/certificates.ts";
 import { connectNats } from "../src/nats-client.ts";
 import { natsTarget } from "../src/nats-target.ts";
+import { webSocket } from "../src/ws-client.ts";
 
 const servers: Server[] = [];
 afterEach(() => {
@@ -41,6 +42,29 @@ it("notices within half a minute that a server is silent", async () => {
   await vi.advanceTimersByTimeAsync(30_000);
   await connection.closed();
   expect(connection.isClosed()).toBe(true);
+});
+
+it("gives up on a server that hangs soon enough to try the others within the grace time", async () => {
+  const hanging = createServer().listen(0, "127.0.0.1");
+  servers.push(hanging);
+  await once(hanging, "listening");
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const outcome = connectNats({ servers: `127.0.0.1:${hanging.address().port}` }, signal).catch(
+    ({ code }) => code,
+  );
+  const [socket] = await once(hanging, "connection");
+  await vi.advanceTimersByTimeAsync(4000);
+  expect(await outcome).toBe("TRUNK_UNREACHABLE");
+  socket.destroy();
+});
+
+it("names the option for a private CA, over NATS and over WebSocket", async () => {
+  const [{ cert, key }] = makeCertificates("127.0.0.1") as [SiteCertificate];
+  const { port } = await startServer(createTlsServer({ cert, key }), "secureConnection");
+  const options = { servers: `tls://127.0.0.1:${port}`, tls: { handshakeFirst: true } };
+  await expect(connectNats(options, signal)).rejects.toThrow("set nats.tls.ca");
+  const open = webSocket({ url: `wss://127.0.0.1:${port}/trunk`, proxy: false });
+  await expect(open(signal, "link")).rejects.toThrow("set tls.ca");
 });
 
 it("sends no password to a server of tls:// that does not encrypt", async () => {

@@ -185,6 +185,30 @@ describe("subjects of a trunk over NATS", () => {
     await expect.poll(() => stock.north.link.status().lastReason?.code).toBe("TRUNK_DENIED");
   });
 
+  it.each(["north", "south"] as const)("%s connects once it is allowed to subscribe", async (site) => {
+    const nats = await server({ ...BOTH, [site]: rights(site, { subscribe: [">"] }) });
+    const [billing] = (await twoSites(nats, BILLING)) as [Ends];
+    await expect
+      .poll(() => billing.north.link.status().lastReason?.message)
+      .toMatch(site === "north" ? /subscribe to isthmus\.trunk\.south\.north\.data/ : /./);
+    await nats.change(BOTH);
+    await up(billing);
+    await exchange(billing);
+  });
+
+  it("@nats-io/transport-node carries a link and reports what is denied", async () => {
+    const stock = (from: string, to: string) => [`isthmus.trunk.${from}.${to}.*.shop.stock`];
+    const nats = await server({ ...BOTH, north: rights("north", { publish: stock("north", "south") }) });
+    const as = (user: string) => ({ ...nats.as(user), load: () => import("nats-transport-node") });
+    const [allowed, denied] = (await twoSites({ as }, BILLING, STOCK)) as [Ends, Ends];
+    await up(allowed);
+    await exchange(allowed);
+    const reason = () => denied.north.link.status().lastReason?.message;
+    await expect.poll(reason).toMatch(/publish to isthmus\.trunk\.north\.south\.hello/);
+    await nats.change({ ...BOTH, north: rights("north", { subscribe: stock("south", "north") }) });
+    await expect.poll(reason).toMatch(/subscribe to isthmus\.trunk\.south\.north\.data/);
+  });
+
   it("a site without any right logs it", async () => {
     const none: Rights = { publish: { deny: [">"] }, subscribe: { deny: [">"] } };
     const nats = await server({ ...BOTH, none });

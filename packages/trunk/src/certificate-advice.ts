@@ -1,0 +1,14 @@
+/**
+ * A sentence to append to a connection error if the server's certificate was rejected, or else an empty string.
+ * @param caOption the option that names the CA certificates to trust
+ */
+export function certificateAdvice(error: unknown, caOption: string): string {
+  // `@nats-io/transport-node` wraps the error of Node.js.
+  const { code, cause } = (error ?? {}) as { code?: unknown; cause?: { code?: unknown } };
+  const codes = `${code} ${cause?.code}`;
+  if (/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)/.test(codes))
+    return ` Its certificate is not signed by a CA that we trust. For a private CA, set ${caOption} to the CA's certificate.`;
+  if (codes.includes("ERR_TLS_CERT_ALTNAME_INVALID")) return " Connect to a name that its certificate lists.";
+  if (codes.includes("CERTIFICATE_REQUIRED")) return " It requires a client certificate.";
+  return "";
+}
