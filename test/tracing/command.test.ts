@@ -87,8 +87,10 @@ ${tracing}`;
 
   await collector.close();
   expect(await stock!.eval(call("carts"))).toBe("ok");
-  await expect.poll(() => bridge.metric('isthmus_spans_lost_total{reason="unreachable"}')).toBe(1);
+  await expect
+    .poll(async () => (await bridge.get("/status")).text)
+    .toContain("the collector cannot be reached");
+  expect(await bridge.metric('isthmus_spans_lost_total{reason="unreachable"}'), "it is retried").toBe(0);
   const { text } = await bridge.get("/status");
-  expect(text).toContain("Spans are lost: the collector cannot be reached");
   expect(text + bridge.output).not.toContain("hush");
 });

@@ -77,14 +77,40 @@ it.each([
   ['{ otlp: "http://user:hush#1@c" }', {}, "In a password write % # / ? as %25"],
   ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a header"],
   ['{ otlp: "http://c?hush", headers: "key=hush" }', {}, "tracing.headers must be a map"],
-  ["{}", { OTEL_EXPORTER_OTLP_ENDPOINT: "hush" }, "OTEL_EXPORTER_OTLP_ENDPOINT, which must be an address"],
-  ['{ otlp: "http://c" }', { OTEL_EXPORTER_OTLP_HEADERS: "hush" }, "HEADERS, which must be name=value"],
-  ['{ otlp: "http://c" }', { OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" }, "/no/such.pem cannot be read"],
-  ["{}", { OTEL_TRACES_SAMPLER: "xray" }, "OTEL_TRACES_SAMPLER, which must be always_on"],
+  [
+    '{ otlp: "https://c" }',
+    { OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" },
+    "/no/such.pem cannot be read",
+  ],
 ])("refuses %s with %o, and shows no secret", async (text, env, message) => {
   const error = await tracing(text, env).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: "CONFIG_INVALID", message: expect.stringContaining(message) });
   expect(error.message).not.toContain("hush");
+});
+
+it.each([
+  ["OTEL_TRACES_SAMPLER", "xray"],
+  ["OTEL_SDK_DISABLED", "1"],
+  ["OTEL_TRACES_EXPORTER", "zipkin"],
+  ["OTEL_EXPORTER_OTLP_TIMEOUT", "10s"],
+  ["OTEL_EXPORTER_OTLP_TIMEOUT", "-1"],
+  ["OTEL_EXPORTER_OTLP_COMPRESSION", "zstd"],
+  ["OTEL_EXPORTER_OTLP_HEADERS", "hush"],
+  ["OTEL_EXPORTER_OTLP_HEADERS", "a=b,key=hush%0A"],
+  ["OTEL_RESOURCE_ATTRIBUTES", "team=a,hush"],
+])("warns about %s=%s and behaves as if it were not set", async (name, value) => {
+  const env = { OTEL_EXPORTER_OTLP_ENDPOINT: "http://c" };
+  const config = await parse("tracing: {}", { ...env, [name]: value });
+  expect(config.tracing).toEqual(await tracing("{}", env));
+  const warnings = config.warnings.map(({ message }) => message).join();
+  expect(warnings).toContain(`ignores the environment variable ${name}`);
+  expect(warnings).not.toContain("hush");
+});
+
+it("starts with variables that are meant for other programs", async () => {
+  expect(await tracing("{}", { OTEL_EXPORTER_OTLP_ENDPOINT: "collector:4317" })).toEqual({});
+  const env = { OTEL_EXPORTER_OTLP_TIMEOUT: "0", OTEL_EXPORTER_OTLP_CERTIFICATE: "/no/such.pem" };
+  expect((await tracing('{ otlp: "http://c" }', env)).otlp!.timeoutMs).toBe(2 ** 31 - 1);
 });
 
 it("warns of the port of gRPC, and checks a file without the secret of a header", async () => {

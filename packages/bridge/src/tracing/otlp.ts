@@ -1,31 +1,35 @@
-// OTLP over HTTP with JSON: https://opentelemetry.io/docs/specs/otlp/
+// Exports spans with OTLP over HTTP, encoded as JSON: https://opentelemetry.io/docs/specs/otlp/
+//
+// Spans wait in a bounded queue and leave in batches, one request at a time. While the collector is unreachable or asks us to
+// retry, the current batch is sent again with backoff and later spans stay in the queue, so a restart of the collector loses nothing.
 
 import http from "node:http";
 import https from "node:https";
 import { hostname } from "node:os";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
-import { type Clock, type Logger, pause, type Timer } from "@isthmus/wire";
+import { type BackoffOptions, backoffDelay, type Clock, type Logger, pause, type Timer } from "@isthmus/wire";
 import type { OtlpOptions } from "../plan/tracing-options.ts";
 import type { Span } from "./span.ts";
 
-/** What became of the spans, since the start of the bridge. */
+/** What has happened to the spans since the bridge started. */
 export interface ExportStatus {
-  /** Spans that the collector has taken. */
+  /** Spans that the collector accepted. */
   readonly exported: number;
-  /** Spans that found the queue full, that did not reach the collector, and that it refused. */
+  /** Spans that were dropped because the queue was full, the collector stayed unreachable, or it refused them. */
   readonly lost: Readonly<Record<"queue_full" | "unreachable" | "refused", number>>;
-  /** Why the last request failed; undefined when it did not. */
+  /** Why the last request failed, or undefined if it succeeded. */
   readonly problem: string | undefined;
 }
 
 const MAX_QUEUE = 8192;
 const MAX_BATCH = 512;
-/** How long a span waits for others. */
+/** How long a span waits for its batch to fill. */
 const BATCH_MS = 1000;
-/** The pause after a failure is this to twice as long, or what the collector asks for. */
-const RETRY_MS = 1000;
-const MAX_RETRY_MS = 30_000;
+const RETRY: BackoffOptions = { firstMs: 2000, maxMs: 15_000 };
+const MAX_RETRY_AFTER_MS = 30_000;
+/** How long one batch is retried. The limit keeps a batch that can never be delivered from blocking the queue. */
+const GIVE_UP_MS = 300_000;
 const CLOSE_MS = 1000;
 const MAX_ANSWER_LENGTH = 65_536;
 /** The statuses after which the protocol allows another attempt. */
@@ -37,23 +41,25 @@ const STATUS_ERROR = 2;
 interface Result {
   readonly lost: number;
   readonly problem?: string;
-  /** Set when another attempt may succeed. */
+  /** Set if another attempt may succeed: the delay that the collector asked for, or 0. */
   readonly retryMs?: number;
 }
 
-/** Sends spans in batches, one request at a time. It never makes a call wait: what does not fit into its queue is counted. */
+/** Sends spans to a collector. It never delays a call: spans that do not fit into the queue are dropped and counted. */
 export class OtlpExporter {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  /** As JSON: so a batch does not hold up the event loop. */
+  /** Each span is encoded when it is added, so that sending a batch does not block the event loop. */
   readonly #queue: string[] = [];
   readonly #lost = { queue_full: 0, unreachable: 0, refused: 0 };
-  /** Ends pauses, and a second later requests. */
+  /** `closing` ends the pauses between attempts. `closed` follows a second later and aborts the requests. */
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #options: OtlpOptions | undefined;
   #exported = 0;
   #problem: string | undefined;
+  /** The reason in the last `spans lost` warning, so that it is not logged again for every batch. */
+  #logged: string | undefined;
   #timer: Timer | undefined;
   #sending: Promise<void> | undefined;
 
@@ -62,12 +68,12 @@ export class OtlpExporter {
     this.#clock = clock;
   }
 
-  /** Spans that wait go to the new collector. */
+  /** Queued spans go to the new collector. */
   configure(options: OtlpOptions | undefined): void {
     this.#options = options;
     if (options !== undefined) return;
     this.#lost.unreachable += this.#queue.splice(0).length;
-    this.#problem = undefined;
+    this.#problem = this.#logged = undefined;
   }
 
   status(): ExportStatus {
@@ -104,29 +110,48 @@ export class OtlpExporter {
   }
 
   async #sendAll(): Promise<void> {
-    // after the signal that has filled the batch
+    // Let the router finish the signal that filled the batch first.
     await undefined;
     for (let least = 1; this.#queue.length >= least; least = this.#closing.signal.aborted ? 1 : MAX_BATCH) {
       const batch = this.#queue.splice(0, MAX_BATCH);
-      let result = await this.#send(batch);
-      if (result.retryMs !== undefined) {
-        await pause(this.#clock, result.retryMs, this.#closing.signal);
-        result = await this.#send(batch);
-      }
-      this.#count(batch.length, result);
-      if (result.retryMs !== undefined) await pause(this.#clock, result.retryMs, this.#closing.signal);
+      const { lost, problem, retryMs } = await this.#deliver(batch);
+      this.#exported += batch.length - lost;
+      this.#lost[retryMs === undefined ? "refused" : "unreachable"] += lost;
+      this.#report(problem, true);
+      // `Retry-After` also applies to the next batch.
+      if (retryMs) await pause(this.#clock, retryMs, this.#closing.signal);
     }
   }
 
-  #count(spans: number, { lost, problem, retryMs }: Result): void {
-    this.#exported += spans - lost;
-    this.#lost[retryMs === undefined ? "refused" : "unreachable"] += lost;
-    if (this.#options === undefined || problem === this.#problem) return;
-    // the rest of the address may have a secret
-    const collector = new URL(this.#options.url).host;
-    if (problem === undefined) this.#logger.info({ collector }, "spans exported again");
-    else this.#logger.warn({ collector, reason: problem }, "spans lost");
+  /** Sends a batch until the result is final. */
+  async #deliver(batch: readonly string[]): Promise<Result> {
+    const { signal } = this.#closing;
+    const deadline = this.#clock.now() + GIVE_UP_MS;
+    for (let attempt = 0; ; attempt++) {
+      const result = await this.#send(batch);
+      const isOver = signal.aborted || this.#options === undefined || this.#clock.now() >= deadline;
+      if (result.retryMs === undefined || isOver) return result;
+      this.#report(result.problem, false);
+      await pause(this.#clock, Math.max(result.retryMs, backoffDelay(attempt, RETRY, Math.random())), signal);
+    }
+  }
+
+  /** @param isFinal whether the batch will not be sent again */
+  #report(problem: string | undefined, isFinal: boolean): void {
+    if (this.#options === undefined) return;
+    const isKnown = problem === this.#problem;
     this.#problem = problem;
+    // Only the host is logged, because the rest of the URL may contain a secret.
+    const collector = new URL(this.#options.url).host;
+    if (problem === undefined) {
+      if (!isKnown) this.#logger.info({ collector }, "spans exported again");
+      this.#logged = undefined;
+    } else if (!isFinal) {
+      if (!isKnown) this.#logger.warn({ collector, reason: problem }, "spans delayed");
+    } else if (problem !== this.#logged) {
+      this.#logger.warn({ collector, reason: problem }, "spans lost");
+      this.#logged = problem;
+    }
   }
 
   async #send(batch: readonly string[]): Promise<Result> {
@@ -141,11 +166,11 @@ export class OtlpExporter {
     } catch (error) {
       const { code = "ETIMEDOUT" } = error as NodeJS.ErrnoException;
       const problem = `the collector cannot be reached: ${code}${hintAt(code)}`;
-      return { lost: batch.length, problem, retryMs: someTime() };
+      return { lost: batch.length, problem, retryMs: 0 };
     }
   }
 
-  /** Follows no redirection, which would take the headers elsewhere. */
+  /** Does not follow redirects, which would send the headers to another host. */
   async #post(options: OtlpOptions, body: Buffer): Promise<Answer> {
     const url = new URL(options.url);
     const encoding = options.gzip === true ? { "content-encoding": "gzip" } : {};
@@ -157,7 +182,9 @@ export class OtlpExporter {
     };
     const { signal } = this.#closed;
     const request = (url.protocol === "https:" ? https : http).request(url, {
-      ...{ method: "POST", headers, signal },
+      method: "POST",
+      headers,
+      signal,
       ...options.tls,
     });
     let limit: Timer | undefined;
@@ -184,19 +211,14 @@ interface Answer {
   readonly text: string;
 }
 
-/** Bridges that lose a collector together must not come back together. */
-function someTime(): number {
-  return RETRY_MS * (1 + Math.random());
-}
-
 /** The usual mistakes behind error codes and statuses. */
 const HINTS = [
   [/^40[13]$/, "Check tracing.headers"],
-  [/^40[45]$/, "Check the port and the path of its address"],
-  [/^415$/, "It must take JSON, not only protobuf"],
+  [/^40[45]$/, "Check the port and the path in its URL"],
+  [/^415$/, "It must accept JSON, not only protobuf"],
   [/^EPROTO$/, "It may not speak TLS: try http://"],
-  [/SELF_SIGNED|^UNABLE_TO_/, "Name the file of its authority in OTEL_EXPORTER_OTLP_CERTIFICATE"],
-  [/^HPE_/, "It does not speak HTTP/1.1: this may be its port for gRPC"],
+  [/SELF_SIGNED|^UNABLE_TO_/, "Set OTEL_EXPORTER_OTLP_CERTIFICATE to the file with its CA certificate"],
+  [/^HPE_/, "It does not speak HTTP/1.1: this may be its gRPC port"],
 ] as const;
 
 function hintAt(what: string | number): string {
@@ -204,10 +226,10 @@ function hintAt(what: string | number): string {
   return hint === undefined ? "" : `. ${hint[1]}`;
 }
 
-/** The collector's own words are left out: they may repeat a header. */
+/** The collector's own error text is left out, because it may repeat a secret header. */
 function resultOf({ response: { statusCode: status = 0, headers }, text }: Answer, spans: number): Result {
   if (status >= 200 && status < 300) {
-    // the pages of a viewer, or of a login, are there at every path
+    // A trace viewer or a login page answers every path with status 200.
     if (headers["content-type"]?.startsWith("text/html") && text.includes("<"))
       return { lost: spans, problem: `the collector answers with a web page${hintAt(404)}` };
     const rejected = Math.min(spans, Number(/"rejected_?spans"\s*:\s*"?(\d+)/i.exec(text)?.[1] ?? 0));
@@ -217,7 +239,7 @@ function resultOf({ response: { statusCode: status = 0, headers }, text }: Answe
   if (!RETRYABLE.includes(status)) return failed;
   const after = headers["retry-after"] ?? "";
   const asked = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();
-  return { ...failed, retryMs: asked > 0 ? Math.min(asked, MAX_RETRY_MS) : someTime() };
+  return { ...failed, retryMs: asked > 0 ? Math.min(asked, MAX_RETRY_AFTER_MS) : 0 };
 }
 
 function encode({ traceId, spanId, call, time, ms, cause, hasParent, outcome, answerBytes }: Span): object {
@@ -231,6 +253,8 @@ function encode({ traceId, spanId, call, time, ms, cause, hasParent, outcome, an
     startTimeUnixNano: nanoseconds(time),
     endTimeUnixNano: nanoseconds(time + ms),
     attributes: attributes({
+      "rpc.system.name": "erlang",
+      "rpc.method": call.name,
       "isthmus.from.cluster": call.from,
       "isthmus.from.node": call.fromNode,
       "isthmus.to.cluster": call.to,
@@ -247,7 +271,7 @@ function encode({ traceId, spanId, call, time, ms, cause, hasParent, outcome, an
   };
 }
 
-/** Integers of 64 bits are text in the JSON of protobuf. */
+/** Protobuf's JSON encoding writes 64-bit integers as strings. */
 function attributes(all: Readonly<Record<string, string | number | undefined>>): object[] {
   return Object.entries(all)
     .filter(([, value]) => value !== undefined)

@@ -43,28 +43,24 @@ it("sends in batches, and counts what does not fit into its queue", async () => 
 });
 
 it.each([
-  [503, "{}", 2, { unreachable: 3 }],
-  [401, "hush", 1, { refused: 3 }],
-  [307, "", 1, { refused: 3 }],
-  [200, '{"partialSuccess":{"rejectedSpans":"2","errorMessage":"hush"}}', 1, { refused: 2 }],
-])(
-  "counts the spans that are lost with status %i, and logs that once",
-  async (status, body, attempts, lost) => {
-    await using collector = await startCollector();
-    const { add, settle, log } = setUp(collector.url);
-    collector.intercept = (response) => response.writeHead(status, { location: collector.url }).end(body);
-    add(3);
-    expect(await settle()).toMatchObject({ lost, problem: expect.any(String) });
-    expect(collector.requests).toHaveLength(attempts);
-    add(3);
-    await settle();
-    collector.intercept = undefined;
-    add(1);
-    expect((await settle()).problem).toBeUndefined();
-    expect(log).toMatchObject([{ message: "spans lost" }, { message: "spans exported again" }]);
-    expect(JSON.stringify(log)).not.toContain("hush");
-  },
-);
+  [401, "hush", { refused: 3 }],
+  [307, "", { refused: 3 }],
+  [200, '{"partialSuccess":{"rejectedSpans":"2","errorMessage":"hush"}}', { refused: 2 }],
+])("counts the spans that are lost with status %i, and logs that once", async (status, body, lost) => {
+  await using collector = await startCollector();
+  const { add, settle, log } = setUp(collector.url);
+  collector.intercept = (response) => response.writeHead(status, { location: collector.url }).end(body);
+  add(3);
+  expect(await settle()).toMatchObject({ lost, problem: expect.any(String) });
+  expect(collector.requests).toHaveLength(1);
+  add(3);
+  await settle();
+  collector.intercept = undefined;
+  add(1);
+  expect((await settle()).problem).toBeUndefined();
+  expect(log).toMatchObject([{ message: "spans lost" }, { message: "spans exported again" }]);
+  expect(JSON.stringify(log)).not.toContain("hush");
+});
 
 it("names the usual mistakes", async () => {
   await using collector = await startCollector();
@@ -72,7 +68,7 @@ it("names the usual mistakes", async () => {
   const problemAt = async (url: string) => {
     const { add, settle } = setUp(url);
     add(1);
-    return (await settle()).problem;
+    return (await settle(100_000)).problem;
   };
   expect(await problemAt(collector.url)).toContain("tracing.headers");
   expect(await problemAt(collector.url.replace("http:", "https:"))).toContain("TLS");
@@ -94,16 +90,33 @@ it("loses nothing when the collector asks for another attempt", async () => {
   expect(await settle()).toMatchObject({ exported: 3, problem: undefined });
 });
 
-it("waits as long as the collector asks also before the next batch", async () => {
+it("keeps its spans while the collector is away, and waits as long as it asks", async () => {
   await using collector = await startCollector();
-  const { exporter, clock, add, settle } = setUp(collector.url);
+  const { clock, add, settle, log } = setUp(collector.url);
   const times: number[] = [];
-  collector.intercept = (response) =>
-    times.push(clock.now()) < 3 && response.writeHead(429, { "retry-after": "30" }).end();
+  collector.intercept = (response) => {
+    const count = times.push(clock.now());
+    if (count < 4) return response.socket.destroy();
+    return count === 4 && response.writeHead(429, { "retry-after": "30" }).end();
+  };
   add(1024);
-  await settle();
-  expect(exporter.status()).toMatchObject({ exported: 512, lost: { unreachable: 512 } });
-  expect(times[2]! - times[1]!).toBeGreaterThanOrEqual(30_000);
+  expect(await settle(500)).toMatchObject({ exported: 1024, problem: undefined });
+  expect(times[4]! - times[3]!).toBeGreaterThanOrEqual(30_000);
+  expect(log.map(({ message }) => message)).toEqual([
+    "spans delayed",
+    "spans delayed",
+    "spans exported again",
+  ]);
+});
+
+it("drops a batch that has failed for five minutes", async () => {
+  await using collector = await startCollector();
+  const { clock, add, settle, log } = setUp(collector.url);
+  collector.intercept = (response) => response.writeHead(503).end();
+  add(3);
+  expect(await settle(20_000)).toMatchObject({ lost: { unreachable: 3 } });
+  expect(clock.now()).toBeGreaterThanOrEqual(300_000);
+  expect(log).toMatchObject([{ message: "spans delayed" }, { message: "spans lost" }]);
 });
 
 it("sends over TLS with the password of the address, to a collector that it trusts", async () => {
@@ -115,7 +128,7 @@ it("sends over TLS with the password of the address, to a collector that it trus
   const url = `https://me:100%25@127.0.0.1:${server.address().port}/v1/traces`;
   const { exporter, add, settle } = setUp(url);
   add(1);
-  expect((await settle()).problem).toContain("OTEL_EXPORTER_OTLP_CERTIFICATE");
+  expect((await settle(100_000)).problem).toContain("OTEL_EXPORTER_OTLP_CERTIFICATE");
   exporter.configure({ url, tls: { ca }, timeoutMs: 3_600_000 });
   add(1);
   expect(await settle()).toMatchObject({ exported: 1, problem: undefined });
@@ -135,7 +148,7 @@ it("gives up on a collector that is away, or does not answer, also when it close
   await collector.close();
   const away = setUp(collector.url);
   away.add(1);
-  expect(await away.settle()).toMatchObject({
+  expect(await away.settle(100_000)).toMatchObject({
     lost: { unreachable: 1 },
     problem: expect.stringMatching(/ECONN/),
   });

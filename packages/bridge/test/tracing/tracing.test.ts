@@ -65,6 +65,8 @@ it("makes a span of a call without a rule for tokens, and gives no node a token"
   const [first, denied, lost, ...more] = collector.spans;
   expect(first).toMatchObject({ name: "call tokens", resource: { "service.name": "edge" } });
   expect(first.attributes).toEqual({
+    "rpc.system.name": "erlang",
+    "rpc.method": "tokens",
     ...{ "isthmus.from.cluster": "shop", "isthmus.from.node": "shop1@shop" },
     ...{ "isthmus.to.cluster": "billing", "isthmus.to.node": "billing1@billing" },
     ...{ "isthmus.name": "tokens", "isthmus.operation": "call", "isthmus.outcome": "ok" },

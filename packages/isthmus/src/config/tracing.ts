@@ -1,3 +1,8 @@
+// The `tracing` key, and the OpenTelemetry environment variables that fill in what it leaves out.
+//
+// A mistake in the file is an error. A variable that we do not understand only gets a warning and is ignored, as the OpenTelemetry
+// specification requires: such variables are often set for every program in a namespace.
+
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
 import { collectorProblem, headerProblem } from "@isthmus/bridge/internal";
@@ -9,8 +14,10 @@ import { about, map, mapOf, secret, text, withoutUndefined } from "./schema-type
 const SAMPLE = "must be a percentage from 0% to 100%, or a number from 0 to 1.";
 const TRACES_PATH = "/v1/traces";
 const GRPC_PORT = "4317";
+/** The longest delay that a timer supports. It stands in for the timeout 0, which means no limit. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
-/** `1%`, `0.5 %` or `0.01`; not a number for any other text. */
+/** Reads `1%`, `0.5 %` or `0.01`. Anything else gives NaN. */
 function ratioOf(written: string | number): number {
   const [, number, percent] = /^\s*([\d.]+(?:e-\d+)?)\s*(%?)\s*$/.exec(String(written)) ?? [];
   const ratio = Number(number) / (percent ? 100 : 1);
@@ -20,11 +27,11 @@ function ratioOf(written: string | number): number {
 /** The key `tracing`. */
 export const tracingSchema = map({
   otlp: about(
-    "The address of a collector that takes OTLP over HTTP, such as `http://collector:4318`; `/v1/traces` is added. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`, or no export.",
+    "The URL of a collector that accepts OTLP over HTTP, such as `http://collector:4318`. The path `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`; without that, spans are not exported.",
     v.optional(text("the address of a collector")),
   ),
   sample: about(
-    "The part of the calls that become spans: `1%` or `0.01`. Default: that of `OTEL_TRACES_SAMPLER`, or `1%`.",
+    "The share of calls that become spans, written as `1%` or `0.01`. Default: the ratio of `OTEL_TRACES_SAMPLER`, or `1%`.",
     v.optional(
       v.pipe(
         v.union([v.number(), v.string()], SAMPLE),
@@ -34,7 +41,7 @@ export const tracingSchema = map({
     ),
   ),
   headers: about(
-    "Headers for the collector, such as a key: each a text, or `{ file: PATH }`. They are added to those of `OTEL_EXPORTER_OTLP_HEADERS`.",
+    "HTTP headers to send to the collector, such as an API key. Each value is a string or `{ file: PATH }`. They are added to the headers in `OTEL_EXPORTER_OTLP_HEADERS`.",
     v.optional(mapOf(secret, "must be a map of names to values.")),
   ),
   service_name: about(
@@ -45,14 +52,14 @@ export const tracingSchema = map({
 
 type Given = v.InferOutput<typeof tracingSchema>;
 
-/** The options of tracing: what the file says, and for the rest the variables of OpenTelemetry. */
+/** Combines the `tracing` key with the environment variables. */
 export function readTracing(
   reader: ConfigReader,
   given: Given,
   env: Sources["env"],
 ): TracingOptions | undefined {
   const variables = new Variables(reader, env);
-  if (variables.word("OTEL_SDK_DISABLED") === "true") {
+  if (variables.choice("OTEL_SDK_DISABLED", ["true", "false"]) === "true") {
     reader.warn(["tracing"], "is turned off by OTEL_SDK_DISABLED.");
     return undefined;
   }
@@ -62,15 +69,20 @@ export function readTracing(
   });
 }
 
-/** The flag of a label always counts, so each sampler is its `parentbased_` form. */
+/** The bridge always follows the caller's sampling decision, so every sampler behaves like its `parentbased_` form. */
 function readSampler(variables: Variables): number | undefined {
   const sampler = variables.word("OTEL_TRACES_SAMPLER")?.replace(/^parentbased_/, "");
   if (sampler === undefined) return undefined;
   if (sampler === "always_on" || sampler === "always_off") return Number(sampler === "always_on");
   if (sampler !== "traceidratio")
-    return variables.wrong("OTEL_TRACES_SAMPLER", "must be always_on, always_off or traceidratio.");
+    return variables.ignore("OTEL_TRACES_SAMPLER", "must be always_on, always_off or traceidratio.");
   const ratio = ratioOf(variables.get("OTEL_TRACES_SAMPLER_ARG") ?? 1);
-  return ratio >= 0 ? ratio : variables.wrong("OTEL_TRACES_SAMPLER_ARG", SAMPLE);
+  if (ratio >= 0) return ratio;
+  variables.ignore(
+    "OTEL_TRACES_SAMPLER_ARG",
+    "must be a number from 0 to 1. The default of 1 samples every call.",
+  );
+  return 1;
 }
 
 function readCollector(reader: ConfigReader, given: Given, variables: Variables): OtlpOptions | undefined {
@@ -82,15 +94,12 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
   if (url.port === GRPC_PORT || (given.otlp === undefined && variables.word(protocol) === "grpc"))
     reader.warn(
       ["tracing"],
-      "seems to name a collector for gRPC. The bridge sends OTLP over HTTP: its usual port is 4318.",
+      "seems to point to a collector's gRPC port. The bridge sends OTLP over HTTP, and its usual port is 4318.",
     );
-  const coding = variables.word(compression) ?? "none";
-  if (coding !== "gzip" && coding !== "none") variables.wrong(compression, "must be gzip or none.");
-  const ms = variables.get(timeout);
-  if (ms !== undefined && !/^[1-9]\d{0,8}$/.test(ms))
-    variables.wrong(timeout, "must be a number of milliseconds.");
   const pem = (name: string, what: "authorities" | "certificate" | "private key") =>
-    reader.pem(variables.get(variables.ofExporter(name)), ["tracing"], what);
+    url.protocol === "https:"
+      ? reader.pem(variables.get(variables.ofExporter(name)), ["tracing"], what)
+      : undefined;
   const serviceName = given.service_name ?? variables.get("OTEL_SERVICE_NAME");
   return withoutUndefined({
     url: url.href,
@@ -100,8 +109,8 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
       ...Object.fromEntries(variables.pairs("OTEL_RESOURCE_ATTRIBUTES")),
       ...withoutUndefined({ "service.name": serviceName }),
     },
-    gzip: coding === "gzip",
-    timeoutMs: ms === undefined ? undefined : Number(ms),
+    gzip: variables.choice(compression, ["gzip", "none"]) === "gzip",
+    timeoutMs: readTimeout(variables, timeout),
     tls: withoutUndefined({
       ca: pem("CERTIFICATE", "authorities"),
       cert: pem("CLIENT_CERTIFICATE", "certificate"),
@@ -110,15 +119,30 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
   });
 }
 
-/** Only the variable for traces is the whole address. */
+function readTimeout(variables: Variables, name: string): number | undefined {
+  const ms = variables.get(name);
+  if (ms === undefined) return undefined;
+  if (!/^\d+$/.test(ms)) return variables.ignore(name, "must be a whole number of milliseconds.");
+  return Math.min(Number(ms) || MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
+}
+
+/** `OTEL_TRACES_EXPORTER` is a list of exporters, of which the bridge has only `otlp`. */
+function isExportOff(variables: Variables): boolean {
+  const exporters = variables.word("OTEL_TRACES_EXPORTER")?.split(/\s*,\s*/) ?? ["otlp"];
+  if (exporters.includes("otlp")) return false;
+  if (exporters.includes("none")) return true;
+  variables.ignore("OTEL_TRACES_EXPORTER", "must be otlp or none.");
+  return false;
+}
+
+/** `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is used as it is. Every other URL gets the path for traces. */
 function readUrl(reader: ConfigReader, { otlp }: Given, variables: Variables): URL | undefined {
   const name = variables.ofExporter("ENDPOINT");
-  const written =
-    otlp ?? (variables.word("OTEL_TRACES_EXPORTER") === "none" ? undefined : variables.get(name));
+  const written = otlp ?? (isExportOff(variables) ? undefined : variables.get(name));
   if (written === undefined) return undefined;
   const problem = collectorProblem(written);
   if (problem !== undefined) {
-    if (otlp === undefined) variables.wrong(name, problem);
+    if (otlp === undefined) variables.ignore(name, `${problem} No spans are exported.`);
     else reader.add(["tracing", "otlp"], problem);
     return undefined;
   }
@@ -136,11 +160,10 @@ function readHeaders(
 ): Record<string, string> {
   const all = new Map<string, string>();
   const variable = variables.ofExporter("HEADERS");
-  for (const [name, value] of variables.pairs(variable)) {
-    const problem = headerProblem(name, value);
-    if (problem !== undefined) variables.wrong(variable, `has an entry that ${problem}`);
-    all.set(name.toLowerCase(), value);
-  }
+  const pairs = variables.pairs(variable);
+  const invalid = pairs.map(([name, value]) => headerProblem(name, value)).find((one) => one !== undefined);
+  if (invalid !== undefined) variables.ignore(variable, `has an entry that ${invalid}`);
+  else for (const [name, value] of pairs) all.set(name.toLowerCase(), value);
   for (const [name, one] of Object.entries(headers)) {
     const path = ["tracing", "headers", name];
     const value = reader.secret(one, path)!;
@@ -151,7 +174,7 @@ function readHeaders(
   return Object.fromEntries(all);
 }
 
-/** The variables of OpenTelemetry. An empty one is not set. No message has a value: it may be a secret. */
+/** Reads the OpenTelemetry variables. An empty variable counts as unset. Messages never show a value, because it may be a secret. */
 class Variables {
   readonly #reader: ConfigReader;
   readonly #env: Sources["env"];
@@ -169,7 +192,13 @@ class Variables {
     return this.get(name)?.toLowerCase();
   }
 
-  /** The name of a setting of the exporter: that for traces, if it is set. */
+  choice(name: string, words: readonly string[]): string | undefined {
+    const word = this.word(name);
+    if (word === undefined || words.includes(word)) return word;
+    return this.ignore(name, `must be ${words.join(" or ")}.`);
+  }
+
+  /** The name of the variable for an exporter setting. The variable for traces takes precedence over the general one. */
   ofExporter(setting: string): string {
     const own = `OTEL_EXPORTER_OTLP_TRACES_${setting}`;
     return this.get(own) === undefined ? `OTEL_EXPORTER_OTLP_${setting}` : own;
@@ -179,12 +208,12 @@ class Variables {
   pairs(name: string): (readonly [string, string])[] {
     const entries = (this.get(name) ?? "").split(",").filter((entry) => entry.trim() !== "");
     const pairs = entries.map((entry) => /^([^=]+)=(.*)$/s.exec(entry)?.slice(1));
-    if (pairs.includes(undefined)) return this.wrong(name, "must be name=value,name=value.") ?? [];
+    if (pairs.includes(undefined)) return this.ignore(name, "must be name=value,name=value.") ?? [];
     return pairs.map((pair) => pair!.map((part) => querystring.unescape(part.trim())) as [string, string]);
   }
 
-  wrong(name: string, problem: string): undefined {
-    this.#reader.add(["tracing"], `uses the variable ${name}, which ${problem}`, "key");
+  ignore(name: string, problem: string): undefined {
+    this.#reader.warn(["tracing"], `ignores the environment variable ${name}, which ${problem}`);
     return undefined;
   }
 }
