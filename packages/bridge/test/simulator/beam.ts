@@ -1,0 +1,318 @@
+// A model of a BEAM node: processes, registered names, monitors, links, aliases, spawn requests and automatic connections. It is as
+// strict as the real one. Where ERTS would close a connection because of a signal, the model does too, and reports why.
+import { OP, SIGNAL, type Signal } from "@isthmus/core/channel";
+import {
+  Cookie,
+  FLAG,
+  HIDDEN_FULL,
+  runAcceptor,
+  runInitiator,
+  simultaneousDecision,
+} from "@isthmus/dist-handshake";
+import { Atom, atom, Pid, Reference, type Term, tuple } from "@isthmus/etf";
+import { pidKey, referenceKey } from "@isthmus/etf/raw";
+import { BeamConnection } from "./beam-connection.ts";
+import { connect, createServer, network, type Socket } from "./network.ts";
+import { random } from "./random.ts";
+import { after, now } from "./time.ts";
+
+export const COOKIES = [Cookie.of("simulated")];
+export const NOPROC = atom("noproc");
+export const NOCONNECTION = atom("noconnection");
+const FLAGS = (HIDDEN_FULL | FLAG.PUBLISHED) & ~(FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS);
+
+/** A pid, an alias, or a registered name on a node. */
+export type Address = Pid | Reference | { readonly name: Atom; readonly node: Atom };
+
+/** What a process does. The node calls it as signals arrive. */
+export interface Behaviour {
+  message?(message: Term): void;
+  /** A linked process has exited. Every process traps exits. */
+  exit?(from: Pid, reason: Term): void;
+  /** The exit reason for one watcher or linked process. */
+  reason?(connection: BeamConnection, to: Pid): Term;
+}
+
+/** What a node needs from the simulation. */
+export interface BeamHost {
+  /** A signal that a real BEAM would have closed the connection for. */
+  invalid(text: string): void;
+  /** A message has arrived for a process or name that does not exist. */
+  undeliverable(message: Term): void;
+  /** Runs an `erpc` request in a new process. */
+  execute(process: BeamProcess, args: Term[]): void;
+  /** Whether a node can reach the host of another. */
+  reaches(from: string, to: string): boolean;
+}
+
+export class BeamProcess {
+  readonly node: Beam;
+  readonly pid: Pid;
+  behaviour: Behaviour = {};
+  isAlive = true;
+  /** Monitors of this process, by reference. */
+  readonly watchers = new Map<
+    string,
+    { connection: BeamConnection; pid: Pid; ref: Reference; as: Pid | Atom }
+  >();
+  /** Links by the other pid. `unlinkId` is set while our unlink is not acknowledged. */
+  readonly links = new Map<string, { connection: BeamConnection; pid: Pid; unlinkId?: number }>();
+
+  constructor(node: Beam, pid: Pid) {
+    this.node = node;
+    this.pid = pid;
+  }
+
+  send(to: Address, message: Term): void {
+    const connection = this.node.connect(to.node.text);
+    if (to instanceof Pid) connection.send([OP.SEND_SENDER, this.pid, to], message, this);
+    else if (to instanceof Reference) connection.send([OP.ALIAS_SEND, this.pid, to], message, this);
+    else connection.send([OP.REG_SEND, this.pid, atom(""), to.name], message, this);
+  }
+
+  /** The reference is also an alias of this process while the monitor lasts. */
+  monitor(to: Exclude<Address, Reference>, onDown: (reason: Term) => void): Reference {
+    const connection = this.node.connect(to.node.text);
+    const ref = this.node.reference();
+    const target = to instanceof Pid ? to : to.name;
+    this.node.monitors.set(referenceKey(ref), { process: this, connection, ref, target, onDown });
+    connection.send([OP.MONITOR_P, this.pid, target, ref]);
+    return ref;
+  }
+
+  demonitor(ref: Reference): void {
+    const monitor = this.node.monitors.get(referenceKey(ref));
+    this.node.monitors.delete(referenceKey(ref));
+    if (monitor?.target) monitor.connection.send([OP.DEMONITOR_P, this.pid, monitor.target, ref]);
+  }
+
+  link(pid: Pid): void {
+    const known = this.links.get(pidKey(pid));
+    if (known !== undefined && known.unlinkId === undefined) return;
+    const connection = this.node.connect(pid.node.text);
+    this.links.set(pidKey(pid), { connection, pid });
+    connection.send([OP.LINK, this.pid, pid]);
+  }
+
+  unlink(pid: Pid): void {
+    const link = this.links.get(pidKey(pid));
+    if (link === undefined || link.unlinkId !== undefined) return;
+    link.unlinkId = ++this.node.lastNumber;
+    link.connection.send([OP.UNLINK_ID, link.unlinkId, this.pid, pid]);
+  }
+
+  /** Sends a spawn request with a monitor. `onDown` also gets the reason of a request that fails. */
+  spawn(node: string, module: string, name: string, args: Term[], onReply: () => void, onDown): void {
+    const connection = this.node.connect(node);
+    const ref = this.node.reference();
+    this.node.monitors.set(referenceKey(ref), { process: this, connection, ref, onReply, onDown });
+    const mfa = tuple(atom(module), atom(name), args.length);
+    connection.send([OP.SPAWN_REQUEST, ref, this.pid, this.pid, mfa, [atom("monitor")]], args);
+  }
+
+  exit(): void {
+    if (!this.isAlive) return;
+    this.isAlive = false;
+    const { names, monitors, processes } = this.node;
+    processes.delete(this.pid.id);
+    for (const [name, process] of names) if (process === this) names.delete(name);
+    for (const { process, ref } of monitors.values()) if (process === this) this.demonitor(ref);
+    const reason = (connection, to) => this.behaviour.reason?.(connection, to) ?? atom("normal");
+    for (const { connection, pid, ref, as } of this.watchers.values())
+      connection.send([OP.PAYLOAD_MONITOR_P_EXIT, as, pid, ref], reason(connection, pid));
+    for (const { connection, pid, unlinkId } of this.links.values())
+      if (unlinkId === undefined) connection.send([OP.PAYLOAD_EXIT, this.pid, pid], reason(connection, pid));
+  }
+}
+
+/** One incarnation of a node. */
+export class Beam {
+  readonly name: string;
+  readonly creation = random.int(4, 2 ** 31);
+  readonly processes = new Map<number, BeamProcess>();
+  readonly names = new Map<Atom, BeamProcess>();
+  readonly connections = new Map<string, BeamConnection>();
+  /** Monitors and spawn requests of its processes, by reference. A request has no `target` until its reply. */
+  readonly monitors = new Map<string, { process; connection; ref; target?; onReply?; onDown }>();
+  lastNumber = 0;
+  isAlive = true;
+  /** It answers no handshake before this time, like a node whose `net_kernel` is busy. */
+  busyUntil = 0;
+  readonly #host: BeamHost;
+  readonly #server;
+
+  constructor(name: string, host: BeamHost) {
+    this.name = name;
+    this.#host = host;
+    this.#server = createServer({}, (socket) => {
+      socket.on("error", () => undefined);
+      after(Math.max(0, this.busyUntil - now), () => void this.#accept(socket));
+    });
+    this.#server.listen({}, () => undefined);
+    network.ports.set(name.split("@")[0], this.#server.address().port);
+  }
+
+  spawn(name?: string): BeamProcess {
+    const process = new BeamProcess(this, new Pid(atom(this.name), ++this.lastNumber, 0, this.creation));
+    this.processes.set(process.pid.id, process);
+    if (name !== undefined) this.names.set(atom(name), process);
+    return process;
+  }
+
+  reference(): Reference {
+    return new Reference(atom(this.name), this.creation, [++this.lastNumber, 7, 7]);
+  }
+
+  /** The connection to a node. Signals can be sent on it at once, and wait for the handshake. */
+  connect(peer: string): BeamConnection {
+    let connection = this.connections.get(peer);
+    if (connection === undefined) {
+      connection = new BeamConnection(peer);
+      this.connections.set(peer, connection);
+      void this.#dial(connection);
+    }
+    return connection;
+  }
+
+  /** Stops the node. What it has written still arrives. */
+  halt(): void {
+    this.isAlive = false;
+    this.#server.close();
+    for (const process of this.processes.values()) process.isAlive = false;
+    this.processes.clear();
+    this.monitors.clear();
+    for (const connection of [...this.connections.values()]) this.close(connection);
+  }
+
+  close(connection: BeamConnection): void {
+    if (connection.closedAt !== undefined) return;
+    connection.flush();
+    connection.closedAt = now;
+    connection.socket?.end();
+    this.connections.delete(connection.peer);
+    for (const [key, monitor] of [...this.monitors])
+      if (monitor.connection === connection && this.monitors.delete(key)) monitor.onDown(NOCONNECTION);
+    for (const { watchers, links, behaviour } of [...this.processes.values()]) {
+      for (const [key, watcher] of watchers) if (watcher.connection === connection) watchers.delete(key);
+      for (const [key, link] of [...links])
+        if (link.connection === connection && links.delete(key) && link.unlinkId === undefined)
+          behaviour.exit?.(link.pid, NOCONNECTION);
+    }
+  }
+
+  get #local() {
+    return { name: this.name, creation: this.creation, flags: FLAGS, cookies: COOKIES };
+  }
+
+  async #dial(connection: BeamConnection): Promise<void> {
+    const { peer } = connection;
+    const port = this.#host.reaches(this.name, peer) ? network.ports.get(peer.split("@")[0]) : undefined;
+    const socket = connect({ port });
+    try {
+      await new Promise((resolve, reject) => socket.on("connect", resolve).on("error", reject));
+      const done = await runInitiator(socket, {
+        local: this.#local,
+        peer,
+        onAlive: () => !connection.socket,
+      });
+      if (connection.socket === undefined && connection.closedAt === undefined)
+        this.#open(connection, socket, done);
+      else socket.destroy();
+    } catch (error) {
+      // After `nok` the peer's own attempt is expected to succeed.
+      after(error.code === "HANDSHAKE_NOK" ? 300 : 0, () => connection.socket ?? this.close(connection));
+    }
+  }
+
+  async #accept(socket: Socket): Promise<void> {
+    const decide = ({ name }) => {
+      const known = this.connections.get(name);
+      return known === undefined ? "ok" : known.socket ? "alive" : simultaneousDecision(this.name, name);
+    };
+    const done = await runAcceptor(socket, { local: this.#local, decide }).catch(() => undefined);
+    if (done === undefined || !this.isAlive) return void socket.destroy();
+    const { peer } = done.outcome;
+    const old = this.connections.get(peer);
+    if (old?.socket !== undefined) this.close(old);
+    const connection = this.connections.get(peer) ?? new BeamConnection(peer);
+    this.connections.set(peer, connection);
+    this.#open(connection, socket, done);
+  }
+
+  #open(connection: BeamConnection, socket: Socket, { outcome, rest }): void {
+    socket.on("end", () => this.close(connection)).on("close", () => this.close(connection));
+    connection.open(socket, outcome.flags, rest, (signal, body) => {
+      const problem = this.#receive(connection, signal, body);
+      if (problem === undefined) return;
+      this.#host.invalid(`${this.name} closes its connection to ${connection.peer}: ${problem}`);
+      this.close(connection);
+    });
+  }
+
+  #find(to: Signal["to"]): BeamProcess | undefined {
+    if (to instanceof Atom) return this.names.get(to);
+    if (to instanceof Reference) return this.monitors.get(referenceKey(to))?.process;
+    return to.node.text === this.name && to.creation === this.creation
+      ? this.processes.get(to.id)
+      : undefined;
+  }
+
+  /** @returns why the signal is invalid */
+  #receive(connection: BeamConnection, signal: Signal, body: Term): string | undefined {
+    const { kind, from, to, ref } = signal;
+    if (kind === SIGNAL.SPAWN_REQUEST) return void this.#spawn(connection, signal, body);
+    if (kind === SIGNAL.DOWN || kind === SIGNAL.SPAWN_REPLY) return this.#answer(connection, signal, body);
+    const process = this.#find(to);
+    if (kind === SIGNAL.SEND) {
+      if (process === undefined) this.#host.undeliverable(body);
+      else process.behaviour.message?.(body);
+    } else if (kind === SIGNAL.MONITOR) {
+      if (process === undefined) connection.send([OP.PAYLOAD_MONITOR_P_EXIT, to, from, ref], NOPROC);
+      else process.watchers.set(referenceKey(ref), { connection, pid: from, ref, as: to });
+    } else if (kind === SIGNAL.DEMONITOR) process?.watchers.delete(referenceKey(ref));
+    else if (kind !== SIGNAL.LINK && to.creation !== this.creation)
+      return "a signal for an earlier incarnation";
+    else this.#link(connection, signal, process, body);
+    return undefined;
+  }
+
+  #link(connection: BeamConnection, { kind, from, to, unlinkId }: Signal, process, reason: Term): void {
+    const key = pidKey(from);
+    const link = process?.links.get(key);
+    if (kind === SIGNAL.LINK) {
+      if (process === undefined) connection.send([OP.PAYLOAD_EXIT, to, from], NOPROC);
+      else if (link === undefined) process.links.set(key, { connection, pid: from });
+    } else if (kind === SIGNAL.UNLINK) {
+      if (link?.unlinkId === undefined) process?.links.delete(key);
+      connection.send([OP.UNLINK_ID_ACK, unlinkId, to, from]);
+    } else if (kind === SIGNAL.UNLINK_ACK) {
+      if (link?.unlinkId === Number(unlinkId)) process.links.delete(key);
+    } else if (kind === SIGNAL.EXIT && link !== undefined && link.unlinkId === undefined) {
+      process.links.delete(key);
+      process.behaviour.exit?.(from, reason);
+    }
+  }
+
+  #spawn(connection: BeamConnection, { from, ref }: Signal, args: Term): void {
+    const process = this.spawn();
+    process.watchers.set(referenceKey(ref), { connection, pid: from, ref, as: process.pid });
+    connection.send([OP.SPAWN_REPLY, ref, from, 2, process.pid]);
+    this.#host.execute(process, args as Term[]);
+  }
+
+  /** Handles a spawn reply or a DOWN. */
+  #answer(connection: BeamConnection, { kind, ref, result }: Signal, reason: Term): string | undefined {
+    const monitor = this.monitors.get(referenceKey(ref));
+    if (monitor === undefined) return undefined;
+    if (kind === SIGNAL.DOWN && monitor.target === undefined) return "a DOWN before its spawn reply";
+    if (kind === SIGNAL.SPAWN_REPLY && result instanceof Pid) {
+      if (result.node.text !== connection.peer) return "a spawn reply with a pid of another node";
+      monitor.target = result;
+      monitor.onReply();
+    } else {
+      this.monitors.delete(referenceKey(ref));
+      monitor.onDown(kind === SIGNAL.DOWN ? reason : result);
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,75 @@
+import type { Address } from "./beam.ts";
+import type { BeamConnection } from "./beam-connection.ts";
+import { now } from "./time.ts";
+
+/** A process of the workload, as the checker knows it. Unlike the bridge, the checker always knows who is behind a pid. */
+export interface Actor {
+  readonly label: string;
+  readonly process;
+}
+
+/** A message, DOWN or exit signal that a process has sent. Its number travels inside it. */
+export interface Sent {
+  readonly id: number;
+  readonly kind: "message" | "call" | "reply" | "broadcast" | "spawn" | "exit";
+  readonly from: Actor;
+  readonly to: Address;
+  /** The receiver, if the address is a pid that the sender has learned. */
+  readonly receiver: Actor | undefined;
+  /** The sender's connection. Its `peer` is the node name through which the receiver was addressed. */
+  readonly connection: BeamConnection;
+  readonly step: number;
+  readonly at: number;
+  /** Whether a monitor of the receiver on the sender was in place on that connection. */
+  isWatched?: boolean;
+  isOversized?: boolean;
+  /** `by` is undefined when it reached a node that had no such process. */
+  readonly arrivals: { by: Actor | undefined; step: number }[];
+}
+
+/** A monitor, link, call or spawn request of a process. */
+export interface Relation {
+  readonly kind: "monitor" | "link" | "call" | "spawn";
+  readonly owner: Actor;
+  readonly to: Address;
+  readonly target: Actor | undefined;
+  readonly step: number;
+  request?: Sent;
+  /** `answered`, `removed` by its owner, `exited` with the target's own reason, or the atom in its DOWN or exit signal. */
+  end?: { how: string; step: number; at: number };
+}
+
+/** Everything that happened in one run. Events are numbered in steps, because many have the same time. */
+export class History {
+  readonly sent: Sent[] = [];
+  readonly relations: Relation[] = [];
+  readonly faults: { kind: string; node?: string; step: number; at: number }[] = [];
+  /** When a process got or lost a name while the workload ran. */
+  readonly renamed: { name: string; step: number }[] = [];
+  /** Violations that were noticed as they happened. */
+  readonly violations: Violation[] = [];
+  readonly trace: { at: number; text: () => string; about: readonly Actor[] }[] = [];
+  /** When the workload ended. */
+  endedAt = 0;
+
+  /** Adds a line to the trace. A line that is about nobody in particular appears in every failure's trace. @returns its step */
+  note(text: () => string, ...about: (Actor | undefined)[]): number {
+    return this.trace.push({ at: now, text, about });
+  }
+
+  fault(kind: string, text: string, node?: string): void {
+    this.faults.push({ kind, node, at: now, step: this.note(() => `FAULT ${text}`) });
+  }
+
+  violate(rule: string, text: string, ...about: Actor[]): void {
+    this.violations.push({ rule, text, about, step: this.note(() => `VIOLATION ${text}`) });
+  }
+}
+
+export interface Violation {
+  readonly rule: string;
+  readonly text: string;
+  readonly about: readonly (Actor | undefined)[];
+  /** The trace is printed up to here. */
+  readonly step: number;
+}

@@ -1,0 +1,72 @@
+// Runs histories and reports the violations. run.mjs bundles this file with the simulated network, and documents the arguments.
+import { createHash } from "node:crypto";
+import { parseArgs } from "node:util";
+import { DEFAULT_CONNECTION_LIMITS } from "@isthmus/core";
+import { SIZES } from "@isthmus/core/internal";
+import { check } from "./checker.ts";
+import type { Violation } from "./history.ts";
+import { seedRandom } from "./random.ts";
+import { simulateTime } from "./time.ts";
+import { World } from "./world.ts";
+
+/** How many of the last lines before a violation are printed. */
+const TRACE_LINES = 40;
+
+const { values, positionals } = parseArgs({
+  options: { trace: { type: "boolean" }, digest: { type: "boolean" } },
+  allowPositionals: true,
+});
+const [first, last = first] = positionals.map(Number);
+const print = (line: string) => process.stdout.write(`${line}\n`);
+
+simulateTime();
+Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, writeBytes: 300 });
+Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
+
+let world: World;
+for (const event of ["uncaughtException", "unhandledRejection"])
+  process.on(event, (error) => world.history.violate("no crash", error.stack));
+
+function report(seed: number, { rule, text, about, step }: Violation): void {
+  const { history, topology } = world;
+  const isRelevant = (line) =>
+    line.about.length === 0 || line.about.some((one) => one && about.includes(one));
+  const lines = values.trace
+    ? history.trace
+    : history.trace.slice(0, step).filter(isRelevant).slice(-TRACE_LINES);
+  print(`\nSeed ${seed} violates "${rule}": ${text}\n  ${JSON.stringify(topology)}`);
+  for (const line of lines) print(`  ${line.at.toFixed(1).padStart(7)} ms  ${line.text()}`);
+}
+
+const seedsByRule = new Map<string, number[]>();
+let [failed, signals] = [0, 0];
+for (let seed = first; seed <= last; seed++) {
+  seedRandom(seed);
+  world = new World();
+  await world.run();
+  const violations = check(world);
+  const left = violations.length === 0 ? await world.leftovers() : 0;
+  if (left > 0)
+    violations.push({ rule: "no leak", text: `${left} relations are left`, about: [], step: Infinity });
+  for (const rule of new Set(violations.map((one) => one.rule))) {
+    if (!seedsByRule.has(rule))
+      report(
+        seed,
+        violations.find((one) => one.rule === rule),
+      );
+    seedsByRule.set(rule, [...(seedsByRule.get(rule) ?? []), seed]);
+  }
+  if (violations.length > 0) failed++;
+  else if (values.trace)
+    for (const line of world.history.trace) print(`${line.at.toFixed(1)} ${line.text()}`);
+  signals += world.history.sent.length;
+  if (values.digest) {
+    const lines = world.history.trace.map((line) => `${line.at} ${line.text()}`);
+    print(`${seed} ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
+  }
+  await world.stop();
+}
+for (const [rule, seeds] of seedsByRule)
+  print(`"${rule}": ${seeds.length} seeds, first ${seeds.slice(0, 12).join(" ")}`);
+print(`${last - first + 1} histories, ${signals} signals, ${failed} with a violation`);
+process.exitCode = failed === 0 ? 0 : 1;

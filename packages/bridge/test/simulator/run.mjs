@@ -1,0 +1,58 @@
+// The simulator: runs the real bridge against model nodes in memory, and checks the guarantees in docs/guarantees.md.
+//   node packages/bridge/test/simulator/run.mjs 1 1000        the histories with these seeds
+//   node packages/bridge/test/simulator/run.mjs 417 --trace   one history, with everything that happened
+//   node packages/bridge/test/simulator/run.mjs 417 --digest  a hash of its trace, which is the same in every run
+// It has a process of its own, because it replaces the timers. Bundling lets it replace the network without hooks in the product.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { build } from "esbuild";
+
+const here = fileURLToPath(new URL(".", import.meta.url));
+
+/** For imports in these files, the names that come from network.ts instead. */
+const REPLACED = [
+  { importer: "core/src/net/socket.ts", module: "node:net", names: "connect, createServer" },
+  { importer: "core/src/node/node.ts", module: "@isthmus/epmd-client", names: "register" },
+  { importer: "bridge/src/sites/sites.ts", module: "@isthmus/trunk", names: "startWebSocketListener" },
+];
+
+const simulatedWorld = {
+  name: "simulated world",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(node:|@isthmus\/)/ }, ({ path, importer }) => {
+      if (path === "node:crypto" && importer.includes("/src/"))
+        return { path: join(here, "seeded-crypto.ts") };
+      const replaced = REPLACED.find((one) => one.module === path && importer.endsWith(one.importer));
+      return replaced && { path, namespace: "simulated", pluginData: replaced };
+    });
+    onLoad({ filter: /./, namespace: "simulated" }, ({ pluginData: { module, names } }) => ({
+      contents: `export * from "${module}"; export { ${names} } from "./network.ts";`,
+      resolveDir: here,
+    }));
+  },
+};
+
+const folder = mkdtempSync(join(tmpdir(), "isthmus-simulator-"));
+try {
+  const outfile = join(folder, "simulator.mjs");
+  await build({
+    entryPoints: [join(here, "main.ts")],
+    outfile,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    conditions: ["@isthmus/source"],
+    logLevel: "error",
+    external: ["@aws-sdk/*", "@nats-io/*", "bufferutil", "nats", "pg", "utf-8-validate"],
+    banner: {
+      js: 'import { createRequire as need } from "node:module"; const require = need(import.meta.url);',
+    },
+    plugins: [simulatedWorld],
+  });
+  await import(pathToFileURL(outfile).href);
+} finally {
+  rmSync(folder, { recursive: true });
+}
