@@ -43,7 +43,13 @@ export type { SiteOptions, TrunkOptions } from "./plan/trunk-options.ts";
 export type { AdvisedDenial } from "./policy/advise.ts";
 export type { RuleCount } from "./policy/policy.ts";
 export { checkOptions } from "./policy/warnings.ts";
-export type { RouteNameStatus } from "./router/targets/route-names.ts";
+export {
+  NODE_STATES,
+  type NodeState,
+  type RouteNameStatus,
+  type TargetNodeStatus,
+  type TargetStatus,
+} from "./router/targets/route-status.ts";
 export { Bridge, startBridge } from "./runtime/bridge.ts";
 export type { BridgeStatus, ClusterStatus, NodeStatus } from "./runtime/bridge-status.ts";
 export type { ExportStatus } from "./tracing/otlp.ts";

@@ -10,6 +10,11 @@ export const BRIDGE_LOG = {
       "`node` is connected with `peer` of another cluster, past the bridge, so no rule applies to what they send.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
   },
+  "function has no node": {
+    meaning:
+      "A call of `function` failed with `noconnection`, because no connected node matches `nodes` or has the `ready` name.",
+    cure: "Check `nodes` and `ready` of the entry `route`, and run `isthmus status` to see which nodes are connected.",
+  },
   "group members left out": {
     meaning: "A process group has more members than `max_members` or `max_members_per_group`.",
     cure: "Raise the limit, or export fewer groups.",
@@ -46,6 +51,14 @@ export const BRIDGE_LOG = {
     meaning:
       "The node `node` has a connection of its own with the node that `mirror` stands for. The mirror does not replace it.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
+  },
+  "node answers again": {
+    meaning: "`node` was silent and is answering again, so it gets new calls.",
+  },
+  "node silent": {
+    meaning:
+      "`node` has not answered for `silent_after_ms`. It stays connected, but new calls go to other nodes if there are any.",
+    cure: "Check whether the node is frozen, or the network between it and the bridge is down.",
   },
   "node connected": {
     meaning: "A node is connected.",

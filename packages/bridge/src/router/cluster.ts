@@ -12,10 +12,11 @@ import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
-import type { RegisteredName } from "./targets/registered-name.ts";
+import type { HealthContext } from "./targets/health-context.ts";
+import { NodeHealth } from "./targets/node-health.ts";
 
 /** The part of the common state that a {@link Cluster} needs. */
-interface Common {
+interface Common extends HealthContext {
   readonly policy: Policy;
   readonly traffic: { direction(from: string, to: string): UnnamedTraffic };
   readonly limits: BridgeLimits;
@@ -39,8 +40,7 @@ export class Cluster implements ClusterNames {
   readonly mirrors = new Map<Atom, HiddenNode>();
   readonly connected = new ConnectedNodes(() => this.node);
   readonly interceptors = new Interceptors();
-  /** Its names that routes export, with the nodes that have them. */
-  readonly names = new Set<RegisteredName>();
+  readonly health: NodeHealth;
   /** Number of links, monitors and requests of its processes to other clusters. */
   readonly load = { relations: 0 };
   /** Signals from this cluster: forwarded; without a receiver or its node; denied because of a limit, by error code. */
@@ -59,6 +59,7 @@ export class Cluster implements ClusterNames {
     this.self = self;
     this.map = map;
     this.#common = common;
+    this.health = new NodeHealth(this, common);
     this.fragments = new FragmentRoom(common.limits.maxMessageBytes * 2);
   }
 

@@ -10,7 +10,7 @@ import { Barriers } from "./flow/barriers.ts";
 import { FlowControl } from "./flow/flow-control.ts";
 import type { NameBudget } from "./name-budget.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
-import type { ExportedName } from "./targets/exports.ts";
+import type { Destination } from "./targets/destination.ts";
 import type { NameMonitor } from "./targets/registered-name.ts";
 
 /**
@@ -97,7 +97,7 @@ export interface ClusterMonitor {
   readonly refThere: Reference;
   readonly to: Pid | Atom;
   /** Set for a monitor of an exported name. */
-  readonly route?: ExportedName | undefined;
+  readonly route?: Destination | undefined;
   /** Set for a monitor that the bridge made for a link. The watcher does not know its reference. */
   readonly link?: ClusterLink;
   /** The key of `refThere`. `ClusterMonitors.add` sets it; undefined when the monitor has ended. */

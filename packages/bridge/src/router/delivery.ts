@@ -7,7 +7,7 @@ import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
 import { required } from "./required.ts";
-import type { ExportedName } from "./targets/exports.ts";
+import type { Destination } from "./targets/destination.ts";
 
 /**
  * One signal on its way to another cluster. A router has one delivery and reuses it for each signal; a signal that must wait is
@@ -29,8 +29,8 @@ export class Delivery {
   to!: Pid | Reference | Atom;
   /** The receiver's node; undefined for a request to run a function, until `choose`. */
   node: Atom | undefined;
-  /** The route that exports the name. */
-  route: ExportedName | undefined;
+  /** Where the routes send a signal to an exported name or function. */
+  route: Destination | undefined;
   /** Whether the message goes to many receivers: then a failure is not answered. */
   isOneOfMany = false;
 
@@ -107,7 +107,7 @@ export class Delivery {
 
   /** The counters of what the signal belongs to; undefined before the receiver is known. */
   get traffic(): Traffic | undefined {
-    if (this.route !== undefined) return this.route.traffic;
+    if (this.route?.traffic !== undefined) return this.route.traffic;
     const unnamed = this.resolved?.traffic;
     return unnamed?.[this.isRpc ? "rpc" : this.isOneOfMany ? "group" : this.mirrored ? "mirror" : "pid"];
   }

@@ -11,8 +11,8 @@ import type { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
 import { NOCONNECTION, NOPROC } from "./reasons.ts";
 import { leaderOfLog } from "./relations/caller-monitor.ts";
-import { type ExportedName, Exports } from "./targets/exports.ts";
 import { type ForwardedRpc, REX, readCall } from "./targets/forwarded-rpc.ts";
+import type { Routes } from "./targets/routes.ts";
 
 /** The process that gets the log events of functions whose group leader is on another node. */
 const LOGGER_PROXY = atom("logger_proxy");
@@ -27,8 +27,7 @@ export type Resolved = "found" | "ours" | "done";
 
 /** The first step of a signal: finds its receiver. */
 export class Resolver {
-  /** The names that are exported to the cluster. */
-  readonly exports = new Exports();
+  readonly #routes: Routes;
   readonly #cluster: Cluster;
   readonly #rpc: ForwardedRpc;
   readonly #failed: FailedSignals;
@@ -36,8 +35,9 @@ export class Resolver {
   readonly #unrouted = CopiedTerm.unchanged();
 
   /** @param cluster the sending cluster */
-  constructor(cluster: Cluster, rpc: ForwardedRpc, failed: FailedSignals) {
+  constructor(cluster: Cluster, routes: Routes, rpc: ForwardedRpc, failed: FailedSignals) {
     this.#cluster = cluster;
+    this.#routes = routes;
     this.#rpc = rpc;
     this.#failed = failed;
   }
@@ -85,16 +85,17 @@ export class Resolver {
     const { source, signal } = delivery;
     const { processes } = cluster.node;
     const { from } = signal;
-    const route = this.#route(name);
-    if (route !== undefined) {
+    const exported = this.#routes.find(name);
+    if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
+      const route = exported.pick(source, signal);
       // `orders@billing1@host` means `orders` to the other site, and another name to the rules here
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
         failed.deny(delivery, "a name on one node of another site");
         return "done";
       }
       delivery.route = route;
-      return this.#found(delivery, route.cluster, route.name, route.choice.pick(signal, route.registered));
+      return this.#found(delivery, route.cluster, route.name, route.node);
     }
     if (name === REX) return this.#function(delivery);
     if (name === NET_KERNEL) return this.#netKernel(delivery);
@@ -109,13 +110,6 @@ export class Resolver {
     this.classify(delivery);
     failed.deny(delivery);
     return "done";
-  }
-
-  /** Patterns never match names of the bridge's own processes. */
-  #route(name: Atom): ExportedName | undefined {
-    const named = this.exports.named(name);
-    if (named !== undefined || this.#cluster.node.processes.whereis(name) !== undefined) return named;
-    return this.exports.matching(name);
   }
 
   #mirrored(delivery: Delivery, name: Atom, { cluster, node }: MirroredNode): Resolved {

@@ -7,7 +7,7 @@
 //   shop1 -> Connection -> route -> 1 resolve -> 2 copy -> 3 authorize -> 4 forward -> Connection -> billing1
 //
 // 1. Resolve: who is the receiver? (`resolver.ts`)
-//      a name         exported by a route (`exports.ts`): `orders` of billing, on one of its nodes
+//      a name         exported by a route (`targets/routes.ts`): `orders` of billing, on one of its nodes
 //      a proxy pid    `<bridge, sealed id, sealed serial, index>`: the index identifies the node incarnation, and the seal proves
 //                     that the shop has received this pid (`../identity`)
 //      anything else  a process of our own node
@@ -60,9 +60,9 @@ import { ClusterLinks } from "./relations/links.ts";
 import { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn, required } from "./required.ts";
 import { Resolver } from "./resolver.ts";
-import type { ClusterRoute } from "./targets/exports.ts";
 import { ForwardedRpc } from "./targets/forwarded-rpc.ts";
-import { type RouteNameStatus, RouteNames } from "./targets/route-names.ts";
+import type { RouteNameStatus } from "./targets/route-status.ts";
+import { Routes } from "./targets/routes.ts";
 
 /** Forwards signals of one cluster to others. The top of this file explains how. */
 export class Router extends Cluster implements SignalRouter {
@@ -72,13 +72,13 @@ export class Router extends Cluster implements SignalRouter {
   readonly foreignNames = new NameBudget();
   /** For a cluster of another site: the nodes of ours that it knows by name. */
   readonly announced = new AnnouncedNodes();
+  readonly routes: Routes;
   readonly #context: RouterContext;
   readonly #monitors: ClusterMonitors;
   readonly #links: ClusterLinks;
   readonly #pending: Pending;
   readonly #rpc: ForwardedRpc;
   readonly #longCopies: LongCopies;
-  readonly #routeNames: RouteNames;
   readonly #resolver: Resolver;
   readonly #failed: FailedSignals;
   readonly #delivery = new Delivery(this);
@@ -91,12 +91,13 @@ export class Router extends Cluster implements SignalRouter {
     this.#pending = new Pending(context);
     const failed = new FailedSignals(this, context, this.#monitors);
     this.#failed = failed;
+    this.routes = new Routes(this, context, this.#monitors);
     this.#rpc = new ForwardedRpc({
+      routes: this.routes,
       ...{ cluster: this, context, monitors: this.#monitors, links: this.#links, failed },
       answer: (delivery) => this.#handleAtOwnNode(delivery),
     });
-    this.#resolver = new Resolver(this, this.#rpc, failed);
-    this.#routeNames = new RouteNames(this, context);
+    this.#resolver = new Resolver(this, this.routes, this.#rpc, failed);
     this.#longCopies = new LongCopies({
       ...{ context, failed },
       forward: (delivery) => this.#forwardCopied(delivery),
@@ -110,16 +111,14 @@ export class Router extends Cluster implements SignalRouter {
   }
 
   /** Replaces the routes, and applies the present policy and limits. Links, monitors and connections stay. */
-  configure(routes: readonly ClusterRoute[]): void {
+  configure(): void {
     this.reconfigure();
-    const { exports } = this.#resolver;
-    exports.configure(routes);
-    this.#routeNames.configure(exports.literal);
+    this.routes.configure();
   }
 
   /** Where the names of the routes from this cluster are registered; those with a pattern are left out. */
   routeNames(): RouteNameStatus[] {
-    return this.#routeNames.status();
+    return this.routes.names();
   }
 
   /** Resolves when every connected node has processed all signals that were sent to it, or is lost. */
@@ -274,6 +273,7 @@ export class Router extends Cluster implements SignalRouter {
     const { from, kind } = signal;
     if (mirrored?.names !== undefined && delivery.to instanceof Atom)
       delivery.to = mirrored.names.of(delivery.to);
+    if (delivery.route !== undefined) delivery.to = delivery.route.use(source);
     const { to } = delivery;
     const { translator } = direction;
     const sender = belongsTo<Pid>(source, from) ? translator.pid(from) : undefined;
@@ -285,10 +285,7 @@ export class Router extends Cluster implements SignalRouter {
       this.#failed.answer(delivery, NOPROC, "noproc");
       return false;
     }
-    if (to instanceof Atom) {
-      state?.budget.charge(this, source.peer, to);
-      if (delivery.route !== undefined) this.#routeNames.use(delivery.route, source);
-    }
+    if (to instanceof Atom) state?.budget.charge(this, source.peer, to);
     const priority = signal.priority && to instanceof Reference && direction.policy.trusted;
     if (priority && target.signals.priorities)
       target.signals.sendPriority(sender!, to, body, kind === SIGNAL.EXIT2);
@@ -324,10 +321,10 @@ export class Router extends Cluster implements SignalRouter {
     const key = relationKey(kept);
     if (key !== undefined) waiting?.set(key, kept);
     // later signals of the caller must go to the node of its monitor
-    const choice = signal.kind === SIGNAL.MONITOR ? route?.choice : undefined;
-    choice?.hold(signal.from as Pid, route!.as, kept.receiverNode, referenceIn(signal));
+    const bound = signal.kind === SIGNAL.MONITOR ? route : undefined;
+    bound?.hold(signal.from as Pid, referenceIn(signal));
     this.#pending.wait(kept, (target) => {
-      choice?.release(signal.from as Pid, route!.as);
+      bound?.release(signal.from as Pid, referenceIn(signal));
       // removed by its sender, and possibly made again
       if (key !== undefined && !(waiting?.get(key) === kept && waiting.delete(key))) return;
       if (target !== undefined) {
@@ -432,8 +429,7 @@ export class Router extends Cluster implements SignalRouter {
     const { states, clock } = this.#context;
     const budget = this.connected.budget(connection);
     states.set(connection, new ConnectionState(connection, budget, clock, this.isRemote));
-    // not for the connections of mirrors
-    if (connection.localName === this.self.text) for (const name of this.names) name.up(connection);
+    this.health.up(connection);
   }
 
   down(connection: Connection): void {
@@ -447,7 +443,7 @@ export class Router extends Cluster implements SignalRouter {
     this.#monitors.lost(connection, state);
     this.#rpc.lost(state);
     state.flowControl.writable();
-    for (const name of this.names) name.down(connection);
+    this.health.down(connection);
   }
 
   writable(connection: Connection): void {

@@ -7,13 +7,13 @@ import type { GroupFederation } from "../groups/group-federation.ts";
 import type { MirrorStatus } from "../mirror/mirror-entry.ts";
 import type { Mirrors } from "../mirror/mirrors.ts";
 import type { BridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
+import { type AdvisedDenial, advise } from "../policy/advise.ts";
 import type { RuleCount } from "../policy/policy.ts";
 import type { RouterContext } from "../router/context.ts";
 import type { Router } from "../router/router.ts";
-import type { RouteNameStatus } from "../router/targets/route-names.ts";
+import type { RouteNameStatus, TargetStatus } from "../router/targets/route-status.ts";
 import type { Sites } from "../sites/sites.ts";
 import type { Tracer, TracingStatus } from "../tracing/tracer.ts";
-import { type AdvisedDenial, advise } from "../traffic/advise.ts";
 import type { DenialCount } from "../traffic/denials.ts";
 import { DURATION_BOUNDS, type TrafficStatus } from "../traffic/traffic.ts";
 import { type LimitUsage, limitUsage } from "./limit-usage.ts";
@@ -28,6 +28,8 @@ export interface NodeStatus {
   readonly waitingBytes: number;
   /** Whether more than 1 MiB waits. */
   readonly slow: boolean;
+  /** Whether it has stopped answering; see `silentAfterMs`. */
+  readonly silent: boolean;
 }
 
 /** The state of the bridge's node in one cluster. */
@@ -57,6 +59,8 @@ export interface BridgeStatus {
   readonly routes: readonly RouteOptions[];
   /** Where the names of these routes are registered; without those that match a pattern. */
   readonly names: readonly RouteNameStatus[];
+  /** Every route and every function of an `rpc` rule, with the state and the calls of each of its nodes. */
+  readonly targets: readonly TargetStatus[];
   /** Exported process groups, by the entries of the configuration. */
   readonly groups: readonly GroupStatus[];
   readonly mirrors: readonly MirrorStatus[];
@@ -114,7 +118,8 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
     clusters,
     sites: parts.sites?.status() ?? [],
     routes: options.routes.filter((route): route is RouteOptions => route.name !== undefined),
-    names: clusters.flatMap(({ id }) => routers.get(id)!.routeNames()),
+    names: clusters.flatMap(({ id }) => routers.get(id)!.routes.names()),
+    targets: clusters.flatMap(({ id }) => routers.get(id)!.routes.targets()),
     groups: parts.groups.status(),
     mirrors: parts.mirrors.status(),
     directConnections: parts.isolation.status(),
@@ -151,7 +156,13 @@ function clusterStatus(
     connected: node.nodes().map(({ node: name, hidden }) => {
       const connection = node.connection(internWeakly(name));
       const { backlog = 0, blocked = false } = connection ?? {};
-      return { node: name, hidden, waitingBytes: backlog, slow: blocked };
+      return {
+        node: name,
+        hidden,
+        waitingBytes: backlog,
+        slow: blocked,
+        silent: router.health.silent.has(internWeakly(name)),
+      };
     }),
     identities: map.size,
     forwarded: counters.forwarded,

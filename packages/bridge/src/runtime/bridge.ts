@@ -23,13 +23,11 @@ import {
   isRemote,
   type MirrorOptions,
   type ReloadOptions,
-  type RouteOptions,
 } from "../plan/options.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import type { RouterContext } from "../router/context.ts";
 import { Router } from "../router/router.ts";
-import type { ClusterRoute } from "../router/targets/exports.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
 import { Sites } from "../sites/sites.ts";
 import { Calls } from "../tracing/calls.ts";
@@ -295,16 +293,14 @@ export class Bridge implements AsyncDisposable {
   /** Switches to the routes, rules and limits of the plan. It is synchronous, so no signal sees a mix of old and new. */
   #configure(): void {
     const context = this.#context;
-    const { policyMode, routes, stateFile, tracing } = this.#plan.options;
+    const { policyMode, stateFile, tracing } = this.#plan.options;
     this.#tracer.configure(tracing);
     this.#state.path = stateFile;
     context.limits = this.#plan.limits;
     context.policy = new Policy(this.#plan, this.#clock);
     context.audit.dryRun = policyMode === "log";
     context.audit.denials.forget();
-    const exported = this.#routes(routes.filter((route) => route.function === undefined));
-    context.traffic.configure(exported);
-    for (const [id, router] of this.#routers) router.configure(exported.filter(({ from }) => from === id));
+    for (const router of this.#routers.values()) router.configure();
   }
 
   async #configureSites(): Promise<void> {
@@ -411,16 +407,6 @@ export class Bridge implements AsyncDisposable {
   /** How the cluster `id` of another site is joined with one of ours; undefined for a cluster of this site. */
   #joinedAs(id: string): JoinedClusters | undefined {
     return this.#plan.joined.find((one) => one.id === id);
-  }
-
-  /** Resolves the clusters and nodes of the routes. */
-  #routes(routes: readonly RouteOptions[]): ClusterRoute[] {
-    return routes.map((route) => {
-      const remote = this.#joinedAs(route.to);
-      const nodes = remote === undefined ? (route.nodes ?? []) : [remote.peer];
-      const traffic = this.#context.traffic.of(route.from, route.to, route.as ?? route.name);
-      return { ...route, cluster: this.router(route.to), nodes, traffic };
-    });
   }
 
   #logNode(cluster: string, event: NodeEvent): void {

@@ -2,7 +2,7 @@
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, ImproperList, Pid, Reference, TermReader, Tuple } from "@isthmus/etf";
-import { writtenName } from "@isthmus/wire";
+import { isIsthmusError, writtenName } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
 import { spawnedCall } from "../policy/classify.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
@@ -10,7 +10,6 @@ import { belongsTo, type Delivery } from "../router/delivery.ts";
 import { readTuple, referenceOf } from "../router/relations/caller-monitor.ts";
 import { UNNAMED } from "../traffic/traffic.ts";
 import type { CallFacts, Outcome } from "./span.ts";
-import { unlessMalformed } from "./token.ts";
 
 const GEN_CALL = atom("$gen_call");
 const SYSTEM = atom("system");
@@ -71,7 +70,9 @@ function answerTag(signal: Signal): ImproperList | undefined {
 
 /** @param mfa the function of a request that is not forwarded, if it is known */
 export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts {
-  const { cluster, source, signal, resolved, to, node, operation } = delivery;
+  const { cluster, source, signal, resolved, node, operation, route } = delivery;
+  // the receiver of a via name is a pid by now
+  const to = route?.name ?? delivery.to;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
   // of a function at another site, or a name there, only its bridge knows the node
   const toNode = to instanceof Pid ? (resolved?.to.nodeOf(to) ?? node) : node;
@@ -111,4 +112,14 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
     return text === "return" ? "ok" : EXCEPTIONS.includes(text) ? (text as Outcome) : undefined;
   });
   return outcome ?? "exit";
+}
+
+/** What cannot be read is the application's own matter: it must not deny a signal. */
+export function unlessMalformed<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (isIsthmusError(error)) return undefined;
+    throw error;
+  }
 }

@@ -4,11 +4,11 @@
 import type { Connection } from "@isthmus/core";
 import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
 import { atom, type Pid, TermReader, tuple } from "@isthmus/etf";
-import { isIsthmusError } from "@isthmus/wire";
 import { TAG } from "../policy/canonical-term.ts";
 import { chargeNames, type RouterContext } from "../router/context.ts";
 import { ANY_TARGET, CopiedTerm } from "../router/copied-term.ts";
 import type { Delivery } from "../router/delivery.ts";
+import { unlessMalformed } from "./call-signals.ts";
 import type { SpanContext } from "./span.ts";
 
 /** What a token with our label says. */
@@ -118,14 +118,4 @@ export class KeptToken implements BodySource {
 
 function bytesOf({ out }: CopiedTerm): Buffer {
   return out.bytes.subarray(out.indexOf(0), out.position);
-}
-
-/** What cannot be read is the application's own matter: it must not deny a signal. */
-export function unlessMalformed<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (isIsthmusError(error)) return undefined;
-    throw error;
-  }
 }

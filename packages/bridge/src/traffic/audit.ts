@@ -34,13 +34,14 @@ export class AuditLog {
   /** `policy_mode: log` */
   dryRun = false;
   readonly denials: Denials;
+  /** The log for whatever a peer can cause at will. Its rate is limited. */
+  readonly logger: Logger;
   readonly #kinds = new Map<string, { since: number; count: number }>();
-  readonly #logger: Logger;
   readonly #clock: Clock;
 
   constructor(logger: Logger, clock: Clock) {
     // a peer can invent names, and each would be logged
-    this.#logger = boundedLogger(logger, clock);
+    this.logger = boundedLogger(logger, clock);
     this.#clock = clock;
     this.denials = new Denials(clock);
   }
@@ -124,7 +125,7 @@ export class AuditLog {
     this.#kinds.delete(kind);
     this.#kinds.set(kind, { since: now, count: 1 });
     const { level, message } = OUTCOMES[outcome];
-    this.#logger[level](
+    this.logger[level](
       {
         ...record,
         ...(seen !== undefined && seen.count > 1 ? { repeated: seen.count } : {}),

@@ -1,55 +1,78 @@
-// How long calls take.
+// Counts messages, and measures how long calls take and whether they fail.
 //
-// A caller monitors its server, sends the request, and gets the answer by the reference of its monitor. So a call is found again
-// by that reference, or by its caller. Both are kept in tables of a fixed size, without an object for each call: a new call may
-// replace an old one in its slot, whose duration is then not measured.
+// A caller monitors its server, sends the request, and gets the answer under the reference of its monitor. So a call can be found
+// again by that reference, or by its caller. Both are kept in tables of a fixed size, which needs no allocation per call. A call
+// that is still in flight when a newer one needs its slot moves to a map, so slow calls are counted exactly even behind a flood of
+// fast ones. Function calls, which cost much more anyway, use the map from the start.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 import { OPERATION } from "../policy/operation.ts";
 import type { ClusterMonitor } from "../router/connection-state.ts";
 import type { Delivery } from "../router/delivery.ts";
+import { callerMonitor } from "../router/relations/caller-monitor.ts";
+import { outcomeOfDown, requestReference, sizeOf } from "../tracing/call-signals.ts";
 import { readBody, Taps } from "./tap.ts";
-import { Traffic, type TrafficStatus, UNNAMED, type UnnamedTraffic } from "./traffic.ts";
+import { type NodeTraffic, Traffic, type TrafficStatus, UNNAMED, type UnnamedTraffic } from "./traffic.ts";
 
 const SLOT_BITS = 13;
-/** Numbers that identify a call: creation and three words of its reference, id and serial of its caller. */
+const SLOTS = 1 << SLOT_BITS;
+/** The numbers that identify a call: the creation and three words of its reference, and the id and serial of its caller. */
 const WIDTH = 6;
 const NOPROC = atom("noproc");
-/** Bytes of the longest encoding of `noproc`. */
+/** The size of the longest encoding of `noproc`. */
 const NOPROC_BYTES = 9;
-/** {@link TrafficMeter} `#since` of a monitor whose caller has sent no request. */
+/** The start time of a monitor whose caller has sent no request. */
 const NO_REQUEST = -1;
 
-/** Counts what crosses. Only routes have names here, because nodes can invent others. */
+/** A call in flight that has no slot. */
+interface OpenCall {
+  readonly traffic: Traffic;
+  readonly node: NodeTraffic | undefined;
+  readonly since: number;
+  /** Whether it is a call of `erpc`, whose answer is the exit reason of a process. */
+  readonly isSpawn: boolean;
+}
+
+/** Only routes and rules give their names to counters, because nodes can make up any number of others. */
 export class TrafficMeter {
   readonly taps = new Taps();
   readonly #clock: Clock;
   readonly #unnamed: Traffic[] = [];
-  #named = new Map<string, Traffic>();
-  readonly #calls: (Traffic | undefined)[] = new Array(1 << SLOT_BITS).fill(undefined);
-  readonly #keys = new Uint32Array(WIDTH << SLOT_BITS);
-  readonly #since = new Float64Array(1 << SLOT_BITS);
-  /** The slot of the last monitor, by caller. */
-  readonly #byCaller = new Uint16Array(1 << SLOT_BITS);
+  readonly #named = new Map<string, Traffic>();
+  readonly #calls: (Traffic | undefined)[] = new Array(SLOTS).fill(undefined);
+  readonly #nodes: (NodeTraffic | undefined)[] = new Array(SLOTS).fill(undefined);
+  readonly #keys = new Uint32Array(WIDTH * SLOTS);
+  readonly #since = new Float64Array(SLOTS);
+  /** The reference of a slot's monitor, for when the call must move. */
+  readonly #refs: (Reference | undefined)[] = new Array(SLOTS).fill(undefined);
+  /** The slot of each caller's last monitor. */
+  readonly #byCaller = new Uint16Array(SLOTS);
+  readonly #open = new Map<string, OpenCall>();
+  /** How many calls in the map belong to each slot. Most lookups end here, without building a key. */
+  readonly #openAt = new Uint32Array(SLOTS);
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** The counters of a route, which a reload keeps. */
+  /** The counters of a route or rule. They survive a reload. */
   of(from: string, to: string, name: string): Traffic {
-    return this.#named.get(JSON.stringify([from, to, name])) ?? new Traffic(from, to, name);
+    const key = JSON.stringify([from, to, name]);
+    const traffic = this.#named.get(key) ?? new Traffic(from, to, name);
+    this.#named.set(key, traffic);
+    return traffic;
   }
 
-  /** Drops the counters of routes that are gone. */
-  configure(routes: readonly { readonly traffic: Traffic }[]): void {
-    const named = routes.map(({ traffic }) => traffic);
-    this.#named = new Map(named.map((one) => [JSON.stringify([one.from, one.to, one.name]), one]));
+  /** Drops the counters of all other routes and rules of the cluster `from`. */
+  keep(from: string, used: readonly Traffic[]): void {
+    const kept = new Set(used);
+    for (const [key, one] of this.#named) if (one.from === from && !kept.has(one)) this.#named.delete(key);
   }
 
-  /** The counters of a new direction. */
+  /** Creates the counters of a new direction. */
   direction(from: string, to: string): UnnamedTraffic {
     const [pid, rpc, group, mirror] = Object.values(UNNAMED).map((name) => new Traffic(from, to, name));
     this.#unnamed.push(pid!, rpc!, group!, mirror!);
@@ -58,76 +81,150 @@ export class TrafficMeter {
 
   status(): TrafficStatus[] {
     const used = this.#unnamed.filter(({ messages, failures }) => messages + failures > 0);
-    return [...this.#named.values(), ...used].map((one) => ({ ...one, durations: [...one.durations] }));
+    return [...this.#named.values(), ...used].map((one) => one.status());
   }
 
-  /** Counts a signal that was forwarded. */
-  forwarded(delivery: Delivery): void {
-    const { signal, to, operation, traffic } = delivery;
-    const { kind, from } = signal;
-    const bytes = Math.max(0, signal.bodyEnd - signal.bodyStart);
-    if (kind === SIGNAL.MONITOR) this.#monitored(traffic!, signal.ref!, from as Pid);
-    if (kind !== SIGNAL.SEND && kind !== SIGNAL.SPAWN_REQUEST) return;
-    const slot =
-      to instanceof Reference
-        ? this.#find(to)
-        : operation === OPERATION.REPLY && to instanceof Pid
-          ? this.#findCaller(to)
-          : -1;
-    const call = slot < 0 ? undefined : this.#calls[slot];
-    if (call !== undefined && this.#since[slot] !== NO_REQUEST) {
-      const ms = this.#clock.now() - this.#since[slot]!;
-      call.answered(ms, bytes);
-      this.#calls[slot] = undefined;
-      if (this.taps.size > 0) this.taps.see(call, delivery, ms);
-      return;
-    }
-    traffic!.messages++;
-    traffic!.bytes += bytes;
-    // with full trust messages are not classified
-    if (from instanceof Pid && (operation === OPERATION.CALL || operation < 0)) {
-      const own = this.#findCaller(from);
-      if (own >= 0 && this.#calls[own] === traffic) this.#since[own] = this.#clock.now();
-    }
-    if (this.taps.size > 0) this.taps.see(traffic!, delivery, undefined);
-  }
-
-  /** Counts a call whose receiver cannot be reached. */
-  unreachable({ signal, traffic }: Delivery): void {
-    if (signal.kind === SIGNAL.MONITOR && traffic !== undefined) traffic.failures++;
-  }
-
-  /** Counts a failure if the caller of this monitor still waits for its answer. */
-  ended(ref: Reference): void {
-    const slot = this.#find(ref);
-    if (slot < 0) return;
-    if (this.#since[slot] !== NO_REQUEST) this.#calls[slot]!.failures++;
-    this.#calls[slot] = undefined;
-  }
-
-  /** Reports the exit of a process that has not answered. @returns whether there was no process */
-  down({ ref, source, target, watcher }: ClusterMonitor, signal: Signal): boolean {
-    const isMissing = signal.bodyEnd - signal.bodyStart <= NOPROC_BYTES && readBody(signal) === NOPROC;
-    const slot = this.taps.size > 0 ? this.#find(ref) : -1;
-    if (slot < 0) return isMissing;
-    const since = this.#since[slot]!;
-    const ms = since === NO_REQUEST ? undefined : this.#clock.now() - since;
-    const delivery = { source: target, signal, node: source.peer, operation: -1, to: watcher };
-    if (isMissing || ms !== undefined) this.taps.see(this.#calls[slot]!, delivery, ms);
-    return isMissing;
-  }
-
-  #monitored(traffic: Traffic, { creation, words }: Reference, { id, serial }: Pid): void {
+  /** Notes a monitor that may become a call. {@link TrafficMeter.ended} must follow. */
+  monitored(delivery: Delivery, ref: Reference): void {
+    const { creation, words } = ref;
+    const { id, serial } = delivery.signal.from as Pid;
     const slot = slotOf(creation, words[0]!);
+    if (this.#calls[slot] !== undefined && this.#since[slot] !== NO_REQUEST) this.#moveToMap(slot);
     const at = slot * WIDTH;
     const keys = this.#keys;
     keys[at] = creation;
     for (let i = 0; i < 3; i++) keys[at + 1 + i] = words[i] ?? 0;
     keys[at + 4] = id;
     keys[at + 5] = serial;
-    this.#calls[slot] = traffic;
+    this.#calls[slot] = callsOf(delivery);
+    this.#refs[slot] = ref;
     this.#since[slot] = NO_REQUEST;
     this.#byCaller[slotOf(id, serial)] = slot;
+  }
+
+  /** Counts a signal that was forwarded. */
+  forwarded(delivery: Delivery): void {
+    const { signal, to, operation } = delivery;
+    const { kind, from } = signal;
+    if (kind !== SIGNAL.SEND && kind !== SIGNAL.SPAWN_REQUEST) return;
+    const bytes = sizeOf(signal);
+    if ((to instanceof Reference || operation === OPERATION.REPLY) && this.#answer(delivery, bytes)) return;
+    const traffic = delivery.traffic!;
+    traffic.messages++;
+    traffic.bytes += bytes;
+    if (kind === SIGNAL.SPAWN_REQUEST) this.#spawned(delivery);
+    // with full trust, messages are not classified
+    else if (from instanceof Pid && (operation === OPERATION.CALL || operation < 0))
+      this.#requested(delivery, from);
+    if (this.taps.size > 0) this.taps.see(callsOf(delivery), delivery, undefined, delivery.isRpc);
+  }
+
+  /** Counts a call whose receiver cannot be reached. */
+  unreachable(delivery: Delivery): void {
+    const { signal, isRpc, route, traffic } = delivery;
+    const isCall = isRpc ? requestReference(delivery) !== undefined : signal.kind === SIGNAL.MONITOR;
+    if (!isCall || traffic === undefined) return;
+    callsOf(delivery).failures++;
+    const node = route?.node && route.calls.nodes.get(route.node);
+    if (node !== undefined) node.failures++;
+  }
+
+  /** A monitor or spawn request has ended. Counts a failure if its caller was still waiting for an answer. */
+  ended(ref: Reference): void {
+    const slot = this.#find(ref);
+    if (slot < 0) {
+      const call = this.#take(ref);
+      call?.traffic.failed(call.node);
+      return;
+    }
+    if (this.#since[slot] !== NO_REQUEST) this.#calls[slot]!.failed(this.#nodes[slot]);
+    this.#calls[slot] = undefined;
+  }
+
+  /** A monitored process has ended. For `erpc` this is the answer. @returns whether there was no process */
+  down({ ref, source, target, watcher }: ClusterMonitor, signal: Signal): boolean {
+    const isMissing = sizeOf(signal) <= NOPROC_BYTES && readBody(signal) === NOPROC;
+    const slot = this.#find(ref);
+    const open = slot < 0 ? this.#take(ref) : undefined;
+    const traffic = open?.traffic ?? this.#calls[slot];
+    if (traffic === undefined) return isMissing;
+    const since = open?.since ?? this.#since[slot]!;
+    const ms = since === NO_REQUEST ? undefined : this.#clock.now() - since;
+    // a function that raises has failed, just as a server that crashes has
+    const outcome = open?.isSpawn ? outcomeOfDown(signal, true) : undefined;
+    const isAnswer = outcome === "ok" || outcome === "throw";
+    if (isAnswer) traffic.answered(ms!, sizeOf(signal), open!.node);
+    else if (open !== undefined) traffic.failed(open.node);
+    if (this.taps.size > 0 && (isMissing || ms !== undefined)) {
+      const operation = isAnswer ? OPERATION.REPLY : -1;
+      const tapped = { source: target, signal, node: source.peer, operation, to: watcher };
+      this.taps.see(traffic, tapped, ms, open?.isSpawn === true);
+    }
+    return isMissing;
+  }
+
+  #requested(delivery: Delivery, caller: Pid): void {
+    const slot = this.#findCaller(caller);
+    if (slot < 0 || this.#calls[slot] !== callsOf(delivery)) return;
+    if (this.#since[slot] === NO_REQUEST) this.#nodes[slot] = started(delivery);
+    this.#since[slot] = this.#clock.now();
+  }
+
+  #spawned(delivery: Delivery): void {
+    const ref = requestReference(delivery);
+    if (ref === undefined) return;
+    const since = this.#clock.now();
+    this.#put(ref, { traffic: callsOf(delivery), node: started(delivery), since, isSpawn: true });
+  }
+
+  /** @returns whether the message answers a call in flight */
+  #answer(delivery: Delivery, bytes: number): boolean {
+    const { to } = delivery;
+    const slot = to instanceof Reference ? this.#find(to) : to instanceof Pid ? this.#findCaller(to) : -1;
+    if (slot >= 0 && this.#since[slot] !== NO_REQUEST) {
+      this.#answered(delivery, bytes, this.#calls[slot]!, this.#nodes[slot], this.#since[slot]!);
+      this.#calls[slot] = undefined;
+      return true;
+    }
+    if (this.#open.size === 0) return false;
+    const ref = to instanceof Reference ? to : answeredMonitor(delivery);
+    const call = ref && this.#take(ref);
+    if (call !== undefined) this.#answered(delivery, bytes, call.traffic, call.node, call.since);
+    return call !== undefined;
+  }
+
+  #answered(
+    answer: Delivery,
+    bytes: number,
+    traffic: Traffic,
+    node: NodeTraffic | undefined,
+    since: number,
+  ): void {
+    const ms = this.#clock.now() - since;
+    traffic.answered(ms, bytes, node);
+    if (this.taps.size > 0) this.taps.see(traffic, answer, ms, false);
+  }
+
+  #moveToMap(slot: number): void {
+    const [traffic, node, since] = [this.#calls[slot]!, this.#nodes[slot], this.#since[slot]!];
+    this.#put(this.#refs[slot]!, { traffic, node, since, isSpawn: false });
+  }
+
+  #put(ref: Reference, call: OpenCall): void {
+    // a node may use one reference twice
+    const before = this.#take(ref);
+    before?.traffic.failed(before.node);
+    this.#open.set(referenceNumbers(ref), call);
+    this.#openAt[slotOf(ref.creation, ref.words[0]!)]!++;
+  }
+
+  #take(ref: Reference): OpenCall | undefined {
+    const slot = slotOf(ref.creation, ref.words[0]!);
+    if (this.#openAt[slot] === 0) return undefined;
+    const key = referenceNumbers(ref);
+    const call = this.#open.get(key);
+    if (this.#open.delete(key)) this.#openAt[slot]!--;
+    return call;
   }
 
   #find({ creation, words }: Reference): number {
@@ -147,7 +244,23 @@ export class TrafficMeter {
   }
 }
 
-/** A slot for two numbers. Consecutive `b`, as of the references of one caller, have slots that are close in memory. */
+/** The counters for the duration or failure of a call. */
+function callsOf(delivery: Delivery): Traffic {
+  return delivery.route?.calls ?? delivery.traffic!;
+}
+
+/** Counts a call as in flight at its node. Only routes and rules have figures per node. */
+function started({ route }: Delivery): NodeTraffic | undefined {
+  return route?.node && route.calls.started(route.node);
+}
+
+/** The caller's monitor in an answer of the form `{Ref, Answer}`. */
+function answeredMonitor({ signal, direction }: Delivery): Reference | undefined {
+  const tag = callerMonitor(signal, OPERATION.REPLY);
+  return tag && direction.translator.reference(tag);
+}
+
+/** A slot for two numbers. Consecutive values of `b`, such as the references of one caller, get slots that are close in memory. */
 function slotOf(a: number, b: number): number {
-  return ((Math.imul(a, 0x9e3779b1) >>> (32 - SLOT_BITS)) + b) & ((1 << SLOT_BITS) - 1);
+  return ((Math.imul(a, 0x9e3779b1) >>> (32 - SLOT_BITS)) + b) & (SLOTS - 1);
 }

@@ -1,9 +1,19 @@
-import { type Signal, signalName } from "@isthmus/core/channel";
-import { Atom, atom, inspectTerm, kindOf, Reference, type Term, TermReader, Tuple } from "@isthmus/etf";
+import { SIGNAL, type Signal, signalName } from "@isthmus/core/channel";
+import {
+  Atom,
+  atom,
+  inspectTerm,
+  kindOf,
+  Reference,
+  type Term,
+  TermReader,
+  Tuple,
+  tuple,
+} from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { OPERATIONS } from "../policy/operation.ts";
 import type { Delivery } from "../router/delivery.ts";
-import type { Traffic } from "./traffic.ts";
+import { type Traffic, UNNAMED } from "./traffic.ts";
 
 /** Which messages {@link Bridge.tap} reports, and how. */
 export interface TapOptions {
@@ -55,6 +65,8 @@ const MAX_DEPTH = 3;
 
 const GEN_CALL = atom("$gen_call");
 const GEN_CAST = atom("$gen_cast");
+const ERPC = atom("erpc");
+const RETURN = atom("return");
 const terms = new TermReader({ maxElements: MAX_BYTES, maxInflatedBytes: MAX_BYTES });
 
 /** Reports messages to those who look at them. */
@@ -72,11 +84,16 @@ export class Taps {
     return () => void this.#taps.delete(tap);
   }
 
-  /** @param ms the duration of the call that the message answers */
-  see({ from, to, name }: Traffic, delivery: Tapped, ms: number | undefined): void {
+  /**
+   * @param ms the duration of the call that the message answers
+   * @param isFunction whether the message is the request or the result of a function call
+   */
+  see({ from, to, name: own }: Traffic, delivery: Tapped, ms: number | undefined, isFunction: boolean): void {
     const time = Date.now();
     for (const tap of this.#taps) {
       const { options } = tap;
+      // `(rpc)` selects all function calls
+      const name = isFunction && options.name === UNNAMED.rpc ? UNNAMED.rpc : own;
       if (options.from !== from || options.to !== to || (options.name ?? name) !== name) continue;
       if (time - tap.since >= WINDOW_MS) {
         tap.since = time;
@@ -84,25 +101,77 @@ export class Taps {
       }
       const isTaken =
         tap.seen++ < MAX_MESSAGES &&
-        options.listener({ ...describe(delivery, options), time, name, ms, leftOut: tap.leftOut });
+        options.listener({
+          ...describe(delivery, options, isFunction),
+          time,
+          name,
+          ms,
+          leftOut: tap.leftOut,
+        });
       tap.leftOut = isTaken ? 0 : tap.leftOut + 1;
     }
   }
 }
 
-function describe({ source, signal, node, operation, to }: Tapped, options: TapOptions) {
+function describe({ source, signal, node, operation, to }: Tapped, options: TapOptions, isFunction: boolean) {
   const { syntax = "erlang", content = false } = options;
   const bytes = signal.bodyEnd - signal.bodyStart;
-  const about = { node: source.peer.text, to: node?.text ?? "", bytes };
   const body = bytes > MAX_BYTES ? undefined : readBody(signal);
-  const [found, term] = unwrap(body, to instanceof Reference);
+  const [found, inner] = unwrap(body, to instanceof Reference);
+  const show = (term: Term, depth = 0): string =>
+    content ? inspectTerm(term, { syntax, maxLength: MAX_TEXT }) : formOf(term, syntax, depth);
+  const call = isFunction ? calledFunction(signal, inner) : undefined;
+  const shown = isFunction && signal.kind === SIGNAL.DOWN ? resultOf(inner) : inner;
+  const term = call
+    ? callText(call, syntax, (one) => show(one, 1))
+    : shown === undefined
+      ? undefined
+      : show(shown);
   return {
-    ...about,
+    node: source.peer.text,
+    to: node?.text ?? "",
+    bytes,
     operation: OPERATIONS[operation] ?? found ?? signalName(signal.kind),
-    ...(term !== undefined && {
-      term: content ? inspectTerm(term, { syntax, maxLength: MAX_TEXT }) : formOf(term, syntax, 0),
-    }),
+    ...(term !== undefined && { term }),
   };
+}
+
+type Called = readonly [module: Atom, name: Atom, args: readonly Term[]];
+
+/** The function in a spawn request, or in a request to `rex`: `{call, Module, Function, Arguments, GroupLeader}`. */
+function calledFunction(
+  { kind, module, function: name }: Signal,
+  body: Term | undefined,
+): Called | undefined {
+  let parts: readonly unknown[] = [];
+  if (kind === SIGNAL.SEND && body instanceof Tuple) parts = body.elements.slice(1, 4);
+  else if (kind === SIGNAL.SPAWN_REQUEST && Array.isArray(body))
+    parts = module === ERPC ? body.slice(-3) : [module, name, body];
+  const args = parts[2];
+  const isCall = parts[0] instanceof Atom && parts[1] instanceof Atom && Array.isArray(args);
+  return isCall ? [parts[0] as Atom, parts[1] as Atom, args] : undefined;
+}
+
+/** `Billing.Invoices.create(integer, binary(5))` */
+function callText(
+  [module, name, args]: Called,
+  syntax: "erlang" | "elixir",
+  show: (term: Term) => string,
+): string {
+  const [moduleText, nameText] = [module, name].map((one) =>
+    inspectTerm(one, { syntax, maxLength: MAX_TEXT }),
+  );
+  const called =
+    syntax === "elixir" ? `${moduleText}.${nameText!.replace(/^:/, "")}` : `${moduleText}:${nameText}`;
+  const shown = [...args.slice(0, MAX_ELEMENTS).map(show), ...(args.length > MAX_ELEMENTS ? ["..."] : [])];
+  return `${called}(${shown.join(", ")})`;
+}
+
+/** Removes the envelope of `erpc`, `{Ref, return, Result}`. An exception keeps its class and loses its stack trace. */
+function resultOf(reason: Term | undefined): Term | undefined {
+  const [ref, kind, value] = reason instanceof Tuple ? (reason.elements as readonly Term[]) : [];
+  if (!(ref instanceof Reference) || value === undefined) return reason;
+  return kind === RETURN ? value : tuple(kind!, value);
 }
 
 /** The message as its sender has written it; undefined when it cannot be decoded within the limits. */

@@ -1,39 +1,53 @@
+import type { Atom } from "@isthmus/etf";
+
 /** The upper bounds of {@link TrafficStatus.durations}, in milliseconds. One more count is for longer calls. */
 export const DURATION_BOUNDS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000] as const;
 
-/** What crosses without a route; the parentheses keep it apart from exported names. */
+/** The labels of traffic that has no route. The parentheses keep them apart from exported names. */
 export const UNNAMED = { pid: "(pid)", rpc: "(rpc)", group: "(group)", mirror: "(mirror)" } as const;
 
-/** What has crossed from one cluster to another under one name, since the start of the bridge. */
+/** The traffic from one cluster to another under one name, since the bridge started. */
 export interface TrafficStatus {
   readonly from: string;
   readonly to: string;
-  /** The exported name or pattern; `(pid)`, `(rpc)`, `(group)` or `(mirror)` for what no route exports. */
+  /**
+   * The exported name, pattern or function as the configuration writes it, or `(pid)`, `(rpc)`, `(group)` or `(mirror)` for traffic
+   * without a route. The messages of `rpc` rules count under `(rpc)`, and their durations and failures under the function.
+   */
   readonly name: string;
-  /** Messages to `to`, with requests to run functions, and their bytes. */
+  /** Messages to `to`, including requests to run functions, and their size in bytes. */
   readonly messages: number;
   readonly bytes: number;
-  /** Bytes of the answers to calls. */
+  /** The size of the answers to calls, in bytes. */
   readonly answerBytes: number;
-  /** Calls that ended without an answer: the process or its node was gone, or the caller no longer waited. */
+  /** Calls that got no answer because the process crashed or was missing, its node was gone, or the caller timed out. */
   readonly failures: number;
-  /** Numbers of answered calls by their duration; see `DURATION_BOUNDS`. */
+  /** The numbers of answered calls by duration; see `DURATION_BOUNDS`. */
   readonly durations: readonly number[];
   /** The sum of these durations, in milliseconds. */
   readonly durationMs: number;
 }
 
+/** The calls of one route to one node. */
+export interface NodeTraffic {
+  inFlight: number;
+  answered: number;
+  failures: number;
+  durationMs: number;
+}
+
 /** The counters of one name in one direction. */
-export class Traffic implements TrafficStatus {
+export class Traffic {
   readonly from: string;
   readonly to: string;
   readonly name: string;
   messages = 0;
   bytes = 0;
-  answerBytes = 0;
   failures = 0;
-  readonly durations: number[] = new Array(DURATION_BOUNDS.length + 1).fill(0);
-  durationMs = 0;
+  readonly nodes = new Map<Atom, NodeTraffic>();
+  #answerBytes = 0;
+  #durationMs = 0;
+  readonly #durations: number[] = new Array(DURATION_BOUNDS.length + 1).fill(0);
 
   constructor(from: string, to: string, name: string) {
     this.from = from;
@@ -41,14 +55,42 @@ export class Traffic implements TrafficStatus {
     this.name = name;
   }
 
-  answered(ms: number, bytes: number): void {
+  /** Counts a call as in flight. Pass the result to `answered` or `failed` when it ends. */
+  started(name: Atom): NodeTraffic {
+    let node = this.nodes.get(name);
+    if (node === undefined) {
+      node = { inFlight: 0, answered: 0, failures: 0, durationMs: 0 };
+      this.nodes.set(name, node);
+    }
+    node.inFlight++;
+    return node;
+  }
+
+  answered(ms: number, bytes: number, node: NodeTraffic | undefined): void {
     let at = 0;
     while (at < DURATION_BOUNDS.length && ms > DURATION_BOUNDS[at]!) at++;
-    this.durations[at]!++;
-    this.durationMs += ms;
-    this.answerBytes += bytes;
+    this.#durations[at]!++;
+    this.#durationMs += ms;
+    this.#answerBytes += bytes;
+    if (node === undefined) return;
+    node.inFlight--;
+    node.answered++;
+    node.durationMs += ms;
+  }
+
+  failed(node: NodeTraffic | undefined): void {
+    this.failures++;
+    if (node === undefined) return;
+    node.inFlight--;
+    node.failures++;
+  }
+
+  status(): TrafficStatus {
+    const { from, to, name, messages, bytes, failures } = this;
+    const [answerBytes, durations, durationMs] = [this.#answerBytes, [...this.#durations], this.#durationMs];
+    return { from, to, name, messages, bytes, answerBytes, failures, durations, durationMs };
   }
 }
 
-/** The counters of a direction for what no route exports. */
+/** The counters of a direction for traffic that has no route. */
 export type UnnamedTraffic = Readonly<Record<keyof typeof UNNAMED, Traffic>>;

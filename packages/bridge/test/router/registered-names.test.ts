@@ -85,7 +85,7 @@ it("a name that matches a pattern is found by its first call", async () => {
   // a reload asks no more
   const { bridge } = two.clusters;
   await bridge.reload({ routes: [] });
-  expect(bridge.router("billing").names.size).toBe(0);
+  expect(bridge.router("billing").health.names.size).toBe(0);
 });
 
 it("a request goes to the node of its monitor, although DOWN came before it", async () => {

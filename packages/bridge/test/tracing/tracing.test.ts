@@ -1,7 +1,7 @@
 import { atom, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
-import { checkOptions } from "../../src/plan/check-options.ts";
+import { checkOptions } from "../../src/index.ts";
 import { ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "../router/two-clusters.ts";
 import { startCollector } from "./collector.ts";
 

@@ -35,6 +35,7 @@ export class ClusterMonitors {
     const key = referenceNumbers(refThere);
     const [address, to] = [signal.to, delivery.to] as [Pid | Atom, Pid | Atom];
     this.add({ direction, source, watcher, ref, address, target, watcherThere, refThere, to, route, key });
+    this.#context.traffic.monitored(delivery, ref);
     target.signals.monitor(watcherThere, to, refThere);
   }
 
@@ -52,7 +53,7 @@ export class ClusterMonitors {
       countRelation(this.#context, monitor.direction.from, monitor.source, 1);
     }
     states.get(monitor.target)?.watched.set(monitor.key, monitor);
-    monitor.route?.choice.hold(monitor.watcher, monitor.route.as, monitor.target.peer, monitor.ref);
+    monitor.route?.hold(monitor.watcher, monitor.ref);
   }
 
   /** Handles a demonitor signal. @returns whether the monitor was one between clusters */
@@ -100,7 +101,7 @@ export class ClusterMonitors {
     this.#context.calls.down(monitor, signal, isMissing);
     if (isMissing) {
       monitor.direction.from.counters.undeliverable++;
-      monitor.route?.registered?.missing(target);
+      monitor.route?.missing(target, monitor.watcher, monitor.ref);
     }
     this.#forget(monitor);
     return monitor;
@@ -157,7 +158,7 @@ export class ClusterMonitors {
     }
     states.get(monitor.target)?.watched.delete(monitor.key!);
     monitor.key = undefined;
-    monitor.route?.choice.release(monitor.watcher, monitor.route.as);
+    monitor.route?.release(monitor.watcher, monitor.ref);
   }
 }
 

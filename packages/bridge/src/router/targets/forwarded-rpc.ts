@@ -2,11 +2,11 @@ import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
 import { Atom, atom, Pid, type Term, TermReader, Tuple } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
-import type { PolicyRule } from "../../plan/options.ts";
 import { type FunctionCall, rexCall, spawnedCall } from "../../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../../policy/operation.ts";
 import { outcomeOf } from "../../tracing/call-signals.ts";
+import type { Outcome } from "../../tracing/span.ts";
 import type { Cluster, Direction } from "../cluster.ts";
 import { type ConnectionState, endAll, type PendingSpawn } from "../connection-state.ts";
 import { chargeNames, checkRoom, countRelation, type RouterContext } from "../context.ts";
@@ -17,7 +17,7 @@ import { callerMonitor } from "../relations/caller-monitor.ts";
 import type { ClusterLinks } from "../relations/links.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
 import { referenceIn, required } from "../required.ts";
-import { NodeChoice } from "./node-choice.ts";
+import type { Routes } from "./routes.ts";
 
 export const REX: Atom = atom("rex");
 const LINK = atom("link");
@@ -33,6 +33,7 @@ export interface ForwardedRpcParts {
   readonly monitors: ClusterMonitors;
   readonly links: ClusterLinks;
   readonly failed: FailedSignals;
+  readonly routes: Routes;
   /** Lets our own node answer a request: it has no such function. */
   readonly answer: (delivery: Delivery) => void;
 }
@@ -40,7 +41,6 @@ export interface ForwardedRpcParts {
 /** Forwards requests to run functions in other clusters: spawn requests (`erpc`) and calls of `rex` (`rpc`). */
 export class ForwardedRpc {
   readonly #parts: ForwardedRpcParts;
-  readonly #choices = new WeakMap<PolicyRule, NodeChoice>();
 
   constructor(parts: ForwardedRpcParts) {
     this.#parts = parts;
@@ -69,14 +69,13 @@ export class ForwardedRpc {
    * @returns false when it is denied, or no node is connected
    */
   choose(delivery: Delivery): boolean {
-    const { context, cluster, failed } = this.#parts;
+    const { cluster, failed, routes } = this.#parts;
     const call = readCall(delivery);
-    const sender = delivery.source.peer.text;
-    const rule = call && context.policy.rpc(cluster.id, call.mfa, sender, call.operation);
-    if (call === undefined || rule === undefined) return this.deny(delivery, call);
-    delivery.direction = cluster.direction(context.cluster(rule.to![0]!));
-    // such requests have no monitor that binds them to a node
-    delivery.node = this.#choice(rule, delivery.direction.to).pick();
+    const route = call && routes.pickFunction(delivery.source, delivery.signal.from as Pid, call);
+    if (call === undefined || route === undefined) return this.deny(delivery, call);
+    delivery.route = route;
+    delivery.direction = cluster.direction(route.cluster);
+    delivery.node = route.node;
     if (delivery.node !== undefined) return true;
     delivery.mfa = call.mfa;
     failed.answer(delivery, NOCONNECTION);
@@ -153,7 +152,7 @@ export class ForwardedRpc {
     const isMonitored = (flags & MONITORED) !== 0;
     // without a monitor no answer comes
     if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
-      context.calls.ended(
+      this.#ended(
         request,
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
@@ -179,7 +178,7 @@ export class ForwardedRpc {
         result = started;
       }
     } catch (error) {
-      context.calls.ended(request, "system_limit");
+      this.#ended(request, "system_limit");
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
@@ -200,10 +199,17 @@ export class ForwardedRpc {
     const nodeOf = ({ source }: PendingSpawn) => source;
     endAll(spawns.values(), nodeOf, (request) => {
       this.#forget(request);
-      this.#parts.context.calls.ended(request, "noconnection");
+      this.#ended(request, "noconnection");
       const { source, watcher, ref } = request;
       if (source.closeReason === undefined) source.signals.spawnReply(ref, watcher, 0, NOCONNECTION.atom);
     });
+  }
+
+  /** A request ends without a result from its function. */
+  #ended(request: PendingSpawn, outcome: Outcome): void {
+    const { calls, traffic } = this.#parts.context;
+    calls.ended(request, outcome);
+    traffic.ended(request.ref);
   }
 
   #forget({ source, direction }: PendingSpawn): void {
@@ -252,13 +258,6 @@ export class ForwardedRpc {
     this.#parts.monitors.monitor(delivery, target, callerMonitor(signal, OPERATION.CALL));
     const token = this.#parts.context.calls.token(delivery, target);
     target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
-  }
-
-  #choice(rule: PolicyRule, to: Cluster): NodeChoice {
-    const { nodes = [], balance = "first_up" } = rule;
-    const choice = this.#choices.get(rule) ?? new NodeChoice(nodes, balance, to.connected);
-    this.#choices.set(rule, choice);
-    return choice;
   }
 
   /** The caller's own group leader if the policy allows io requests to it, otherwise the io sink. */

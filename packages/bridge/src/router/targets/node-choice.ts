@@ -1,157 +1,90 @@
-import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
-import { pidKey } from "@isthmus/etf/raw";
+import { type Atom, atom } from "@isthmus/etf";
 import type { Balance } from "../../plan/options.ts";
-import { pattern } from "../../policy/pattern.ts";
+import { type Pattern, pattern } from "../../plan/pattern.ts";
 import type { ConnectedNodes } from "../connected-nodes.ts";
 
-/** Maximum number of callers whose request may still follow its ended monitor. */
-const MAX_ENDED = 1000;
-
-/** The connected nodes that {@link NodeChoice} chooses from. */
-export type Reachable = Pick<ConnectedNodes, "version" | "has" | "names" | "isLeaving">;
-
-/** Nodes that are preferred. */
-type Preferred = Pick<Reachable, "has">;
-
-/** A caller that monitors a name: the node of its monitor, and the last monitor until the caller has sent a message. */
-interface Held {
-  readonly node: Atom;
-  count: number;
-  ref: Reference | undefined;
+/** Judges the nodes that {@link NodeChoice} chooses from. */
+export interface NodeRanking {
+  /** A higher rank is better. A node with a negative rank is never chosen. */
+  rank(node: Atom): number;
+  /** No node has a higher rank than this. */
+  readonly topRank: number;
+  inFlight(node: Atom): number;
 }
 
-/**
- * Chooses among the nodes of a route or rule. Nodes are given by name, and are dialled when needed, or by a pattern for connected
- * nodes. While a caller monitors a name, as `gen_server:call` does, all its signals to the name go to the node of the monitor. So does
- * the request of a call whose monitor has ended before it came.
- */
+/** The `nodes` and `balance` of a route or rule. A node given by name is dialed when needed; a pattern covers connected nodes. */
 export class NodeChoice {
-  readonly balance: Balance;
-  readonly #given: readonly string[];
-  readonly #among: Reachable;
-  readonly #held = new Map<string, Held>();
-  readonly #ended = new Map<string, Held>();
-  readonly #changes: boolean;
+  /** Whether there can be more than one node. */
+  readonly chooses: boolean;
+  readonly #balance: Balance;
+  readonly #given: readonly Pattern[];
+  readonly #among: ConnectedNodes;
+  readonly #hasPatterns: boolean;
   #nodes: readonly Atom[] = [];
   #version = -1;
   #turn = 0;
 
   /** @param nodes names and patterns */
-  constructor(nodes: readonly string[], balance: Balance, among: Reachable) {
-    this.#given = nodes;
-    this.balance = balance;
+  constructor(nodes: readonly string[], balance: Balance, among: ConnectedNodes) {
+    this.#given = nodes.map(pattern);
+    this.#balance = balance;
     this.#among = among;
-    this.#changes = nodes.some((node) => node.includes("*"));
-    if (!this.#changes) this.#nodes = nodes.map((node) => atom(node));
+    this.#hasPatterns = this.#given.some(({ literal }) => !literal);
+    this.chooses = this.#hasPatterns || nodes.length > 1;
+    if (!this.#hasPatterns) this.#nodes = nodes.map((node) => atom(node));
   }
 
-  /** Whether `other` has the same nodes and balance. */
-  equals(other: NodeChoice): boolean {
-    const [own, theirs] = [this, other].map((one) => JSON.stringify([one.balance, one.#given]));
-    return own === theirs && this.#among === other.#among;
-  }
-
-  /** The present nodes, in order of preference. */
+  /** The current nodes, in order of preference. */
   get nodes(): readonly Atom[] {
-    if (this.#changes && this.#version !== this.#among.version) {
+    if (this.#hasPatterns && this.#version !== this.#among.version) {
       this.#nodes = this.#matching();
       this.#version = this.#among.version;
     }
     return this.#nodes;
   }
 
-  /** Whether there may be more than one node. */
-  get chooses(): boolean {
-    return this.#changes || this.#nodes.length > 1;
+  /** Whether a node is one of {@link NodeChoice.nodes}, or would be if it were connected and not leaving. */
+  covers({ text }: Atom): boolean {
+    return this.#given.some(({ matches }) => matches(text));
   }
 
-  /**
-   * Chooses the node for a signal: the node of its sender's monitor, or else the first (with `round_robin`, the next) of the
-   * preferred nodes. If there is none, the first that is up; if none is up, the first is dialled. Undefined when there is no node.
-   * @param signal one to a name
-   */
-  pick(signal?: Signal, preferred?: Preferred): Atom | undefined {
-    const bound = this.#held.size + this.#ended.size > 0 && signal && this.#bound(signal);
-    if (bound) return bound;
+  /** Chooses among the nodes with the highest rank, according to `balance`. Undefined if there is no node. */
+  pick(ranking: NodeRanking): Atom | undefined {
     const { nodes } = this;
-    if (nodes.length < 2) return nodes[0];
-    return (preferred && this.#next(nodes, preferred)) ?? this.#next(nodes, this.#among) ?? this.#next(nodes);
-  }
-
-  /** `caller` monitors `name` on `node`: its signals go there until {@link NodeChoice.release}. */
-  hold(caller: Pid, name: Atom, node: Atom, ref: Reference): void {
-    if (!this.chooses) return;
-    const id = key(caller, name);
-    const held = this.#held.get(id) ?? { node, count: 0, ref };
-    held.count++;
-    held.ref = ref;
-    this.#held.set(id, held);
-  }
-
-  /** Reverts one {@link NodeChoice.hold}. */
-  release(caller: Pid, name: Atom): void {
-    if (this.#held.size === 0) return;
-    const id = key(caller, name);
-    const held = this.#held.get(id);
-    if (held === undefined || --held.count > 0) return;
-    this.#held.delete(id);
-    if (held.ref === undefined) return;
-    this.#ended.set(id, held);
-    if (this.#ended.size > MAX_ENDED) this.#ended.delete(this.#ended.keys().next().value!);
-  }
-
-  /** The node of the sender's monitor. */
-  #bound(signal: Signal): Atom | undefined {
-    const id = key(signal.from as Pid, signal.to as Atom);
-    const isMessage = signal.kind === SIGNAL.SEND;
-    const held = this.#held.get(id);
-    if (held !== undefined) {
-      if (isMessage) held.ref = undefined;
-      return held.node;
+    const countsCalls = this.#balance === "least_busy";
+    // equally busy nodes take turns
+    const start = this.#balance === "first_up" ? 0 : this.#turn;
+    let best = -1;
+    let bestRank = -1;
+    let fewest = 0;
+    for (let i = 0; i < nodes.length; i++) {
+      const at = (start + i) % nodes.length;
+      const rank = ranking.rank(nodes[at]!);
+      if (rank < 0 || rank < bestRank) continue;
+      const calls = countsCalls ? ranking.inFlight(nodes[at]!) : 0;
+      if (rank === bestRank && calls >= fewest) continue;
+      best = at;
+      bestRank = rank;
+      fewest = calls;
+      if (rank === ranking.topRank && calls === 0) break;
     }
-    const ended = this.#ended.get(id);
-    if (ended === undefined) return undefined;
-    this.#ended.delete(id);
-    return isMessage && mentions(signal, ended.ref!) ? ended.node : undefined;
-  }
-
-  /** The next node in turn that is in `among`. */
-  #next(nodes: readonly Atom[], among?: Preferred): Atom | undefined {
-    const start = this.balance === "round_robin" ? this.#turn : 0;
-    for (let i = start; i < start + nodes.length; i++) {
-      const node = nodes[i % nodes.length]!;
-      if (among !== undefined && !among.has(node)) continue;
-      // not one more than before, or the node behind a missing one would get the calls of both
-      this.#turn = (i + 1) % nodes.length;
-      return node;
-    }
-    return undefined;
+    if (best < 0) return undefined;
+    // continue after the chosen node, or the one behind an unusable node would get the calls of both
+    this.#turn = best + 1;
+    return nodes[best];
   }
 
   #matching(): Atom[] {
-    const connected = this.#among.names();
+    const connected = this.#among.version === 0 ? [] : this.#among.names();
     const nodes = new Set<Atom>();
-    for (const given of this.#given) {
-      const { literal, matches } = pattern(given);
-      if (literal) nodes.add(atom(given));
+    for (const { text, literal, matches } of this.#given) {
+      if (literal) nodes.add(atom(text));
       else {
-        const matching = connected.filter(({ text }) => matches(text));
+        const matching = connected.filter((node) => matches(node.text));
         const staying = matching.filter((node) => !this.#among.isLeaving(node));
         for (const node of staying.length > 0 ? staying : matching) nodes.add(node);
       }
     }
     return [...nodes];
   }
-}
-
-function key(caller: Pid, name: Atom): string {
-  return `${pidKey(caller)} ${name.text}`;
-}
-
-/** Whether a message contains a reference: the request of a call has that of its monitor. */
-function mentions({ bytes, bodyStart, bodyEnd }: Signal, { creation, words }: Reference): boolean {
-  const encoded = Buffer.alloc(4 * (words.length + 1));
-  for (const [i, word] of [creation, ...words].entries()) encoded.writeUInt32BE(word, 4 * i);
-  return bytes.subarray(bodyStart, bodyEnd).includes(encoded);
 }

@@ -1,92 +1,118 @@
+// Finds out on which nodes a name is registered, and notices when that changes.
+//
+// The bridge monitors the name on each node. A monitor gives no positive answer, but if a barrier sent after it is answered first,
+// the process exists, and its DOWN will report when it ends. For a `global` or via name, `whereis_name/1` first finds the pid to
+// monitor. Nothing reports that a name was registered or unregistered, so nodes are also asked again on a timer.
+
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
+import type { ViaName } from "../../plan/via-name.ts";
 import type { Barriers } from "../flow/barriers.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
-/** The third word of references for monitors of exported names. No proxy and no other reference of our node has it. */
+/** The third word of the references of these monitors. No proxy and no other reference of our node has it. */
 const NAME_WORD = 0x6e616d65;
 const WORD_0 = 2 ** 18;
-/**
- * When nodes without the name are asked again. While another node has it: soon after each change, because applications start and
- * restart together, and then ever more rarely. While none has it: always, but with more names than this each of them more rarely.
- */
-const ELSEWHERE = { firstMs: 10, maxMs: 5000 };
+/** The interval while no node has the name. */
 const NOWHERE_MS = 100;
+/** While some node has it, the interval starts short after each change, because applications tend to restart together. */
+const FIRST_MS = 10;
+const STEADY_MS = 1000;
+/** With more names than this, the intervals grow so that the total rate stays bounded. */
 const NAMES_AT_ONCE = 100;
+const LOOKUP_TIMEOUT_MS = 60_000;
 
-/** A monitor of a name at a node. */
+/** One of the bridge's own monitors of a name. */
 export interface NameMonitor {
   readonly name: RegisteredName;
   readonly ref: Reference;
 }
 
-/** A name of a cluster, and the nodes that may have it. */
-interface ChosenName {
-  readonly name: Atom;
-  readonly cluster: {
-    readonly creation: number;
-    readonly node: HiddenNode;
+/** The parts of a cluster and of the routers' shared state that are needed here. */
+interface Cluster {
+  readonly creation: number;
+  readonly node: HiddenNode;
+  readonly health: {
     readonly names: Set<RegisteredName>;
+    readonly silent: { has(node: Atom): boolean };
+    changed(): void;
   };
-  readonly choice: NodeChoice;
 }
-
-/** The part of the common state that it needs. */
 interface Context {
   readonly clock: Clock;
   readonly states: ReadonlyMap<
     Connection,
-    { readonly barriers: Barriers; readonly names: Map<string, NameMonitor> }
+    { readonly barriers: Pick<Barriers, "reached">; readonly names: Map<string, NameMonitor> }
   >;
 }
 
-/** What is known of the name at one connected node. */
+/** What is known about the name on one connected node. */
 interface AtNode {
   readonly connection: Connection;
-  /** The key of our monitor; undefined when the name was missing. */
+  /** The key of our monitor; undefined if the name was missing. */
   monitor: string | undefined;
-  /** Whether it is registered. Nodes that cannot be asked count as having it. */
+  /** What that monitor is for. */
+  address: Atom | Pid;
+  /** Nodes that cannot be asked count as having the name. */
   has: boolean;
+  isLookingUp: boolean;
 }
 
-/**
- * Finds out on which nodes of a route a name is registered. A monitor gives no positive answer; but when a barrier behind it is
- * answered first, the process exists, and its DOWN will tell when it has ended.
- */
-export class RegisteredName implements ChosenName {
-  readonly name: Atom;
-  readonly cluster: ChosenName["cluster"];
-  readonly choice: NodeChoice;
-  /** Whether it was used since this was last set to false. */
-  isUsed = true;
+/** Tracks one name in one cluster. */
+export class RegisteredName {
+  /** Whether any node has answered yet. */
+  isKnown = false;
+  readonly #cluster: Cluster;
+  readonly #name: Atom;
+  readonly #via: ViaName | undefined;
   readonly #context: Context;
   readonly #charge: ((connection: Connection) => void) | undefined;
   readonly #nodes = new Map<Atom, AtNode>();
+  #choices: readonly NodeChoice[] = [];
+  #rechecks = false;
   #timer: Timer | undefined;
   #delay: number | undefined;
-  #elsewhereMs = ELSEWHERE.firstMs;
+  #backoffMs = FIRST_MS;
+  #recheckedAt: number;
   #nowhereSince: number | undefined;
 
-  /** @param charge charges the caller who has brought the name, and fails when the node may not learn it */
+  /** @param charge charges the caller who made up the name, and throws if the node must not learn another atom */
   constructor(
-    { name, cluster, choice }: ChosenName,
+    { cluster, name, via }: { cluster: Cluster; name: Atom; via?: ViaName | undefined },
     context: Context,
     charge?: (connection: Connection) => void,
   ) {
-    this.name = name;
-    this.cluster = cluster;
-    this.choice = choice;
+    this.#cluster = cluster;
+    this.#name = name;
+    this.#via = via;
     this.#context = context;
     this.#charge = charge;
-    this.#nowhereSince = context.clock.now();
-    cluster.names.add(this);
-    if (cluster.creation === 0) return;
-    for (const node of choice.nodes) {
-      const connection = cluster.node.connection(node);
-      if (connection !== undefined) this.up(connection);
+    this.#recheckedAt = context.clock.now();
+    this.#nowhereSince = this.#recheckedAt;
+    cluster.health.names.add(this);
+  }
+
+  /**
+   * Sets the nodes to ask. What is known about nodes that stay is kept, so a reload causes no gap.
+   * @param rechecks whether to keep asking nodes that have the name, which matters only if signals could go elsewhere
+   */
+  cover(choices: readonly NodeChoice[], rechecks: boolean): void {
+    this.#choices = choices;
+    this.#rechecks = rechecks;
+    for (const [node, at] of this.#nodes) {
+      if (this.#covers(node)) continue;
+      this.#demonitor(at);
+      this.#nodes.delete(node);
     }
+    if (this.#cluster.creation !== 0)
+      for (const node of choices.flatMap(({ nodes }) => nodes)) {
+        const connection = this.#cluster.node.connection(node);
+        if (connection !== undefined && !this.#nodes.has(node)) this.#add(connection);
+      }
+    this.#askMissing();
+    this.#changed();
   }
 
   /** Whether a node is connected and has the name. */
@@ -94,7 +120,13 @@ export class RegisteredName implements ChosenName {
     return this.#nodes.get(node)?.has === true;
   }
 
-  /** The nodes that have the name, and those that cannot be asked; for how long there has been neither, in milliseconds. */
+  /** The process that has a via name on this node. */
+  pidAt(node: Atom): Pid | undefined {
+    const at = this.#nodes.get(node);
+    return at?.has === true && at.address instanceof Pid ? at.address : undefined;
+  }
+
+  /** The nodes that have the name, those that cannot be asked, and for how many milliseconds there have been neither. */
   status(): { nodes: string[]; unknown: string[]; nowhereMs: number | undefined } {
     const having = [...this.#nodes.values()].filter(({ has }) => has).map(({ connection }) => connection);
     const names = (known: boolean) =>
@@ -104,53 +136,53 @@ export class RegisteredName implements ChosenName {
     return { nodes: names(true), unknown: names(false), nowhereMs };
   }
 
-  /** A node has connected to the bridge. */
   up(connection: Connection): void {
-    if (!this.choice.nodes.includes(connection.peer)) return;
-    this.#nodes.set(connection.peer, { connection, monitor: undefined, has: !canAsk(connection) });
+    if (!this.#covers(connection.peer)) return;
+    this.#add(connection);
     this.#askMissing();
     this.#changed();
   }
 
-  /** A connection is lost. */
   down(connection: Connection): void {
-    if (this.#at(connection) === undefined) return;
+    const at = this.#at(connection);
+    if (at === undefined) return;
+    at.monitor = undefined;
     this.#nodes.delete(connection.peer);
+    this.#backoffMs = FIRST_MS;
     this.#askMissing();
     this.#changed();
   }
 
-  /** Our monitor has ended: the process has, or there was none. */
+  /** Handles the DOWN of our monitor: the process has ended, or there was none. */
   ended(connection: Connection, monitor: string): void {
     const at = this.#at(connection);
     if (at?.monitor !== monitor) return;
-    const had = at.has;
     at.monitor = undefined;
-    at.has = false;
-    // it may have been registered again, and elsewhere since we asked
-    if (had) {
-      this.#elsewhereMs = ELSEWHERE.firstMs;
-      this.#askMissing();
-    }
-    this.#changed();
+    this.#lose(at);
   }
 
-  /** A caller got `noproc`: the name may have been unregistered while its process lives. */
+  /** A caller got `noproc`, so the name may have been unregistered while its process lives. */
   missing(connection: Connection): void {
     const at = this.#at(connection);
-    if (at?.has !== true || !canAsk(connection)) return;
-    this.#demonitor(at);
-    at.has = false;
-    this.#askMissing();
-    this.#changed();
+    if (at?.has === true && canAsk(connection) && this.#via === undefined) this.#lose(at);
   }
 
-  /** Asks no more. */
   close(): void {
-    this.cluster.names.delete(this);
+    this.#cluster.health.names.delete(this);
     for (const at of this.#nodes.values()) this.#demonitor(at);
     this.#nodes.clear();
     this.#timer?.cancel();
+  }
+
+  #covers(node: Atom): boolean {
+    return this.#choices.some((choice) => choice.covers(node));
+  }
+
+  #add(connection: Connection): void {
+    const has = !canAsk(connection) && this.#via === undefined;
+    this.isKnown ||= has;
+    const at = { connection, monitor: undefined, address: this.#name, has, isLookingUp: false };
+    this.#nodes.set(connection.peer, at);
   }
 
   #at(connection: Connection): AtNode | undefined {
@@ -158,74 +190,128 @@ export class RegisteredName implements ChosenName {
     return at?.connection === connection ? at : undefined;
   }
 
+  #lose(at: AtNode): void {
+    const had = at.has;
+    this.#demonitor(at);
+    at.has = false;
+    if (!had) return;
+    // it may be registered again already, here or on a node that did not have it when we last asked
+    this.#backoffMs = FIRST_MS;
+    this.#askMissing();
+    this.#changed();
+  }
+
   #askMissing(): void {
-    for (const at of this.#nodes.values())
-      if (at.monitor === undefined && canAsk(at.connection)) this.#ask(at);
+    for (const at of this.#nodes.values()) if (at.monitor === undefined) this.#ask(at);
   }
 
   #ask(at: AtNode): void {
+    if (!canAsk(at.connection) || at.isLookingUp || at.connection.closeReason !== undefined) return;
+    if (this.#via === undefined) this.#monitor(at, this.#name);
+    else void this.#lookUp(at, this.#via);
+  }
+
+  async #lookUp(at: AtNode, { module, name }: ViaName): Promise<void> {
+    const { connection } = at;
+    const { peer } = connection;
+    at.isLookingUp = true;
+    const { erpc } = this.#cluster.node.processes;
+    const options = { timeoutMs: LOOKUP_TIMEOUT_MS };
+    // an exception means that the registry does not run there
+    const found = await erpc.call(peer, module, "whereis_name", [name], options).catch(() => undefined);
+    at.isLookingUp = false;
+    if (this.#nodes.get(peer) !== at) return;
+    // every node of the route is asked, so each needs to speak only for its own processes
+    if (!(found instanceof Pid) || found.node !== peer || !connection.hasCreation(found.creation))
+      this.#lose(at);
+    else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);
+  }
+
+  /** Replaces our monitor. A node that has the name keeps counting as such until the new monitor says otherwise. */
+  #monitor(at: AtNode, address: Atom | Pid): void {
     const { connection } = at;
     const state = this.#context.states.get(connection);
     if (state === undefined) return;
     try {
       this.#charge?.(connection);
     } catch (error) {
-      // the node never learns the name from us
-      if (!isIsthmusError(error)) throw error;
-      return;
+      if (isIsthmusError(error)) return;
+      throw error;
     }
-    const ref = new Reference(atom(connection.localName), connection.localCreation, [
-      ...[++lastNumber % WORD_0, Math.floor(lastNumber / WORD_0), NAME_WORD],
-    ]);
+    this.#demonitor(at);
+    const words = [++lastNumber % WORD_0, Math.floor(lastNumber / WORD_0), NAME_WORD];
+    const ref = new Reference(atom(connection.localName), connection.localCreation, words);
     const monitor = referenceNumbers(ref);
     at.monitor = monitor;
+    at.address = address;
     state.names.set(monitor, { name: this, ref });
-    connection.signals.monitor(watcher(connection), this.name, ref);
+    connection.signals.monitor(watcher(connection), address, ref);
+    if (at.has) return;
     void state.barriers.reached(connection).then(() => {
+      if (connection.closeReason !== undefined) return;
+      this.isKnown = true;
       if (at.monitor !== monitor) return;
       at.has = true;
-      this.#elsewhereMs = ELSEWHERE.firstMs;
+      this.#backoffMs = FIRST_MS;
       this.#changed();
     });
   }
 
   #demonitor(at: AtNode): void {
-    const { connection, monitor } = at;
+    const { connection, monitor, address } = at;
     const names = this.#context.states.get(connection)?.names;
     const ref = monitor && names?.get(monitor)?.ref;
     at.monitor = undefined;
     if (!ref || connection.closeReason !== undefined) return;
     names!.delete(monitor!);
-    connection.signals.demonitor(watcher(connection), this.name, ref);
+    connection.signals.demonitor(watcher(connection), address, ref);
   }
 
-  /** Decides when to ask again. */
+  /** Asks the nodes that have the name whether they still do. */
+  #recheck(): void {
+    const { silent } = this.#cluster.health;
+    this.#recheckedAt = this.#context.clock.now();
+    for (const [node, at] of this.#nodes) if (at.has && !silent.has(node)) this.#ask(at);
+  }
+
   #changed(): void {
-    const { clock } = this.#context;
-    const nodes = [...this.#nodes.values()];
-    const isSomewhere = nodes.some(({ has }) => has);
+    const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
     if (isSomewhere) this.#nowhereSince = undefined;
-    else this.#nowhereSince ??= clock.now();
-    const isMissing = nodes.some(({ monitor, has }) => monitor === undefined && !has);
-    const nowhere = NOWHERE_MS * Math.ceil(this.cluster.names.size / NAMES_AT_ONCE);
-    const delay = !isMissing ? undefined : isSomewhere ? this.#elsewhereMs : nowhere;
+    else this.#nowhereSince ??= this.#context.clock.now();
+    this.#schedule();
+    this.#cluster.health.changed();
+  }
+
+  #schedule(): void {
+    const { clock } = this.#context;
+    const nodes = [...this.#nodes.values()].filter(({ connection }) => canAsk(connection));
+    const isMissing = nodes.some(({ has }) => !has);
+    const needsTimer = isMissing || (this.#rechecks && nodes.length > 0);
+    const interval = this.#nowhereSince !== undefined ? NOWHERE_MS : isMissing ? this.#backoffMs : STEADY_MS;
+    const factor = Math.ceil(this.#cluster.health.names.size / NAMES_AT_ONCE);
+    const delay = needsTimer ? interval * factor : undefined;
     if (delay === this.#delay) return;
     this.#timer?.cancel();
     this.#delay = delay;
-    this.#timer =
-      delay === undefined
-        ? undefined
-        : clock.after(delay, () => {
-            this.#delay = undefined;
-            this.#elsewhereMs = Math.min(this.#elsewhereMs * 2, ELSEWHERE.maxMs);
-            this.#askMissing();
-          });
+    if (delay === undefined) return;
+    this.#timer = clock.after(delay, () => {
+      this.#delay = undefined;
+      this.#backoffMs = Math.min(this.#backoffMs * 2, STEADY_MS);
+      this.#askMissing();
+      // half, because a timer may fire a little early
+      if (this.#rechecks && clock.now() - this.#recheckedAt > (STEADY_MS * factor) / 2) this.#recheck();
+      this.#schedule();
+    });
   }
 }
 
-/** Whether a node answers. Another site's bridge chooses the node itself. */
+/** Foreign nodes do not answer, and another site's bridge chooses the node itself. */
 function canAsk({ isBeam, peerIsBridge }: Connection): boolean {
   return isBeam && !peerIsBridge;
+}
+
+function isSamePid(pid: Pid, other: Atom | Pid): boolean {
+  return other instanceof Pid && pid.id === other.id && pid.serial === other.serial;
 }
 
 function watcher({ localName, localCreation }: Connection): Pid {

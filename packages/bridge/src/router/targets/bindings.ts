@@ -1,0 +1,134 @@
+// Keeps a caller with one process for as long as it monitors an exported name.
+//
+// `gen_server:call` is a monitor followed by a request. If the two went to different nodes, the monitor could report `noproc` for
+// a request that was executed. So while a caller monitors a name, all its signals to that name go where the monitor went. A monitor
+// can also end before its request has arrived, and then the request still follows it.
+
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
+import type { Atom, Pid, Reference } from "@isthmus/etf";
+import { pidKey } from "@isthmus/etf/raw";
+import type { Clock } from "@isthmus/wire";
+
+/** How many ended monitors are remembered for a request that may still follow, and for how long. */
+const MAX_ENDED = 10_000;
+const ENDED_MS = 60_000;
+
+/** The monitors that one caller has on one name. */
+interface Binding<To> {
+  readonly destination: To;
+  /** Almost every caller has a single monitor, which needs no set. */
+  first: Reference | undefined;
+  others: Set<Reference> | undefined;
+  /** The newest monitor, until the caller sends a message. */
+  awaited: Reference | undefined;
+  /** When the last monitor ended. */
+  endedAt: number;
+}
+
+/** The bindings of the callers of one exported name or pattern. */
+export class Bindings<To extends { readonly as: Atom }> {
+  readonly #clock: Clock;
+  readonly #held = new Map<string, Binding<To>>();
+  readonly #ended = new Map<string, Binding<To>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get isEmpty(): boolean {
+    return this.#held.size === 0 && this.#ended.size === 0;
+  }
+
+  hold(destination: To, caller: Pid, ref: Reference): void {
+    const id = key(caller, destination.as);
+    const held = this.#held.get(id);
+    if (held === undefined) {
+      this.#held.set(id, { destination, first: ref, others: undefined, awaited: ref, endedAt: 0 });
+      return;
+    }
+    held.awaited = ref;
+    held.others ??= new Set();
+    held.others.add(ref);
+  }
+
+  release({ as }: To, caller: Pid, ref: Reference): void {
+    if (this.#held.size === 0) return;
+    const id = key(caller, as);
+    const held = this.#held.get(id);
+    if (held === undefined) return;
+    if (held.first === ref) held.first = undefined;
+    else held.others?.delete(ref);
+    if (held.first !== undefined || (held.others?.size ?? 0) > 0) return;
+    this.#held.delete(id);
+    if (held.awaited !== undefined) this.#remember(id, held);
+  }
+
+  /** Ends a binding although the caller has monitors. @returns these monitors */
+  drop(as: Atom, caller: Pid): Reference[] {
+    const id = key(caller, as);
+    const { first, others = [] } = this.#held.get(id) ?? {};
+    this.#held.delete(id);
+    return first === undefined ? [...others] : [first, ...others];
+  }
+
+  /**
+   * Where the monitors of a signal's sender went.
+   * @returns "removed" if the routes no longer lead there, unless the signal is the request of the newest monitor
+   */
+  find(
+    signal: Signal,
+    name: Atom,
+    routes: { leadsTo(destination: To): boolean },
+  ): To | "removed" | undefined {
+    const id = key(signal.from as Pid, name);
+    const isMessage = signal.kind === SIGNAL.SEND;
+    const held = this.#held.get(id);
+    if (held !== undefined) {
+      const { destination, awaited } = held;
+      if (isMessage) held.awaited = undefined;
+      return routes.leadsTo(destination) || (isMessage && mentions(signal, awaited))
+        ? destination
+        : "removed";
+    }
+    if (this.#ended.size === 0) return undefined;
+    const ended = this.#ended.get(id);
+    this.#ended.delete(id);
+    this.#expire();
+    return isMessage && mentions(signal, ended?.awaited) ? ended?.destination : undefined;
+  }
+
+  /** Passes the ended monitors on to the bindings that replace these after a reload. */
+  handOver(successorOf: (name: Atom) => Bindings<To> | undefined): void {
+    for (const [id, ended] of this.#ended) {
+      const successor = successorOf(ended.destination.as);
+      if (successor !== undefined) successor.#remember(id, ended);
+    }
+  }
+
+  #remember(id: string, binding: Binding<To>): void {
+    binding.endedAt ||= this.#clock.now();
+    this.#ended.delete(id);
+    this.#ended.set(id, binding);
+    this.#expire();
+  }
+
+  #expire(): void {
+    const oldest = this.#clock.now() - ENDED_MS;
+    for (const [id, { endedAt }] of this.#ended) {
+      if (endedAt > oldest && this.#ended.size <= MAX_ENDED) return;
+      this.#ended.delete(id);
+    }
+  }
+}
+
+function key(caller: Pid, name: Atom): string {
+  return `${pidKey(caller)} ${name.text}`;
+}
+
+/** Whether a message contains a reference. The request of a call contains that of its monitor. */
+function mentions({ bytes, bodyStart, bodyEnd }: Signal, ref: Reference | undefined): boolean {
+  if (ref === undefined) return false;
+  const encoded = Buffer.alloc(4 * (ref.words.length + 1));
+  for (const [i, word] of [ref.creation, ...ref.words].entries()) encoded.writeUInt32BE(word, 4 * i);
+  return bytes.subarray(bodyStart, bodyEnd).includes(encoded);
+}

@@ -1,0 +1,119 @@
+// A node accepts connections before its applications have started, and keeps them while they stop. A registered name shows by
+// itself whether its server runs, but a function does not, so the bridge polls `init:get_status/0` on the nodes that run functions.
+
+import type { Connection, HiddenNode } from "@isthmus/core";
+import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
+import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
+import type { NodeChoice } from "./node-choice.ts";
+
+/** The interval while functions are being called. It grows with the number of nodes, to bound the cost for the bridge. */
+const BUSY_MS = 100;
+const NODES_AT_ONCE = 20;
+/** Started nodes are polled only every so many turns once no function was called for `BUSY_TURNS`. */
+const IDLE_TURNS = 10;
+const BUSY_TURNS = 100;
+/** A node that runs a script reports `starting` for as long as it lives. */
+const MAX_STARTING_MS = 60_000;
+const TIMEOUT_MS = 60_000;
+
+const STARTING = atom("starting");
+const STOPPING = atom("stopping");
+
+export type BootPhase = "starting" | "started" | "stopping";
+
+interface Polled {
+  readonly connection: Connection;
+  readonly connectedAt: number;
+  /** Undefined until the node is first asked. It then counts as starting until it has answered. */
+  phase: BootPhase | undefined;
+  /** False while a question is in flight, and for good on a node that cannot answer it. */
+  mayAsk: boolean;
+}
+
+/** Tracks which nodes of one cluster are starting or stopping. */
+export class BootPhases {
+  readonly #node: () => HiddenNode;
+  readonly #clock: Clock;
+  readonly #polled = new Map<Atom, Polled>();
+  /** The nodes to poll, by the cluster that calls their functions. */
+  readonly #wanted = new Map<string, readonly NodeChoice[]>();
+  #timer: Timer | undefined;
+  #turn = 0;
+  #usedAtTurn = -BUSY_TURNS;
+
+  /** @param node the bridge's own node in the cluster */
+  constructor(node: () => HiddenNode, clock: Clock) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /** Nodes that are never asked, such as foreign nodes and other bridges, count as started. */
+  of(node: Atom): BootPhase {
+    return this.#polled.get(node)?.phase ?? "started";
+  }
+
+  /** Reports a function call, which keeps the polling fast. */
+  used(): void {
+    this.#usedAtTurn = this.#turn;
+  }
+
+  /** Sets the nodes that run functions for the cluster `from`. */
+  want(from: string, choices: readonly NodeChoice[]): void {
+    if (choices.length === 0) this.#wanted.delete(from);
+    else this.#wanted.set(from, choices);
+    this.#poll();
+  }
+
+  up(connection: Connection): void {
+    if (!connection.isBeam || connection.peerIsBridge) return;
+    const connectedAt = this.#clock.now();
+    this.#polled.set(connection.peer, { connection, connectedAt, phase: undefined, mayAsk: true });
+    this.#poll();
+  }
+
+  down(connection: Connection): void {
+    if (this.#polled.get(connection.peer)?.connection === connection) this.#polled.delete(connection.peer);
+    if (this.#polled.size === 0) this.#timer?.cancel();
+  }
+
+  #poll(): void {
+    this.#timer?.cancel();
+    if (this.#polled.size === 0 || this.#wanted.size === 0) return;
+    const nodes = new Set([...this.#wanted.values()].flat().flatMap((choice) => choice.nodes));
+    const isDue = ++this.#turn % IDLE_TURNS === 0 || this.#turn - this.#usedAtTurn < BUSY_TURNS;
+    for (const node of nodes) {
+      const polled = this.#polled.get(node);
+      if (polled?.mayAsk === true && (isDue || polled.phase !== "started")) void this.#ask(polled);
+    }
+    const interval = BUSY_MS * Math.max(1, Math.ceil(nodes.size / NODES_AT_ONCE));
+    this.#timer = this.#clock.after(interval, () => this.#poll());
+  }
+
+  async #ask(polled: Polled): Promise<void> {
+    const { peer, closeReason } = polled.connection;
+    if (closeReason !== undefined) return;
+    polled.mayAsk = false;
+    polled.phase ??= "starting";
+    try {
+      const { erpc } = this.#node().processes;
+      const status = await erpc.call(peer, "init", "get_status", [], { timeoutMs: TIMEOUT_MS });
+      polled.phase = phaseOf(status, this.#clock.now() - polled.connectedAt);
+      polled.mayAsk = true;
+    } catch (error) {
+      // a node that has no such function, such as one written in Node.js, has no boot phases either
+      if (hasNoInit(error)) polled.phase = "started";
+      else polled.mayAsk = true;
+    }
+  }
+}
+
+function phaseOf(status: Term, connectedMs: number): BootPhase {
+  const phase = status instanceof Tuple ? status.elements[0] : undefined;
+  if (phase === STOPPING) return "stopping";
+  return phase === STARTING && connectedMs < MAX_STARTING_MS ? "starting" : "started";
+}
+
+/** Whether the call raised an error. A BEAM that stops may kill the call instead, which is an exit. */
+function hasNoInit(error: unknown): boolean {
+  return isIsthmusError(error) && error.code === "RPC_FAILED" && error.context["class"] === "error";
+}

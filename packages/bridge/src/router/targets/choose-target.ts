@@ -1,0 +1,44 @@
+import type { Pid } from "@isthmus/etf";
+import type { Allows, Target } from "./target.ts";
+
+/**
+ * Chooses among the targets of one name or function: those with the best nodes, then the lowest `priority`, then by `weight`.
+ *
+ * The weights are applied by rendezvous hashing of the caller. A process therefore stays with one target, which keeps its cast and
+ * its next call together, and a change of weights moves as few callers as possible.
+ * @returns undefined if no target has a node that `allows` accepts
+ */
+export function chooseTarget(targets: readonly Target[], caller: Pid, allows?: Allows): Target | undefined {
+  const callerHash = mix(mix(mix(caller.id) ^ caller.serial) ^ caller.creation);
+  let best: Target | undefined;
+  let bestRank = 0;
+  let bestScore = 0;
+  for (const target of targets) {
+    const { planned, seed } = target.parts;
+    const rank = target.bestRank(allows);
+    if (rank < bestRank) continue;
+    const score = planned.weight / -Math.log((mix(callerHash ^ seed) + 0.5) / 2 ** 32);
+    if (best !== undefined && rank === bestRank) {
+      const lead = best.parts.planned.priority - planned.priority;
+      if (lead < 0 || (lead === 0 && score <= bestScore)) continue;
+    }
+    best = target;
+    bestRank = rank;
+    bestScore = score;
+  }
+  return best;
+}
+
+/** A hash that is the same after a reload and in every bridge of a pool. */
+export function seedOf(text: string): number {
+  let hash = 0;
+  for (let i = 0; i < text.length; i++) hash = mix(hash ^ text.charCodeAt(i));
+  return hash;
+}
+
+/** The finalizer of MurmurHash3: each bit of the input affects every bit of the result. */
+function mix(value: number): number {
+  let hash = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
+  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
+  return (hash ^ (hash >>> 16)) >>> 0;
+}

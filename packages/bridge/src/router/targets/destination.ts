@@ -1,0 +1,81 @@
+import type { Connection } from "@isthmus/core";
+import type { Atom, Pid, Reference } from "@isthmus/etf";
+import type { Traffic } from "../../traffic/traffic.ts";
+import type { Cluster } from "../cluster.ts";
+import type { Bindings } from "./bindings.ts";
+
+/** What a destination needs from the route that chose it. */
+export interface DestinationOwner {
+  /** The route's current bindings, or those of its successor after a reload. */
+  readonly bindings: Bindings<Destination> | undefined;
+  /** Whether callers must be bound, because their next signal could go elsewhere. */
+  readonly binds: boolean;
+  used(source: Connection): void;
+}
+
+/** What a destination needs from its target. */
+export interface DestinationTarget {
+  readonly cluster: Cluster;
+  readonly as: Atom;
+  readonly name: Atom;
+  /** The same for two targets that stand for the same name, also across a reload. */
+  readonly identity: string;
+  readonly calls: Traffic;
+  readonly isRule: boolean;
+  readonly owner: DestinationOwner | undefined;
+  readonly registered: { missing(connection: Connection): void } | undefined;
+}
+
+/** The result of routing a name or function: one target on one node. Destinations are cached, so routing allocates nothing. */
+export class Destination {
+  readonly target: DestinationTarget;
+  readonly cluster: Cluster;
+  /** The name that the caller used. */
+  readonly as: Atom;
+  /** The name that the rules judge. */
+  readonly name: Atom;
+  /** Undefined if the target has no node that could take the signal. */
+  readonly node: Atom | undefined;
+  /** Where signals are sent on that node. For a `global` or via name this is a pid. */
+  readonly address: Atom | Pid;
+  /** Counts messages and denials. Undefined for an `rpc` rule, whose messages count under `(rpc)`. */
+  readonly traffic: Traffic | undefined;
+  /** Counts durations and failures. */
+  readonly calls: Traffic;
+
+  constructor(target: DestinationTarget, node: Atom | undefined, address: Atom | Pid) {
+    this.target = target;
+    this.cluster = target.cluster;
+    this.as = target.as;
+    this.name = target.name;
+    this.node = node;
+    this.address = address;
+    this.calls = target.calls;
+    this.traffic = target.isRule ? undefined : target.calls;
+  }
+
+  /** Reports that an allowed signal from `source` is sent here. @returns the address to send it to */
+  use(source: Connection): Atom | Pid {
+    this.target.owner?.used(source);
+    return this.address;
+  }
+
+  /** Binds a caller to this destination until its monitor `ref` is released. */
+  hold(caller: Pid, ref: Reference): void {
+    const { owner } = this.target;
+    if (owner?.binds === true) owner.bindings?.hold(this, caller, ref);
+  }
+
+  /** @param ref the same object that {@link Destination.hold} got */
+  release(caller: Pid, ref: Reference): void {
+    this.target.owner?.bindings?.release(this, caller, ref);
+  }
+
+  /** Reports that a caller's monitor has ended with `noproc`. Call it before the monitor is released. */
+  missing(connection: Connection, caller: Pid, ref: Reference): void {
+    const { owner, registered } = this.target;
+    registered?.missing(connection);
+    // even with a single node, a reload could send the request elsewhere
+    if (owner?.binds === false) owner.bindings?.hold(this, caller, ref);
+  }
+}

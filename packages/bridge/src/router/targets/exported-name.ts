@@ -1,0 +1,118 @@
+import type { Connection } from "@isthmus/core";
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
+import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
+import { OPERATION } from "../../policy/operation.ts";
+import type { Cluster } from "../cluster.ts";
+import { readTuple } from "../relations/caller-monitor.ts";
+import type { Bindings } from "./bindings.ts";
+import { chooseTarget } from "./choose-target.ts";
+import type { Destination, DestinationOwner } from "./destination.ts";
+import type { Target } from "./target.ts";
+
+const GEN_CALL = atom("$gen_call");
+const GEN_CAST = atom("$gen_cast");
+
+/** What an exported name needs from the table that it belongs to. */
+export interface NameTable {
+  /** The cluster of the callers. */
+  readonly cluster: Cluster;
+  /** Whether a reload has replaced the table. */
+  readonly isReplaced: boolean;
+  /** Whether the policy's denials take effect, as opposed to `policy_mode: log`. */
+  readonly enforces: boolean;
+  /** The bindings of a name in the newest table. */
+  currentBindings(as: Atom): Bindings<Destination> | undefined;
+  /** Starts to track where a name of a pattern is registered. */
+  watch(name: ExportedName, source: Connection): void;
+  /** Ends a caller's monitor because the bridge no longer routes to its process. */
+  fire(source: Connection, signal: Signal, ref: Reference): void;
+}
+
+/** A name that callers in one cluster can use, with its targets. */
+export class ExportedName implements DestinationOwner {
+  readonly as: Atom;
+  readonly targets: readonly Target[];
+  /** Whether two signals of one caller could go to different processes. */
+  readonly chooses: boolean;
+  /** Whether a signal was sent to it since this was last reset. */
+  isUsed = false;
+  readonly #table: NameTable;
+  readonly #bindings: Bindings<Destination>;
+
+  /** @param bindings shared by all names of a pattern */
+  constructor(as: Atom, targets: readonly Target[], bindings: Bindings<Destination>, table: NameTable) {
+    this.as = as;
+    this.targets = targets;
+    this.chooses = targets.length > 1 || targets[0]!.chooses;
+    this.#table = table;
+    this.#bindings = bindings;
+    for (const target of targets) target.owner = this;
+  }
+
+  get binds(): boolean {
+    return this.chooses || this.#table.isReplaced;
+  }
+
+  get bindings(): Bindings<Destination> | undefined {
+    return this.#table.isReplaced ? this.#table.currentBindings(this.as) : this.#bindings;
+  }
+
+  /** Chooses where a signal goes. Its sender must be a pid. */
+  pick(source: Connection, signal: Signal): Destination {
+    const bound = this.#bindings.isEmpty ? undefined : this.#bound(source, signal);
+    if (bound !== undefined) return bound;
+    return this.targets.length === 1 ? this.targets[0]!.pick() : this.#choose(source, signal);
+  }
+
+  used(source: Connection): void {
+    this.isUsed = true;
+    if (this.chooses && this.targets[0]!.registered === undefined) this.#table.watch(this, source);
+  }
+
+  /** A caller stays where its monitor went. If a reload has removed that place, the monitor fires before the caller is moved. */
+  #bound(source: Connection, signal: Signal): Destination | undefined {
+    const bound = this.#bindings.find(signal, this.as, this);
+    if (bound !== "removed") return bound;
+    for (const ref of this.#bindings.drop(this.as, signal.from as Pid)) this.#table.fire(source, signal, ref);
+    return undefined;
+  }
+
+  leadsTo({ target, cluster, node }: Destination): boolean {
+    if (target.owner === this) return true;
+    return this.targets.some(
+      (one) => one.cluster === cluster && one.identity === target.identity && one.parts.choice.covers(node!),
+    );
+  }
+
+  #choose(source: Connection, signal: Signal): Destination {
+    const { targets } = this;
+    const caller = signal.from as Pid;
+    const { cluster, enforces } = this.#table;
+    // a caller that may only monitor still gets a target that allows that
+    const operations = signal.kind === SIGNAL.MONITOR ? MONITOR_OPERATIONS : MESSAGE_OPERATIONS;
+    for (const operation of enforces ? operations : []) {
+      const allows = (target: Target, node: Atom): boolean => {
+        const decisions = cluster.direction(target.cluster).policy.name(target.name, source.peer, node);
+        if (operation !== BY_CONTENT) return decisions[operation]!.allows;
+        const info = decisions[OPERATION.INFO]!.allows;
+        const isAlike =
+          decisions[OPERATION.CALL]!.allows === info && decisions[OPERATION.CAST]!.allows === info;
+        return isAlike ? info : decisions[operationOf(signal)]!.allows;
+      };
+      const target = chooseTarget(targets, caller, allows);
+      if (target !== undefined) return target.pick(allows);
+    }
+    // the router denies the signal or answers that there is no node
+    return (chooseTarget(targets, caller) ?? targets[0]!).pick();
+  }
+}
+
+const BY_CONTENT = -1;
+const MONITOR_OPERATIONS: readonly number[] = [OPERATION.CALL, OPERATION.MONITOR];
+const MESSAGE_OPERATIONS: readonly number[] = [BY_CONTENT];
+
+/** A guess that only serves to choose a target. The policy then judges the copy that is sent. */
+function operationOf(signal: Signal): number {
+  const tag = readTuple(signal, { maxElements: 4 }, (reader, size) => (size < 2 ? undefined : reader.term()));
+  return tag === GEN_CALL ? OPERATION.CALL : tag === GEN_CAST ? OPERATION.CAST : OPERATION.INFO;
+}

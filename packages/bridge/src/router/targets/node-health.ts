@@ -1,0 +1,61 @@
+import type { Connection, HiddenNode } from "@isthmus/core";
+import type { Atom, Term } from "@isthmus/etf";
+import { BootPhases } from "./boot-phases.ts";
+import type { HealthContext } from "./health-context.ts";
+import type { RegisteredName } from "./registered-name.ts";
+import { Silence } from "./silence.ts";
+
+/** What the bridge of another site says it can serve. */
+export interface FarList {
+  /** Undefined for a bridge of an older version, which publishes no list. */
+  has(group: Term): boolean | undefined;
+  /** Whether only silent nodes have it. */
+  isSilent(group: Term): boolean;
+}
+
+/** Everything the bridge knows about whether the nodes of one cluster can answer. */
+export class NodeHealth {
+  readonly silent: Silence;
+  readonly phases: BootPhases;
+  /** The names that routes look for on these nodes. */
+  readonly names = new Set<RegisteredName>();
+  /** Called after anything that may change what these nodes can serve. */
+  readonly listeners = new Set<() => void>();
+  /** Only meaningful for the cluster of another site. */
+  farList: FarList = { has: () => undefined, isSilent: () => false };
+  readonly #cluster: { readonly self: Atom };
+
+  constructor(
+    cluster: { readonly id: string; readonly self: Atom; readonly node: HiddenNode },
+    context: HealthContext,
+  ) {
+    this.#cluster = cluster;
+    this.phases = new BootPhases(() => cluster.node, context.clock);
+    this.silent = new Silence(context, (node, isSilent) => {
+      const { logger } = context.audit;
+      if (isSilent) logger.warn({ cluster: cluster.id, node: node.text }, "node silent");
+      else logger.info({ cluster: cluster.id, node: node.text }, "node answers again");
+      this.changed();
+    });
+  }
+
+  up(connection: Connection): void {
+    this.silent.up(connection);
+    // only the bridge's own node asks questions, not its mirrors
+    if (connection.localName !== this.#cluster.self.text) return;
+    this.phases.up(connection);
+    for (const name of this.names) name.up(connection);
+    this.changed();
+  }
+
+  down(connection: Connection): void {
+    this.silent.down(connection);
+    this.phases.down(connection);
+    for (const name of this.names) name.down(connection);
+    this.changed();
+  }
+
+  changed(): void {
+    for (const listener of this.listeners) listener();
+  }
+}

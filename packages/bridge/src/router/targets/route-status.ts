@@ -1,0 +1,89 @@
+import type { Atom } from "@isthmus/etf";
+import type { Balance } from "../../plan/options.ts";
+import { RANK, type Target } from "./target.ts";
+
+/** Where the name of a route is registered. */
+export interface RouteNameStatus {
+  readonly from: string;
+  readonly to: string;
+  /** The exported name, as the text of its atom. */
+  readonly name: string;
+  /** The connected nodes of the route on which it is registered. */
+  readonly nodes: readonly string[];
+  /** Connected nodes that cannot be asked: foreign nodes, and the bridge of another site, which chooses the node itself. */
+  readonly unknown: readonly string[];
+  /** For how many milliseconds both lists have been empty; undefined if they are not. */
+  readonly nowhereMs: number | undefined;
+}
+
+/**
+ * Whether a node can take the calls of a route. `missing`: it does not have the name. `not ready`: it does not have the route's
+ * `ready` name. `starting` and `stopping` come from `init:get_status/0`.
+ */
+export type NodeState = (typeof NODE_STATES)[number];
+export const NODE_STATES = [
+  "up",
+  "silent",
+  "starting",
+  "stopping",
+  "not ready",
+  "missing",
+  "disconnected",
+] as const;
+
+/** One node of a route, with the calls that it got since it connected. */
+export interface TargetNodeStatus {
+  readonly node: string;
+  readonly state: NodeState;
+  readonly inFlight: number;
+  readonly answered: number;
+  readonly failures: number;
+  /** The total duration of the answered calls, in milliseconds. */
+  readonly durationMs: number;
+}
+
+/** One route, or one function of an `rpc` rule, with the state of its nodes. */
+export interface TargetStatus {
+  /** Its place in the configuration, such as `routes[2]`, or the id of the rule. */
+  readonly id: string;
+  readonly from: string;
+  readonly to: string;
+  /** The exported name, pattern or function as the configuration writes it. `traffic` uses the same text. */
+  readonly name: string;
+  readonly kind: "name" | "pattern" | "function";
+  readonly balance: Balance;
+  readonly priority: number;
+  readonly weight: number;
+  readonly nodes: readonly TargetNodeStatus[];
+}
+
+export function nameStatus(targets: readonly Target[]): RouteNameStatus[] {
+  // targets that differ only in their nodes share one entry
+  const distinct = new Map(targets.map((target) => [target.registered, target]));
+  return [...distinct.values()].flatMap(({ registered, calls: { from, to }, as }) =>
+    registered === undefined ? [] : [{ from, to, name: as.text, ...registered.status() }],
+  );
+}
+
+export function targetStatus(target: Target): TargetStatus {
+  const { planned, kind, choice, calls } = target.parts;
+  const { id, balance, priority, weight } = planned;
+  const nodes = choice.nodes.map((node) => {
+    const { inFlight = 0, answered = 0, failures = 0, durationMs = 0 } = calls.nodes.get(node) ?? {};
+    return { node: node.text, state: stateOf(target, node), inFlight, answered, failures, durationMs };
+  });
+  return { id, from: calls.from, to: calls.to, name: calls.name, kind, balance, priority, weight, nodes };
+}
+
+function stateOf(target: Target, node: Atom): NodeState {
+  const { connected, health } = target.cluster;
+  if (target.cluster.creation === 0 || !connected.has(node)) return "disconnected";
+  if (health.silent.has(node)) return "silent";
+  const rank = target.rank(node);
+  if (rank < 0) return "not ready";
+  if ((rank & RANK.HAS) === 0) return "missing";
+  if ((rank & RANK.ANSWERS) === 0) return "silent";
+  if ((rank & RANK.READY) !== 0) return "up";
+  const phase = health.phases.of(node);
+  return target.parts.ready !== undefined || phase === "started" ? "not ready" : phase;
+}

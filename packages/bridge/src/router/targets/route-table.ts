@@ -1,0 +1,217 @@
+// The routes of one calling cluster, as they are between two reloads.
+
+import type { Connection } from "@isthmus/core";
+import type { Signal } from "@isthmus/core/channel";
+import { type Atom, atom, type Reference } from "@isthmus/etf";
+import { internWeakly } from "@isthmus/etf/raw";
+import type { Timer } from "@isthmus/wire";
+import { nameByPattern } from "../../plan/pattern.ts";
+import type { FunctionExport, NameExport, Target as PlannedTarget } from "../../plan/routes.ts";
+import type { ViaName } from "../../plan/via-name.ts";
+import type { Cluster } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
+import { Bindings } from "./bindings.ts";
+import { seedOf } from "./choose-target.ts";
+import type { Destination } from "./destination.ts";
+import { ExportedName, type NameTable } from "./exported-name.ts";
+import { NodeChoice } from "./node-choice.ts";
+import { RegisteredName } from "./registered-name.ts";
+import { Target, type TargetParts } from "./target.ts";
+
+/** Callers can make up names that match a pattern, so both the cache and the number of tracked names are limited. */
+const MAX_CACHED = 16_384;
+const MAX_WATCHED = 1000;
+/** A name of a pattern is no longer tracked once it has not been used for this long. */
+const UNUSED_MS = 30_000;
+const MAX_ARITY = 255;
+
+/** An exported pattern. Its targets are templates for those of each name that matches. */
+interface ExportedPattern {
+  readonly as: string;
+  readonly targets: readonly Target[];
+  readonly bindings: Bindings<Destination>;
+}
+
+/** A name that the table tracks, with the nodes that its routes cover. */
+interface Tracked {
+  readonly name: RegisteredName;
+  readonly choices: NodeChoice[];
+  rechecks: boolean;
+}
+
+export interface RouteTableParts {
+  readonly cluster: Cluster;
+  readonly context: RouterContext;
+  readonly current: () => RouteTable;
+  readonly fire: NameTable["fire"];
+}
+
+export class RouteTable implements NameTable {
+  readonly cluster: Cluster;
+  readonly names = new Map<Atom, ExportedName>();
+  readonly patterns: ExportedPattern[] = [];
+  readonly functions = new Map<FunctionExport, readonly Target[]>();
+  /** The targets of all names, patterns and functions. */
+  readonly targets: Target[] = [];
+  readonly bindings: Bindings<Destination>[] = [];
+  isReplaced = false;
+  readonly #parts: RouteTableParts;
+  readonly #choices = new Map<PlannedTarget, NodeChoice>();
+  readonly #tracked = new Map<string, Tracked>();
+  readonly #matched = new Map<Atom, ExportedName | null>();
+  readonly #watched = new Set<ExportedName>();
+  #timer: Timer | undefined;
+
+  /** @param before the table that this one replaces, whose knowledge of registered names is kept */
+  constructor(parts: RouteTableParts, before: RouteTable | undefined) {
+    const { cluster, context } = parts;
+    this.cluster = cluster;
+    this.#parts = parts;
+    const { names = [], functions = [] } = context.policy.plan.exports.get(cluster.id) ?? {};
+    const known = before === undefined ? new Map<string, Tracked>() : before.#tracked;
+    for (const exported of names) this.#addName(exported, known);
+    for (const exported of functions) this.#addFunction(exported, known);
+    for (const { name, choices, rechecks } of this.#tracked.values()) name.cover(choices, rechecks);
+    if (before === undefined) return;
+    before.isReplaced = true;
+    for (const [key, { name }] of known) if (!this.#tracked.has(key)) name.close();
+    for (const name of before.#watched) before.#unwatch(name);
+    before.#timer?.cancel();
+  }
+
+  get enforces(): boolean {
+    return !this.#parts.context.audit.dryRun;
+  }
+
+  /** Finds the first pattern that matches a name. */
+  matching(as: Atom): ExportedName | undefined {
+    if (this.patterns.length === 0) return undefined;
+    let found = this.#matched.get(as);
+    if (found === undefined) {
+      found = this.#match(as);
+      if (this.#matched.size >= MAX_CACHED) this.#matched.clear();
+      this.#matched.set(as, found);
+    }
+    return found ?? undefined;
+  }
+
+  currentBindings(as: Atom): Bindings<Destination> | undefined {
+    const table = this.#parts.current();
+    return (table.names.get(as) ?? table.matching(as))?.bindings;
+  }
+
+  fire(source: Connection, signal: Signal, ref: Reference): void {
+    this.#parts.fire(source, signal, ref);
+  }
+
+  /** The caller pays for the name's atom on each node that is asked. */
+  watch(exported: ExportedName, { peer }: Connection): void {
+    if (this.isReplaced || this.#watched.size >= MAX_WATCHED) return;
+    const { context } = this.#parts;
+    for (const target of exported.targets) {
+      const charge = (connection: Connection): void =>
+        context.states.get(connection)?.budget.charge(this.cluster, peer, target.name);
+      target.registered = new RegisteredName(target.parts, context, charge);
+      target.registered.cover([target.parts.choice], true);
+    }
+    this.#watched.add(exported);
+    this.#timer ??= context.clock.after(UNUSED_MS, () => this.#unwatchUnused());
+  }
+
+  #unwatchUnused(): void {
+    for (const exported of this.#watched)
+      if (exported.isUsed) exported.isUsed = false;
+      else this.#unwatch(exported);
+    const { clock } = this.#parts.context;
+    this.#timer = this.#watched.size === 0 ? undefined : clock.after(UNUSED_MS, () => this.#unwatchUnused());
+  }
+
+  #unwatch(exported: ExportedName): void {
+    for (const target of exported.targets) {
+      target.registered?.close();
+      target.registered = undefined;
+    }
+    this.#watched.delete(exported);
+  }
+
+  #match(as: Atom): ExportedName | null {
+    for (const pattern of this.patterns) {
+      const targets = pattern.targets.flatMap(({ parts }) => {
+        const name = nameByPattern(pattern.as, parts.name.text, as.text);
+        return name === undefined ? [] : [new Target({ ...parts, as, name: internWeakly(name) })];
+      });
+      if (targets.length > 0) return new ExportedName(as, targets, pattern.bindings, this);
+    }
+    return null;
+  }
+
+  #addName(exported: NameExport, known: ReadonlyMap<string, Tracked>): void {
+    const as = atom(exported.as);
+    const kind = exported.isPattern ? "pattern" : "name";
+    const targets = exported.targets.map((planned) => {
+      const { name, via } = planned;
+      const parts = { kind, isRule: false, as, name: atom(name), via, judgedAs: name } as const;
+      return this.#addTarget(exported, planned, parts, known);
+    });
+    const bindings = new Bindings<Destination>(this.#parts.context.clock);
+    this.bindings.push(bindings);
+    if (exported.isPattern) {
+      this.patterns.push({ as: exported.as, targets, bindings });
+      return;
+    }
+    const name = new ExportedName(as, targets, bindings, this);
+    this.names.set(as, name);
+    for (const target of targets)
+      target.registered = this.#track([as.text, target.identity], target.parts, name.chooses, known);
+  }
+
+  #addFunction(exported: FunctionExport, known: ReadonlyMap<string, Tracked>): void {
+    const { pattern, isRule } = exported;
+    const name = atom(pattern.module);
+    const judgedAs = `${pattern.module}:${pattern.function.text}/${pattern.arity ?? MAX_ARITY}`;
+    const parts = { kind: "function", isRule, as: name, name, via: undefined, judgedAs } as const;
+    const targets = exported.targets.map((planned) => this.#addTarget(exported, planned, parts, known));
+    this.functions.set(exported, targets);
+  }
+
+  #addTarget(
+    { label, targets }: NameExport | FunctionExport,
+    planned: PlannedTarget,
+    given: Pick<TargetParts, "kind" | "isRule" | "as" | "name" | "via" | "judgedAs">,
+    known: ReadonlyMap<string, Tracked>,
+  ): Target {
+    const { context } = this.#parts;
+    const cluster = context.cluster(planned.to);
+    // the functions of one rule take turns together
+    const choice =
+      this.#choices.get(planned) ?? new NodeChoice(planned.nodes, planned.balance, cluster.connected);
+    this.#choices.set(planned, choice);
+    const ready =
+      planned.ready === undefined
+        ? undefined
+        : this.#track([planned.ready], { cluster, choice, name: atom(planned.ready) }, true, known);
+    const position = targets.filter(({ to }) => to === planned.to).findIndex((one) => one === planned);
+    const seed = seedOf(`${planned.to} ${position}`);
+    const calls = context.traffic.of(this.cluster.id, planned.to, label);
+    const target = new Target({ ...given, planned, cluster, choice, calls, seed, ready });
+    this.targets.push(target);
+    return target;
+  }
+
+  #track(
+    identity: readonly string[],
+    wanted: { cluster: Cluster; choice: NodeChoice; name: Atom; via?: ViaName | undefined },
+    rechecks: boolean,
+    known: ReadonlyMap<string, Tracked>,
+  ): RegisteredName {
+    const key = JSON.stringify([wanted.cluster.id, ...identity]);
+    const tracked = this.#tracked.get(key) ?? {
+      name: known.get(key)?.name ?? new RegisteredName(wanted, this.#parts.context),
+      choices: [],
+      rechecks,
+    };
+    tracked.choices.push(wanted.choice);
+    this.#tracked.set(key, tracked);
+    return tracked.name;
+  }
+}

@@ -1,0 +1,135 @@
+// Decides where a signal to an exported name or function goes. This is the router's only entry into this folder.
+//
+//   exported name or function    what callers use                          exported-name.ts, route-table.ts
+//     targets                    by health, `priority` and `weight`        choose-target.ts
+//       nodes                    by rank and `balance`                     target.ts, node-choice.ts
+//         destination            what the router sends to                  destination.ts
+//
+// A node's rank comes from `node-health.ts`: whether it has the name, answers, and has started. A caller that holds a monitor skips
+// the choice and stays where it is (`bindings.ts`).
+
+import type { Connection } from "@isthmus/core";
+import { SIGNAL } from "@isthmus/core/channel";
+import type { Atom, Pid } from "@isthmus/etf";
+import { writtenName } from "@isthmus/wire";
+import type { FunctionCall } from "../../policy/classify.ts";
+import type { Cluster } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
+import { NOCONNECTION } from "../reasons.ts";
+import type { ClusterMonitors } from "../relations/monitors.ts";
+import { chooseTarget } from "./choose-target.ts";
+import type { Destination } from "./destination.ts";
+import type { ExportedName } from "./exported-name.ts";
+import { nameStatus, type RouteNameStatus, type TargetStatus, targetStatus } from "./route-status.ts";
+import { RouteTable, type RouteTableParts } from "./route-table.ts";
+import { type Served, served } from "./served.ts";
+import type { Allows, Target } from "./target.ts";
+
+/** A function without a node is logged at most this often. */
+const REPEAT_MS = 30_000;
+
+/** The names and functions that one cluster may call. */
+export class Routes {
+  /** The number of signals that were addressed to an exported name or function. */
+  addressed = 0;
+  readonly #cluster: Cluster;
+  readonly #context: RouterContext;
+  readonly #parts: RouteTableParts;
+  readonly #loggedAt = new WeakMap<object, number>();
+  #table: RouteTable | undefined;
+
+  constructor(cluster: Cluster, context: RouterContext, monitors: ClusterMonitors) {
+    this.#cluster = cluster;
+    this.#context = context;
+    this.#parts = {
+      cluster,
+      context,
+      current: () => this.#table!,
+      fire: (source, signal, ref) => monitors.fail(source, signal, ref, NOCONNECTION),
+    };
+  }
+
+  /** Applies the routes of the current plan. */
+  configure(): void {
+    const before = this.#table;
+    const table = new RouteTable(this.#parts, before);
+    this.#table = table;
+    const calls = table.targets.map((target) => target.calls);
+    this.#context.traffic.keep(this.#cluster.id, calls);
+    const clusters = new Set([...(before?.targets ?? []), ...table.targets].map(({ cluster }) => cluster));
+    // the boot phase matters only where a function could run elsewhere
+    const polled = [...table.functions.values()]
+      .flatMap((targets) => targets.filter(({ chooses }) => chooses || targets.length > 1))
+      .filter(({ parts }) => parts.ready === undefined);
+    for (const cluster of clusters) {
+      const choices = polled.filter((one) => one.cluster === cluster).map(({ parts }) => parts.choice);
+      cluster.health.phases.want(this.#cluster.id, choices);
+    }
+    if (before !== undefined) this.#rebind(before);
+    for (const { health } of clusters.add(this.#cluster)) health.changed();
+  }
+
+  /** Finds the route of a name. Patterns never match the names of the bridge's own processes. */
+  find(name: Atom): ExportedName | undefined {
+    const table = this.#table;
+    let found = table?.names.get(name);
+    if (found === undefined && this.#cluster.node.processes.whereis(name) === undefined)
+      found = table?.matching(name);
+    if (found !== undefined) this.addressed++;
+    return found;
+  }
+
+  /** Chooses where a function runs. Undefined if no route or rule allows it. */
+  pickFunction(source: Connection, caller: Pid, { mfa, operation }: FunctionCall): Destination | undefined {
+    const cluster = this.#cluster;
+    const sender = source.peer.text;
+    const exported = this.#context.policy.functionExport(cluster.id, mfa, sender, operation);
+    const targets = exported && this.#table?.functions.get(exported);
+    if (targets === undefined) return undefined;
+    this.addressed++;
+    const allows: Allows = (target, node) =>
+      cluster.direction(target.cluster).policy.rpc(mfa, sender, node.text, operation) !== undefined;
+    const chosen = targets.length > 1 ? chooseTarget(targets, caller, allows) : undefined;
+    const target = chosen ?? targets[0]!;
+    const destination = target.pick(chosen && allows);
+    for (const one of targets) one.cluster.health.phases.used();
+    if (destination.node === undefined) this.#logNoNode(target);
+    return destination;
+  }
+
+  /** What the bridge can serve to this cluster right now. */
+  served(): Served[] {
+    return served(this.#context.policy.plan, this.#cluster, this.#table?.targets ?? []);
+  }
+
+  /** Where the exported names are registered. Patterns are left out. */
+  names(): RouteNameStatus[] {
+    return nameStatus(this.#table?.targets ?? []);
+  }
+
+  targets(): TargetStatus[] {
+    return (this.#table?.targets ?? []).map(targetStatus);
+  }
+
+  /** Binds every caller that holds a monitor, including those of routes that had only one node and so kept no bindings. */
+  #rebind(before: RouteTable): void {
+    for (const bindings of before.bindings) bindings.handOver((as) => before.currentBindings(as));
+    const cluster = this.#cluster;
+    for (const { watching, waiting } of this.#context.states.values()) {
+      for (const { direction, route, watcher, ref } of watching.values())
+        if (direction.from === cluster) route?.hold(watcher, ref);
+      for (const { cluster: from, route, signal } of waiting.values())
+        if (from === cluster && signal.kind === SIGNAL.MONITOR) route?.hold(signal.from as Pid, signal.ref!);
+    }
+  }
+
+  #logNoNode({ parts, calls }: Target): void {
+    const { audit, clock } = this.#context;
+    const now = clock.now();
+    if (now - (this.#loggedAt.get(calls) ?? -REPEAT_MS) < REPEAT_MS) return;
+    this.#loggedAt.set(calls, now);
+    const { id: route, nodes, ready } = parts.planned;
+    const fields = { cluster: calls.from, to: calls.to, function: calls.name, route, nodes };
+    audit.logger.warn({ ...fields, ...(ready && { ready: writtenName(ready) }) }, "function has no node");
+  }
+}

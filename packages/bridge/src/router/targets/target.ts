@@ -1,0 +1,144 @@
+// A target is one entry of `routes`, or one function of an `rpc` rule: a name or function on some nodes of one cluster.
+// Names, via names and functions differ only in how the bridge learns that a node has them. Ranking and choosing are the same.
+
+import { type Atom, atom, encode, type Term, tuple } from "@isthmus/etf";
+import type { Target as PlannedTarget } from "../../plan/routes.ts";
+import type { ViaName } from "../../plan/via-name.ts";
+import type { Traffic } from "../../traffic/traffic.ts";
+import type { Cluster } from "../cluster.ts";
+import { Destination, type DestinationOwner } from "./destination.ts";
+import type { NodeChoice, NodeRanking } from "./node-choice.ts";
+import type { RegisteredName } from "./registered-name.ts";
+
+/** The bits of a node's rank. A silent node that has the name is better than a responsive one that lacks it. */
+export const RANK = { HAS: 8, ANSWERS: 4, READY: 2, CONNECTED: 1 } as const;
+const EXCLUDED = -1;
+
+/** Stands in for a via name that no process has, so that the node answers monitors as it does for any missing name. */
+const UNREGISTERED = atom("isthmus_unregistered");
+/** A far site lists the names that it exports by a pattern only as "some cluster". */
+const ANY_PATTERN = tuple(atom("cluster"), atom("_"));
+
+/** Whether the policy lets the current caller use a target on a node. */
+export type Allows = (target: Target, node: Atom) => boolean;
+
+export interface TargetParts {
+  readonly planned: PlannedTarget;
+  readonly cluster: Cluster;
+  readonly choice: NodeChoice;
+  readonly calls: Traffic;
+  readonly kind: "name" | "pattern" | "function";
+  readonly isRule: boolean;
+  /** The exported name and the name in `cluster`. For functions, both are the module. */
+  readonly as: Atom;
+  readonly name: Atom;
+  readonly via: ViaName | undefined;
+  /** The text to ask the policy about when there is no signal at hand: the name, or one function that the pattern matches. */
+  readonly judgedAs: string;
+  /** Distinguishes the targets of one export when callers are spread by weight. */
+  readonly seed: number;
+  readonly ready: RegisteredName | undefined;
+}
+
+export class Target implements NodeRanking {
+  readonly parts: TargetParts;
+  readonly cluster: Cluster;
+  readonly as: Atom;
+  readonly name: Atom;
+  readonly identity: string;
+  readonly calls: Traffic;
+  readonly isRule: boolean;
+  readonly topRank = RANK.HAS | RANK.ANSWERS | RANK.READY | RANK.CONNECTED;
+  owner: DestinationOwner | undefined;
+  /** Where the name is registered. Undefined for functions, and for a name of a pattern that is not in use. */
+  registered: RegisteredName | undefined;
+  /** The entry to look for in the list of another site. */
+  readonly #group: Term;
+  readonly #destinations = new Map<Atom | undefined, Destination>();
+  /** Set if there is nothing to choose. */
+  readonly #only: Destination | undefined;
+  #allows: Allows | undefined;
+
+  constructor(parts: TargetParts) {
+    const { choice, kind, name, via, ready } = parts;
+    this.parts = parts;
+    this.cluster = parts.cluster;
+    this.as = parts.as;
+    this.name = name;
+    this.identity = via === undefined ? name.text : `${via.module.text} ${encode(via.name).toString("hex")}`;
+    this.calls = parts.calls;
+    this.isRule = parts.isRule;
+    this.#group = kind === "function" ? tuple(atom("module"), name) : name;
+    const isFixed = !choice.chooses && via === undefined && ready === undefined;
+    this.#only = isFixed ? new Destination(this, choice.nodes[0], name) : undefined;
+  }
+
+  /** Whether two signals of one caller could go to different processes. */
+  get chooses(): boolean {
+    return this.#only === undefined;
+  }
+
+  rank(node: Atom): number {
+    if (this.#allows?.(this, node) === false) return EXCLUDED;
+    const { kind, ready, planned } = this.parts;
+    const { connected, health } = this.cluster;
+    const isReady = ready?.has(node) ?? (kind !== "function" || health.phases.of(node) === "started");
+    // a function cannot be missing the way a name can, so `ready` takes that role
+    if (kind === "function" && ready !== undefined && !isReady) return EXCLUDED;
+    if (this.cluster.creation === 0 || !connected.has(node)) return 0;
+    const isSilent = health.silent.has(node) || (planned.isRemote && health.farList.isSilent(this.#group));
+    const has = this.#has(node);
+    return RANK.CONNECTED | (has ? RANK.HAS : 0) | (isSilent ? 0 : RANK.ANSWERS) | (isReady ? RANK.READY : 0);
+  }
+
+  inFlight(node: Atom): number {
+    return this.calls.nodes.get(node)?.inFlight ?? 0;
+  }
+
+  /** The rank of the best node; negative if there is none. */
+  bestRank(allows?: Allows): number {
+    this.#allows = allows;
+    let best: number = EXCLUDED;
+    for (const node of this.parts.choice.nodes) {
+      best = Math.max(best, this.rank(node));
+      if (best === this.topRank) break;
+    }
+    this.#allows = undefined;
+    return best;
+  }
+
+  pick(allows?: Allows): Destination {
+    if (this.#only !== undefined) return this.#only;
+    const { choice, via } = this.parts;
+    this.#allows = allows;
+    const node = choice.pick(this);
+    this.#allows = undefined;
+    const address = via === undefined ? this.name : ((node && this.registered?.pidAt(node)) ?? UNREGISTERED);
+    const known = this.#destinations.get(node);
+    if (known?.address === address) return known;
+    this.#forgetDisconnected();
+    const destination = new Destination(this, node, address);
+    this.#destinations.set(node, destination);
+    return destination;
+  }
+
+  #has(node: Atom): boolean {
+    const { kind, planned } = this.parts;
+    if (planned.isRemote) {
+      const { farList } = this.cluster.health;
+      return farList.has(this.#group) !== false || (kind !== "function" && farList.has(ANY_PATTERN) === true);
+    }
+    // nodes are asked about a name of a pattern only once it is used, and until then it may be on any of them
+    if (kind === "pattern" && this.registered?.isKnown !== true) return true;
+    return this.registered?.has(node) ?? true;
+  }
+
+  /** In Kubernetes every deployment brings new node names, so the old ones must not pile up. */
+  #forgetDisconnected(): void {
+    const { connected } = this.cluster;
+    for (const node of this.#destinations.keys())
+      if (node !== undefined && !connected.has(node)) this.#destinations.delete(node);
+    for (const [node, { inFlight }] of this.calls.nodes)
+      if (inFlight === 0 && !connected.has(node)) this.calls.nodes.delete(node);
+  }
+}
