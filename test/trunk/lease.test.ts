@@ -14,13 +14,14 @@ describe("a lease in PostgreSQL, two contenders", () => {
   });
   afterAll(() => server?.remove());
 
-  const start = (): Promise<Rivals> => {
+  const start = (ttl = ttlMs): Promise<Rivals> => {
     const { user, password, database } = server;
     const name = `isthmus/test ${++names}`;
     return rivals(server.port, (port) =>
       postgresLease({
         name,
-        ttlMs,
+        ttlMs: ttl,
+        retryMs: 100,
         database: { host: "127.0.0.1", port, user, password, database },
       }),
     );
@@ -36,10 +37,10 @@ describe("a lease in PostgreSQL, two contenders", () => {
     expect(pair.lost).toEqual([]);
   });
 
-  it("a cut connection: the holder stops at once, the other waits for the time to live", async () => {
+  it("a server that the holder cannot reach: it stops, and the other waits for the time to live", async () => {
     const pair = await start();
     await pair.first.acquire();
-    print("PostgreSQL, connection cut", await pair.takeover(() => pair.ways[0].cutAll()));
+    print("PostgreSQL, connection cut", await pair.takeover(() => (pair.ways[0].down = true)));
     expect(pair.lost).toEqual(["first LEASE_LOST"]);
   });
 
@@ -96,7 +97,47 @@ describe("a lease in PostgreSQL, two contenders", () => {
     expect(await hold()).toBe(warnings.length === 0 ? "what the next one needs" : undefined);
   });
 
-  it("a restart of the server: the lock is lost, and acquired again", async () => {
+  it("a short restart: the holder stays active, even if the standby gets the lock first", async () => {
+    const pair = await start(9_000);
+    const holders = async () =>
+      (await server.query("SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND granted")).length;
+    await pair.first.acquire();
+    const stop = new AbortController();
+    const waiting = pair.second.acquire(stop.signal).catch(() => "stopped");
+    pair.ways[0].down = true;
+    await server.stop();
+    await server.start();
+    await expect.poll(holders, { interval: 20, timeout: 4_000 }).toBe(1);
+    pair.ways[0].down = false;
+    await expect
+      .poll(() => pair.first.renew().then(() => "renewed", String), { timeout: 4_000 })
+      .toBe("renewed");
+    expect([pair.first.held, pair.second.held, pair.lost, pair.faults]).toEqual([true, false, [], []]);
+    // once the standby is listening again, a release lets it start without the wait
+    const polling = "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT pg_try_advisory_lock%'";
+    await expect.poll(async () => (await server.query(polling)).length, { timeout: 10_000 }).toBe(1);
+    await pair.first.release();
+    await expect.poll(() => pair.second.held, { timeout: 6_000 }).toBe(true);
+    stop.abort();
+    await waiting;
+  });
+
+  it("a wrong password: the contender is not accepted, and a probe says why", async () => {
+    const { host, port, user, password, database } = server;
+    const open = (password: string) =>
+      postgresLease({ name: "probed", ttlMs: 9_000, database: { host, port, user, password, database } });
+    await open(password).probe!();
+    const lease = open("wrong");
+    await expect(lease.probe!()).rejects.toThrow("password");
+    const stop = new AbortController();
+    const waiting = lease.acquire(stop.signal).catch(() => undefined);
+    await expect.poll(() => String(lease.failure)).toContain("password");
+    expect(lease.accepted).toBe(false);
+    stop.abort();
+    await waiting;
+  });
+
+  it("a long restart of the server: the lease is lost, and acquired again", async () => {
     const pair = await start();
     await pair.first.acquire();
     await server.stop();
@@ -140,6 +181,22 @@ describe("a lease in Consul, two contenders", () => {
     await pair.first.acquire();
     print("Consul, holder cut off", await pair.takeover(() => pair.ways[0].stall()));
     expect(pair.lost).toEqual(["first LEASE_LOST"]);
+  });
+
+  it("a standby is accepted only if its token could write the record", async () => {
+    const pair = await start("rights");
+    await pair.first.acquire();
+    const token = await consul.tokenWith('key_prefix "isthmus/lease/" { policy = "read" }');
+    const reader = consulLease({ name: "rights", ttlMs, token, url: consul.url });
+    expect(pair.second.accepted).toBe(false);
+    const stop = new AbortController();
+    const waiting = Promise.allSettled([reader, pair.second].map((lease) => lease.acquire(stop.signal)));
+    await expect.poll(() => String(reader.failure)).toContain("Check the token");
+    await expect.poll(() => pair.second.accepted).toBe(true);
+    expect(reader.accepted).toBe(false);
+    await expect(reader.probe!()).rejects.toThrow("Check the token");
+    stop.abort();
+    await waiting;
   });
 
   it("a deleted key: the holder notices it at its next renewal", async () => {

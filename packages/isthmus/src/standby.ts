@@ -41,6 +41,8 @@ export interface StandbyOptions<T extends Active> {
 /** The state of a {@link Standby}. */
 export interface StandbyStatus {
   readonly state: StandbyState;
+  /** False until the lease service has accepted this process as a contender, and while it refuses it or does not answer. */
+  readonly accepted?: boolean;
   /** How often it became active. */
   readonly activations: number;
   /** How often it lost the lease. */
@@ -93,9 +95,10 @@ export class Standby<T extends Active> {
 
   /** The present state, with counters. */
   status(): StandbyStatus {
-    const { failure } = this.#options.lease;
+    const { failure, accepted = failure === undefined } = this.#options.lease;
     return {
       state: this.#state,
+      accepted,
       activations: this.#activations,
       losses: this.#losses,
       lastReason: failure === undefined ? this.#lastReason : reasonOf(failure),
@@ -137,6 +140,8 @@ export class Standby<T extends Active> {
     let wake = (): void => undefined;
     let running: T | undefined;
     let closing: Promise<void> | undefined;
+    const onStop = (): void => wake();
+    signal.addEventListener("abort", onStop);
     const unsubscribe = lease.onLost((reason) => {
       lost = reason;
       this.#losses++;
@@ -154,7 +159,6 @@ export class Standby<T extends Active> {
         this.#logger.info({}, "became active");
         await new Promise<void>((resolve) => {
           wake = resolve;
-          signal.addEventListener("abort", () => resolve(), { once: true });
         });
       }
       closing ??= this.#close(running, lost);
@@ -168,6 +172,7 @@ export class Standby<T extends Active> {
       this.#logger.error({ code, reason }, "start failed");
       return true;
     } finally {
+      signal.removeEventListener("abort", onStop);
       unsubscribe();
     }
   }

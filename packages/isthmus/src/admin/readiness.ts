@@ -18,17 +18,21 @@ export interface UnreadyReason {
 }
 
 /**
- * A cluster is in order when the bridge is registered and connected to a node there, and one of another site when the trunk is up.
- * A bridge is ready when one cluster is in order: others must not lose it because of one that is away. A standby is ready, too: it
- * could take over.
+ * A cluster is in order when the bridge is registered there and connected to a node. A cluster of another site is in order when the
+ * trunk is up. The bridge is ready when at least one cluster is in order, so that one unreachable cluster does not take it away
+ * from the others. A standby is ready once the lease service has accepted it, because only then could it take over.
  * @param only a cluster that must be in order, whatever the others are
  */
 export function readiness(
   clusters: Readonly<Record<string, ClusterOptions>>,
-  { state, bridge }: DaemonStatus,
+  { state, bridge, availability }: DaemonStatus,
   only?: string,
 ): Readiness {
-  if (state === "standby") return { ready: true, state, reasons: [] };
+  if (state === "standby") {
+    if (availability?.accepted !== false) return { ready: true, state, reasons: [] };
+    const why = availability.lastReason === undefined ? "" : `: ${availability.lastReason.message}`;
+    return { ready: false, state, reasons: [{ reason: `has not been accepted by the lease service${why}` }] };
+  }
   if (state !== "running" || bridge === undefined)
     return { ready: false, state, reasons: [{ reason: `is ${state}` }] };
   const known = new Map(bridge.clusters.map((cluster) => [cluster.id, cluster]));

@@ -1,7 +1,7 @@
 import { askConsul, type ConsulAnswer, type ConsulRequest } from "@isthmus/strategies/consul";
 import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
-import type { LeaseObject } from "./record.ts";
+import { type LeaseObject, withVersion } from "./record.ts";
 import { type RecordApi, RecordStore } from "./record-store.ts";
 
 /** Options of {@link consulLease}. */
@@ -55,7 +55,7 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
         const path = `/kv/${key.split("/").map(encodeURIComponent).join("/")}`;
         const { value } = await ask({ path, query: { consistent: "" }, signal });
         const { Value, ModifyIndex } = (value as readonly Entry[])[0]!;
-        return versioned(JSON.parse(Buffer.from(Value, "base64").toString()) as LeaseObject, ModifyIndex);
+        return withVersion(JSON.parse(Buffer.from(Value, "base64").toString()) as LeaseObject, ModifyIndex);
       }
       const { metadata } = writing.body as { readonly metadata: { readonly resourceVersion?: string } };
       const Value = Buffer.from(JSON.stringify(writing.body)).toString("base64");
@@ -63,12 +63,7 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
       const KV = { Verb: "cas", Key: key, Value, Index: Number(metadata.resourceVersion ?? 0) };
       const { value } = await ask({ path: "/txn", method: "PUT", body: [{ KV }], signal });
       const { Results } = value as { readonly Results: readonly { readonly KV: Entry }[] };
-      return versioned(writing.body as LeaseObject, Results[0]!.KV.ModifyIndex);
+      return withVersion(writing.body as LeaseObject, Results[0]!.KV.ModifyIndex);
     },
   };
-}
-
-function versioned(object: LeaseObject, version: number): LeaseObject {
-  const { metadata } = object as { readonly metadata: object };
-  return { ...object, metadata: { ...metadata, resourceVersion: String(version) } };
 }

@@ -9,7 +9,7 @@ import {
 } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 
-/** A right that at most one process holds at a time. A service that all of them can reach keeps it. */
+/** A lock with a time limit that at most one process holds at a time. It is kept in a service that all contenders can reach. */
 export interface Lease {
   /**
    * Whether this process holds it, by the clock: it becomes false before another process can hold it, even if nothing
@@ -23,6 +23,13 @@ export interface Lease {
   state: string | undefined;
   /** Why the last attempt to acquire it failed; undefined when the service has answered. */
   readonly failure?: unknown;
+  /** Whether the service accepted the last attempt to acquire the lease, even if another process holds it. */
+  readonly accepted?: boolean;
+  /**
+   * Checks that the service is reachable and accepts the credentials, without competing for the lease.
+   * @throws the error that {@link Lease.acquire} would log
+   */
+  probe?(): Promise<void>;
   /**
    * Waits until this process holds it. From then on it is renewed automatically.
    * @throws the signal's reason when it is aborted; then the lease is not held
@@ -57,6 +64,13 @@ export interface LeaseStore {
   tryAcquire(): Promise<{ readonly settleMs: number } | undefined>;
   /** @returns whether it was still ours */
   renew(): Promise<boolean>;
+  /**
+   * Takes the lock again after the service dropped it, and throws if that is not possible yet. A store may only offer this if
+   * every other contender waits a whole time to live before it relies on a lock that was dropped.
+   */
+  regain?(): Promise<void>;
+  /** See {@link Lease.probe}. */
+  probe?(): Promise<void>;
   /** Releases it after its holder has stopped. */
   release(): Promise<void>;
   /** Drops it without a release: the next holder must wait. */
@@ -67,9 +81,12 @@ export interface LeaseStore {
   events: LeaseStoreEvents | undefined;
 }
 
-/** Events of a {@link LeaseStore}. */
+/** What a {@link LeaseStore} learns between two calls. */
 export interface LeaseStoreEvents {
+  /** The service has dropped the lock, or the connection that held it. */
   lost(cause: unknown): void;
+  /** The active holder is trying to regain the lock, so a contender that is still waiting should give it back. */
+  reclaimed?(): void;
   mayBeFree(): void;
 }
 
@@ -88,6 +105,13 @@ export interface LeaseOptions {
   readonly clock?: Clock;
 }
 
+/**
+ * The holder stops two thirds of the time to live after its last renewal. Renewing six times as often leaves at least half
+ * of the time to live at any moment, which covers an outage of one third and the retry after it.
+ */
+const RENEWALS_PER_TTL = 6;
+const RETRIES_PER_TTL = 24;
+
 const DEFAULT_TTL_MS = 10_000;
 const MIN_TTL_MS = 1_000;
 const MAX_TTL_MS = 600_000;
@@ -102,7 +126,7 @@ export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number
   throw isthmusError("LEASE_OPTIONS_INVALID", message, { context: { ttlMs } });
 }
 
-/** A {@link Lease} in a store: acquires it, renews it every third of its time to live, and stops in time. */
+/** A {@link Lease} in a store: acquires it, keeps renewing it, and stops before anyone else can hold it. */
 export class KeptLease implements Lease {
   readonly #store: LeaseStore;
   readonly #ttlMs: number;
@@ -113,6 +137,7 @@ export class KeptLease implements Lease {
   readonly #logger: Logger;
   readonly #listeners = new Set<(reason: IsthmusError) => void>();
   failure: unknown;
+  accepted = false;
   #state: "free" | "waiting" | "held" = "free";
   /** When the holder must stop. */
   #until = 0;
@@ -120,7 +145,9 @@ export class KeptLease implements Lease {
   #untilTimer: Timer | undefined;
   /** Ends the current wait of `acquire`. */
   #wake: (() => void) | undefined;
+  /** Whether the store has lost its lock since it last took it. */
   #lostMeanwhile = false;
+  #regaining: Promise<boolean> | undefined;
 
   constructor(store: LeaseStore, ttlMs: number, options: LeaseOptions) {
     this.#store = store;
@@ -132,8 +159,15 @@ export class KeptLease implements Lease {
     store.events = {
       lost: (cause) => {
         this.#lostMeanwhile = true;
-        if (this.#state === "held") this.#lose("the service ended it", cause);
-        else this.#wake?.();
+        if (this.#state !== "held") this.#wake?.();
+        else if (store.regain === undefined) this.#lose("the service ended it", cause);
+        else this.#retryRenewal(cause);
+      },
+      reclaimed: () => {
+        if (this.#state !== "waiting") return;
+        this.#lostMeanwhile = true;
+        store.abandon();
+        this.#wake?.();
       },
       mayBeFree: () => this.#wake?.(),
     };
@@ -175,19 +209,24 @@ export class KeptLease implements Lease {
     }
   }
 
+  async probe(): Promise<void> {
+    await this.#store.probe?.();
+  }
+
   async renew(): Promise<void> {
     if (this.#state !== "held") throw this.#notHeld();
     const askedAt = this.#clock.now();
     let kept: boolean;
     try {
-      kept = await this.#store.renew();
+      kept = await (this.#lostMeanwhile ? this.#regain() : this.#store.renew());
     } catch (cause) {
       const message = `The lease ${this.#store.description} was not renewed: ${messageOf(cause)}`;
       throw isthmusError("LEASE_FAILED", message, { cause });
     }
     if (this.#state !== "held") throw this.#notHeld();
-    if (!kept) {
-      this.#lose("another process may have it", undefined);
+    // a late answer proves nothing, because another process may have held a dropped lock in the meantime
+    if (!kept || !this.held) {
+      this.#lose(kept ? "it was not renewed in time" : "another process may have it", undefined);
       throw this.#notHeld();
     }
     // counted from the request, so that the service keeps it for longer, never for less
@@ -197,13 +236,13 @@ export class KeptLease implements Lease {
   async release(): Promise<void> {
     if (this.#state !== "held") return;
     this.#end();
-    this.#log("info", "releasing lease");
+    this.#logger.info(this.#fields(), "releasing lease");
     try {
       await this.#store.release();
     } catch (error) {
       // it expires
       this.#store.abandon();
-      this.#log("warn", "lease release failed", error);
+      this.#logger.warn(this.#fields(error), "lease release failed");
     }
   }
 
@@ -219,6 +258,7 @@ export class KeptLease implements Lease {
       let askedAt = this.#clock.now();
       const acquired = await this.#store.tryAcquire();
       this.failure = undefined;
+      this.accepted = true;
       if (acquired === undefined) return false;
       // a former holder may not know of its loss yet
       for (const settled = askedAt + acquired.settleMs; this.#clock.now() < settled; ) {
@@ -231,11 +271,12 @@ export class KeptLease implements Lease {
       if (late || this.#lostMeanwhile || signal?.aborted) return false;
       this.#state = "held";
       this.#keepUntil(askedAt);
-      this.#log("info", "lease acquired");
+      this.#logger.info(this.#fields(), "lease acquired");
       return true;
     } catch (error) {
       this.failure = error;
-      this.#log("warn", "lease request failed", error);
+      this.accepted = false;
+      this.#logger.warn(this.#fields(error), "lease request failed");
       return false;
     }
   }
@@ -258,15 +299,30 @@ export class KeptLease implements Lease {
       this.#lose("it was not renewed in time", undefined),
     );
     this.#renewTimer?.cancel();
-    this.#renewTimer = this.#clock.after(this.#ttlMs / 3, () => this.#renewAutomatically());
+    this.#renewTimer = this.#clock.after(this.#ttlMs / RENEWALS_PER_TTL, () => this.#renewAutomatically());
   }
 
   #renewAutomatically(): void {
-    this.renew().catch((error: unknown) => {
-      if (this.#state !== "held") return;
-      this.#log("warn", "lease renewal failed", error);
-      this.#renewTimer = this.#clock.after(this.#ttlMs / 12, () => this.#renewAutomatically());
-    });
+    this.renew().catch((error: unknown) => this.#retryRenewal(error));
+  }
+
+  #retryRenewal(error: unknown): void {
+    if (this.#state !== "held") return;
+    this.#logger.warn(this.#fields(error), "lease renewal failed");
+    this.#renewTimer?.cancel();
+    this.#renewTimer = this.#clock.after(this.#ttlMs / RETRIES_PER_TTL, () => this.#renewAutomatically());
+  }
+
+  /** Concurrent renewals share one attempt, because two connections would compete for the lock. */
+  #regain(): Promise<boolean> {
+    const attempt = async (): Promise<boolean> => {
+      await this.#store.regain?.();
+      this.#lostMeanwhile = false;
+      this.#logger.info(this.#fields(), "lease regained");
+      return true;
+    };
+    this.#regaining ??= attempt().finally(() => (this.#regaining = undefined));
+    return this.#regaining;
   }
 
   #end(): void {
@@ -283,7 +339,7 @@ export class KeptLease implements Lease {
       ...(cause === undefined ? {} : { cause }),
       context: { lease },
     });
-    this.#log("warn", "lease lost", reason);
+    this.#logger.warn(this.#fields(reason), "lease lost");
     for (const listener of this.#listeners) listener(reason);
     this.#store.abandon();
   }
@@ -292,9 +348,8 @@ export class KeptLease implements Lease {
     return isthmusError("LEASE_LOST", `The lease ${this.#store.description} is not held. Acquire it again.`);
   }
 
-  #log(level: "info" | "warn", message: string, error?: unknown): void {
-    const reason = error === undefined ? {} : { reason: messageOf(error) };
-    this.#logger[level]({ lease: this.#store.description, ...reason }, message);
+  #fields(error?: unknown): Record<string, string> {
+    return { lease: this.#store.description, ...(error === undefined ? {} : { reason: messageOf(error) }) };
   }
 }
 

@@ -24,9 +24,11 @@ export interface PostgresLeaseOptions extends LeaseOptions {
 /**
  * A lease that is a session-level advisory lock of a PostgreSQL server (14 or newer).
  *
- * The server ends a session that is silent for `ttlMs`, and its lock with it. It can also drop the lock at once (a
- * standby is promoted) while the holder does not know. So a new holder waits for `ttlMs`, unless the last one notified
- * all contenders that it released the lease.
+ * The server ends a session that is idle for `ttlMs`, which frees its lock. A restart or a failover also drops the lock, and the
+ * holder may not notice at once. A new holder therefore waits for `ttlMs`, unless the previous one announced its release.
+ *
+ * That wait also lets the holder ride out a restart. It stays active, reconnects and takes the lock again. If a standby got the
+ * lock first, it is still waiting, and gives the lock back when the holder asks for it.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function postgresLease(options: PostgresLeaseOptions): Lease {
@@ -49,6 +51,8 @@ class PostgresStore implements LeaseStore {
   /** Marks our own notifications. */
   readonly #id = randomBytes(12).toString("hex");
   #connection: PostgresConnection | undefined;
+  /** Aborts the attempt to connect that is in progress. */
+  #connecting: AbortController | undefined;
   #locked = false;
   /** The last notification of another contender on this connection. */
   #lastNotice: "released" | "taken" | undefined;
@@ -64,11 +68,7 @@ class PostgresStore implements LeaseStore {
 
   async tryAcquire(): Promise<{ readonly settleMs: number } | undefined> {
     const connection = this.#connection ?? (await this.#connect());
-    const { rows } = await this.#within(
-      connection,
-      connection.query("SELECT pg_try_advisory_lock($1::bigint) AS got", [this.#key]),
-    );
-    if ((rows[0] as { readonly got?: unknown } | undefined)?.got !== true) return undefined;
+    if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
     // notifications arrive in order: after our own, all earlier ones are known
     await this.#within(connection, connection.send(`taken ${this.#id}`));
@@ -82,12 +82,41 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection;
     if (connection === undefined) return false;
     await this.#writeState(connection);
-    return this.#connection === connection && this.#locked;
+    if (this.#connection !== connection) throw new Error("The connection to the server was lost.");
+    return this.#locked;
+  }
+
+  async regain(): Promise<void> {
+    const connection = this.#connection ?? (await this.#connect());
+    const run = (text: string, values?: string[]) => this.#within(connection, connection.query(text, values));
+    if (!(await this.#tryLock(connection))) {
+      await run(`SET lock_timeout = ${Math.ceil(this.#ttlMs / 12)}`);
+      await this.#within(connection, connection.send("reclaimed"));
+      // waiting in the server's queue puts us ahead of the standbys, which only poll
+      await run("SELECT pg_advisory_lock($1::bigint)", [this.#key]);
+    }
+    await this.#within(connection, connection.send(`taken ${this.#id}`));
+    this.#locked = true;
+    // a write may have been lost with the connection
+    this.#written = undefined;
+  }
+
+  async probe(): Promise<void> {
+    const other = new PostgresStore(this.#options, this.#ttlMs);
+    await other.#connect();
+    other.abandon();
+  }
+
+  async #tryLock(connection: PostgresConnection): Promise<boolean> {
+    const text = "SELECT pg_try_advisory_lock($1::bigint) AS got";
+    const { rows } = await this.#within(connection, connection.query(text, [this.#key]));
+    return (rows[0] as { readonly got?: unknown } | undefined)?.got === true;
   }
 
   async release(): Promise<void> {
     const connection = this.#connection;
-    if (connection === undefined) return;
+    // only the session that has the lock may tell the others that they need not wait
+    if (connection === undefined || !this.#locked) return this.abandon();
     await this.#writeState(connection);
     this.#locked = false;
     // sent before the unlock, so that no other contender can have the lock yet
@@ -145,6 +174,7 @@ class PostgresStore implements LeaseStore {
   }
 
   abandon(): void {
+    this.#connecting?.abort();
     this.#connection?.destroy();
     this.#connection = undefined;
   }
@@ -153,8 +183,13 @@ class PostgresStore implements LeaseStore {
     const { database, load, clock = systemClock } = this.#options;
     this.#locked = false;
     this.#lastNotice = undefined;
+    this.#connecting = new AbortController();
     const connection = await connectPostgres({
-      ...{ load, clock, channel: this.#channel, timeoutMs: this.#ttlMs / 3 },
+      load,
+      clock,
+      channel: this.#channel,
+      timeoutMs: this.#ttlMs / 3,
+      signal: this.#connecting.signal,
       database: { ...database, application_name: "isthmus lease" },
       user: "A lease in PostgreSQL",
       events: { notified: (payload) => this.#notified(payload), lost: (cause) => this.#lost(cause) },
@@ -173,6 +208,7 @@ class PostgresStore implements LeaseStore {
     if (payload === "free") this.events?.mayBeFree();
     else if (payload === "released") this.#lastNotice = "released";
     else if (payload !== `taken ${this.#id}`) this.#lastNotice = "taken";
+    if (payload === "reclaimed" && this.#locked) this.events?.reclaimed?.();
   }
 
   #lost(cause: unknown): void {

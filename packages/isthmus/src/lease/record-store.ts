@@ -15,6 +15,7 @@ import {
   microTime,
   newLease,
   withState,
+  withVersion,
 } from "./record.ts";
 
 /** Attempts to write our own record when others change it at the same time. */
@@ -52,6 +53,8 @@ export class RecordStore implements LeaseStore {
   #expiry: Timer | undefined;
   /** Whether we tried to create the object, without an answer yet. */
   #creating = false;
+  /** Whether the service is known to let us write the record. */
+  #mayWrite = false;
   /** Until then a holder that we have never seen may still rely on the lease. */
   #notBefore = Number.NEGATIVE_INFINITY;
 
@@ -70,7 +73,10 @@ export class RecordStore implements LeaseStore {
     this.#expiry?.cancel();
     return this.#within(this.#ttlMs / 3, async (signal) => {
       const found = await this.#read(signal);
-      if (!this.#isFree(found && leaseRecord(found))) return undefined;
+      if (!this.#isFree(found && leaseRecord(found))) {
+        if (found !== undefined) await this.#checkWriteAccess(found, signal);
+        return undefined;
+      }
       this.state = found && leaseState(found);
       if (found === undefined) this.#creating = true;
       const ours = found === undefined ? this.#create(signal) : this.#hold(found, signal);
@@ -80,6 +86,13 @@ export class RecordStore implements LeaseStore {
       if (this.#creating) this.#notBefore = startedAt + this.#ttlMs;
       this.#creating = false;
       return { settleMs: Math.max(0, this.#notBefore - startedAt) };
+    });
+  }
+
+  probe(): Promise<void> {
+    return this.#within(this.#ttlMs / 3, async (signal) => {
+      const found = await this.#read(signal);
+      if (found !== undefined) await this.#checkWriteAccess(found, signal);
     });
   }
 
@@ -101,6 +114,17 @@ export class RecordStore implements LeaseStore {
     this.#abortRequests();
     this.#expiry?.cancel();
     this.#own = undefined;
+  }
+
+  /**
+   * A standby that may only read could never take over. To find out, write the record unchanged with an outdated version: the
+   * service answers with a conflict if we may write, and with a refusal otherwise.
+   */
+  async #checkWriteAccess(object: LeaseObject, signal: AbortSignal): Promise<void> {
+    if (this.#mayWrite) return;
+    const writing = { method: "PUT", body: withVersion(object, "1") } as const;
+    await answered(this.#api.json(await this.#path(this.#name), {}, signal, writing), 404, 409);
+    this.#mayWrite = true;
   }
 
   #abortRequests(): void {

@@ -76,6 +76,11 @@ export function withState(object: LeaseObject, state: string | undefined): Lease
   return { ...object, metadata: { ...metadata, annotations } };
 }
 
+/** The Lease with another `resourceVersion`. */
+export function withVersion(object: LeaseObject, version: string | number): LeaseObject {
+  return { ...object, metadata: { ...members(object["metadata"]), resourceVersion: String(version) } };
+}
+
 /** The Lease to write for a release. */
 export function freeLease(object: LeaseObject, time: string): LeaseObject {
   const spec = members(object["spec"]);

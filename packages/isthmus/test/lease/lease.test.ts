@@ -146,6 +146,20 @@ describe("a lease", () => {
     expect([first.lease.held, second.lease.held]).toEqual([false, true]);
   });
 
+  it("rides out an outage of a third of its time to live, whenever it begins", async () => {
+    for (let offset = 0; offset < TTL / 3; offset += 250) {
+      const clock = new FakeClock();
+      const contender = new Contender(new Service(clock));
+      void contender.lease.acquire();
+      await pass(clock, TTL + offset);
+      contender.reachable = false;
+      await pass(clock, TTL / 3);
+      contender.reachable = true;
+      await pass(clock, TTL);
+      expect([offset, contender.lease.held]).toEqual([offset, true]);
+    }
+  });
+
   it("expires by the clock, even before any timer has run", async () => {
     const clock = new FakeClock();
     const contender = new Contender(new Service(clock));
