@@ -1,6 +1,6 @@
 import { isIsthmusError, type Logger } from "@isthmus/wire";
 import type { GroupOptions } from "../plan/options.ts";
-import { anyMatches, groupPattern, type Pattern } from "../policy/pattern.ts";
+import { anyMatches, groupPattern, type Pattern } from "../plan/pattern.ts";
 
 /** The default of {@link GroupOptions.maxMembers}. */
 export const DEFAULT_MAX_MEMBERS = 100_000;

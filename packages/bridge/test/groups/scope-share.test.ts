@@ -6,10 +6,10 @@ import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { bridgeError } from "../../src/errors.ts";
 import { GroupEntry } from "../../src/groups/group-entry.ts";
 import { ScopeShare } from "../../src/groups/scope-share.ts";
-import type { GroupOptions } from "../../src/plan/options.ts";
-import { Policy, type PolicyOptions } from "../../src/policy/policy.ts";
+import type { GroupOptions, PolicyRule } from "../../src/plan/options.ts";
 import type { Router } from "../../src/router/router.ts";
 import { AuditLog } from "../../src/traffic/audit.ts";
+import { policyOf } from "../policy/support.ts";
 
 const NODE = "b1@h";
 const BRIDGE = "other@h";
@@ -21,11 +21,11 @@ const member = (id: number, { node = NODE, serial = 1, creation = 5 } = {}): Pid
 function setUp({
   entries = [ORDERS],
   fromFar = false,
-  policy = {},
+  rules = [],
 }: {
   entries?: readonly GroupOptions[];
   fromFar?: boolean;
-  policy?: Partial<PolicyOptions>;
+  rules?: readonly PolicyRule[];
 } = {}) {
   const clock = new FakeClock();
   const announced: string[] = [];
@@ -75,7 +75,7 @@ function setUp({
     },
   };
   const context = {
-    policy: new Policy({ rules: [], routes: [], groups: entries, clock, ...policy }),
+    policy: policyOf({ policy: rules, groups: entries }, clock),
     audit: new AuditLog(silentLogger, clock),
   };
   const share = new ScopeShare({
@@ -230,25 +230,25 @@ describe("members", () => {
 describe("rules", () => {
   it("decide for each node, and again after a reload", () => {
     const rules = [{ id: "no", action: "deny", groups: ["orders"], toNodes: [NODE] }] as const;
-    const { share, ready, change, take, context, there } = setUp({ policy: { rules } });
+    const { share, ready, change, take, context, there } = setUp({ rules });
     share.configure(ready);
     change("join", [member(1)]);
     expect(take()).toEqual([]);
     expect(context.audit.total).toBe(1);
     there.set(atom("orders"), new Map([[NODE, [member(1)]]]));
-    context.policy = new Policy({ rules: [], routes: [], groups: [ORDERS], clock: new FakeClock() });
+    context.policy = policyOf({ groups: [ORDERS] });
     share.configure(ready);
     expect(take()).toEqual(["+ orders 1 of bridge@h"]);
     share.configure(ready);
     expect(take()).toEqual([]);
-    context.policy = new Policy({ rules, routes: [], groups: [ORDERS], clock: new FakeClock() });
+    context.policy = policyOf({ policy: rules, groups: [ORDERS] });
     share.configure(ready);
     expect(take()).toEqual(["- orders 1 of bridge@h"]);
   });
 
   it("in mode log are logged, and the members are announced", () => {
     const rules = [{ action: "deny", groups: ["orders"] }] as const;
-    const { share, ready, change, take, context } = setUp({ policy: { rules } });
+    const { share, ready, change, take, context } = setUp({ rules });
     context.audit.dryRun = true;
     share.configure(ready);
     change("join", [member(1)]);
