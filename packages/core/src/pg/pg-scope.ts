@@ -11,7 +11,7 @@ import { finish, Groups, MemberSource, SourceLimits, type Steps } from "./groups
 import { readMessage } from "./messages.ts";
 import { type CompletePgOptions, completeOptions, type PgOptions } from "./options.ts";
 import { type PgMonitor, type PgMonitorOptions, PgMonitors } from "./pg-monitor.ts";
-import { type PgNode, ScopePeers } from "./scope-peers.ts";
+import { type ScopeNode, ScopePeers } from "./scope-peers.ts";
 
 /** A process of this node that can join a group. */
 export type PgMember = Process | Pid;
@@ -29,7 +29,7 @@ interface LocalMember {
  * with different names.
  * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN` when a process of the node has the scope's name, `NODE_CLOSED`
  */
-export function startPg(node: PgNode, options: PgOptions = {}): PgScope {
+export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
   return new PgScope(node, completeOptions(options));
 }
 
@@ -44,7 +44,7 @@ export function startPg(node: PgNode, options: PgOptions = {}): PgScope {
 export class PgScope implements Disposable {
   /** The scope process of this node, registered under the name of the scope. */
   readonly process: Process;
-  readonly #node: PgNode;
+  readonly #node: ScopeNode;
   readonly #options: CompletePgOptions;
   /** The members that this node announces. */
   readonly #own: MemberSource;
@@ -54,7 +54,7 @@ export class PgScope implements Disposable {
   readonly #peers: ScopePeers;
 
   /** Use {@link startPg}. */
-  constructor(node: PgNode, options: CompletePgOptions) {
+  constructor(node: ScopeNode, options: CompletePgOptions) {
     this.#node = node;
     this.#options = options;
     this.#own = new MemberSource(node.name, new SourceLimits());
@@ -166,9 +166,18 @@ export class PgScope implements Disposable {
     return left.length > 0;
   }
 
-  /** Notifies a node of all members that `hides` lets it see now. */
-  refresh(node: Atom): void {
-    this.#peers.refresh(node);
+  /**
+   * Sends a node all members that `hides` lets it see now. If its scope is not known yet, looks for it at once.
+   * @param replaces another node's scope process whose members the node should drop at the same moment. That scope must have been
+   * frozen for this node, because a BEAM's scope crashes when a member leaves that it does not have
+   */
+  refresh(node: Atom, replaces?: Pid): void {
+    this.#peers.refresh(node, replaces);
+  }
+
+  /** Stops telling a node about changes until the next {@link PgScope.refresh}. It keeps the members that it has. */
+  freeze(node: Atom): void {
+    this.#peers.freeze(node);
   }
 
   /** The members of a group on all nodes, in any order; a process that joined twice is listed twice. */

@@ -22,6 +22,11 @@ const MAX_WAIT_MS = 1000;
 /** The functions of a node that pg uses. */
 export type PgNode = Pick<HiddenNode, "name" | "processes" | "nodes" | "connection" | "onNodeEvent">;
 
+/** The part of a {@link PgNode} that a scope needs. */
+export interface ScopeNode extends Omit<PgNode, "processes"> {
+  readonly processes: Pick<HiddenNode["processes"], "spawn">;
+}
+
 /** The scope process of another node. */
 interface Peer {
   readonly pid: Pid;
@@ -33,13 +38,17 @@ interface Peer {
   waits: boolean;
   /** Number of gathered events that it must not get: all until it has our members, because OTP 25 to 27 crash on some. */
   skips: number;
+  /** Whether it gets no changes until it is refreshed. */
+  isFrozen: boolean;
+  /** Another scope process, whose members it must drop when it gets ours. */
+  replaces: Pid | undefined;
   /** Whether exceeding a limit was logged. */
   logged: boolean;
 }
 
 /** Options of {@link ScopePeers}. */
 export interface ScopePeersOptions extends CompletePgOptions {
-  readonly node: PgNode;
+  readonly node: ScopeNode;
   /** Our scope process. */
   readonly process: Process;
   readonly groups: Groups;
@@ -105,12 +114,24 @@ export class ScopePeers {
     this.#start();
   }
 
-  /** Sends a node all members that it may see now. */
-  refresh(node: Atom): void {
+  /** See `PgScope.refresh`. */
+  refresh(node: Atom, replaces: Pid | undefined): void {
     const peer = this.#peers.get(node);
-    if (peer === undefined || peer.skips === Infinity) return;
+    if (peer !== undefined) {
+      peer.isFrozen = false;
+      peer.replaces = replaces;
+    }
+    if (peer === undefined || peer.skips === Infinity) {
+      this.discover(node);
+      return;
+    }
     peer.waits = true;
     this.#start();
+  }
+
+  freeze(node: Atom): void {
+    const peer = this.#peers.get(node);
+    if (peer !== undefined) peer.isFrozen = true;
   }
 
   /** Removes all peers. */
@@ -150,6 +171,8 @@ export class ScopePeers {
       const changes = peer.skips > 0 ? yield* together(events.slice(peer.skips)) : all;
       peer.skips = Math.max(0, peer.skips - events.length);
       for (const { group, ...change } of changes) {
+        // what the peer may see can change between two steps, and it gets all members afterwards
+        if (peer.waits || peer.isFrozen) break;
         const [add, remove] = [this.#seen(peer, change.add), this.#seen(peer, change.remove)];
         for (const message of changed(process.pid, peer.version, { group, add, remove }))
           this.#send(peer, message);
@@ -182,6 +205,9 @@ export class ScopePeers {
     }
     // changed meanwhile
     for (const [, key] of this.#events.slice(peer.skips)) look(key);
+    // both messages leave in one write, so the node has neither set of members only for an instant
+    if (peer.replaces !== undefined) this.#send(peer, allGroups(peer.replaces, peer.version, []));
+    peer.replaces = undefined;
     this.#send(peer, allGroups(process.pid, peer.version, [...all.values()]));
     peer.skips = this.#events.length;
   }
@@ -208,7 +234,17 @@ export class ScopePeers {
     }
     const monitor = process.monitor(pid, { onDown: () => remove(this.#drop(peer)) });
     const source = new MemberSource(pid.node.text, this.#limits);
-    const peer: Peer = { pid, monitor, source, version: 0, waits: false, skips: Infinity, logged: false };
+    const peer: Peer = {
+      pid,
+      monitor,
+      source,
+      version: 0,
+      waits: false,
+      skips: Infinity,
+      isFrozen: false,
+      replaces: undefined,
+      logged: false,
+    };
     this.#peers.set(pid.node, peer);
     return peer;
   }
