@@ -35,7 +35,7 @@ spec:
         # of its Services, although its cluster stays as it is without the sidecar
         - name: isthmus
           restartPolicy: Always
-          image: isthmus:0.1.0
+          image: isthmus:0.3.0
           args: [form, /etc/isthmus/form.yaml]
           # not a file: the node, too, keeps its cookie until the pod is replaced
           env: &node

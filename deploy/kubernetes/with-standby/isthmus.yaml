@@ -1,6 +1,6 @@
 clusters:
   shop:
-    # need not resolve: the bridge connects to the nodes, never they to it
+    # The host does not have to resolve, because the bridge connects to the nodes.
     node: to_billing@isthmus.bridge.svc
     listen: { host: 127.0.0.1 }
     epmd: { register: false }
