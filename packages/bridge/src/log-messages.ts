@@ -1,7 +1,9 @@
 import type { LogFacts } from "@isthmus/wire/internal";
+import { EMBEDDED_EPMD_LOG } from "./connections/log-messages.ts";
 
 /** The messages that this package logs, each with its meaning. */
 export const BRIDGE_LOG = {
+  ...EMBEDDED_EPMD_LOG,
   "bridge node started": {
     meaning: "The bridge has joined a cluster with the node `node`.",
   },

@@ -77,7 +77,7 @@ describe("the options of a bridge", () => {
     [
       "the same twice",
       { clusters: { ...clusters, bills: { site: "south", joins: "shop", as: "billing" } } },
-      '["clusters","bills"] is billing of south once more: billing is that already.',
+      '["clusters","bills"] refers to billing of south, and so does billing.',
     ],
     [
       "a name too long",

@@ -28,11 +28,11 @@ import type { CheckedOptions, OptionProblem, Report } from "./problems.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
 
-/** What a rule may be about. */
+/** A rule may have one of these keys. */
 const SUBJECTS = ["names", "groups", "pid", "rpc"] as const;
-/** Keys of rules about messages: to see a group takes none. */
+/** Keys that apply to messages, and so not to a rule about groups. */
 const FOR_MESSAGES = ["fromNodes", "operations", "funs", "records", "maxBytes", "rate"] as const;
-/** Keys of rules that allow something. */
+/** Keys that only an `allow` rule may have. */
 const FOR_ALLOW = ["funs", "records", "maxBytes", "rate", "nodes", "balance"] as const;
 
 /** Finds the errors that keep a bridge from starting with these options. */
@@ -52,11 +52,11 @@ export function requireValid(options: BridgeOptions): void {
   });
 }
 
-/** Why a bridge that is called `own` in `cluster` cannot connect to `node`: the rest of a sentence. Undefined when it can. */
+/** Why a bridge named `own` in `cluster` cannot connect to `node`, as the rest of a sentence; undefined if it can. */
 export function nodeProblem(node: string, cluster: string, own: string): string | undefined {
   const problem = nodeNameProblem(node);
   if (problem !== undefined || !isNodeName(own)) return problem;
-  if (node === own) return `is the bridge's own name in ${cluster}; name another node.`;
+  if (node === own) return `is the bridge's own name in ${cluster}. Name another node.`;
   const [its, ours] = [node, own].map((name) => (isLongHost(parseNodeName(name).host) ? "long" : "short"));
   if (its === ours) return undefined;
   return `is a ${its} name, but the bridge has a ${ours} one in ${cluster} (${own}); all nodes of a cluster have the same kind.`;
@@ -103,7 +103,7 @@ class Checker {
     checkTracing(this.#options.tracing ?? {}, this.#report);
   }
 
-  /** The bridge's nodes must not have one name in one epmd. */
+  /** Two of the bridge's nodes must not register the same name with the same epmd. */
   #ownCluster(id: string, cluster: OwnClusterOptions, before: OwnClusters): void {
     const path: OptionPath = ["clusters", id];
     const { node, epmd, embeddedEpmd = "never", hosts = [] } = cluster;
@@ -111,7 +111,7 @@ class Checker {
     if (epmd === false && embeddedEpmd !== "never")
       this.#report(
         [...path, "embeddedEpmd"],
-        "starts an epmd that the bridge does not register with; keep one of them.",
+        "starts an epmd, but the bridge is set not to register with one. Remove one of the two settings.",
       );
     const alive = node.split("@")[0]!;
     const address = epmdAddress(cluster);
@@ -143,7 +143,7 @@ class Checker {
       if (port && other !== undefined)
         this.#report(
           [...path, "listen", "port"],
-          `is the port of ${other.owner} too; give each its own, or 0 for any.`,
+          `is the port of ${other.owner} too. Give each its own port, or use 0 for any free port.`,
         );
     });
   }
@@ -153,10 +153,10 @@ class Checker {
     const { clusters, trunk } = this.#options;
     const { site: here = "", sites = {}, listen, nats } = trunk ?? {};
     if (trunk !== undefined && Object.keys(sites).length === 0)
-      this.#report(["trunk", "sites"], "names no site; add those to be joined with.");
+      this.#report(["trunk", "sites"], "names no site. Add the sites that this one should connect to.");
     for (const [name, { open = [] }] of Object.entries(sites)) {
       const path: OptionPath = ["trunk", "sites", name];
-      if (name === here) this.#report(path, "is the name of this site; name the others here.");
+      if (name === here) this.#report(path, "is the name of this site. List only the other sites here.");
       else if (![name, here].every(isName))
         this.#report(
           path,
@@ -174,7 +174,10 @@ class Checker {
       const path: OptionPath = ["clusters", id];
       const { site, joins } = cluster;
       if (trunk === undefined)
-        this.#report([...path, "site"], "needs the key trunk: which site this is, and the ways to others.");
+        this.#report(
+          [...path, "site"],
+          "needs the key trunk: which site this is, and how it reaches the others.",
+        );
       else this.#known(site, Object.keys(sites), [...path, "site"], "site");
       if (joins !== undefined) this.#known(joins, own, [...path, "joins"], "cluster of this site");
       else if (own.length > 1)
@@ -186,7 +189,7 @@ class Checker {
       const path: OptionPath = ["clusters", id];
       const first = joined.slice(0, i).find((one) => one.node === node && one.peer === peer);
       if (first !== undefined)
-        this.#report(path, `is ${remote} of ${site} once more: ${first.id} is that already.`);
+        this.#report(path, `refers to ${remote} of ${site}, and so does ${first.id}. Remove one of them.`);
       if (remote === "" || ![site, linkName(two, true)].every(isName) || ![node, peer].every(isNodeName))
         this.#report(path, "cannot be joined: the names of its cluster and site are too long, or empty.");
     });
@@ -215,7 +218,7 @@ class Checker {
     if (as !== undefined && as.split("@").length !== 2)
       this.#report(
         [...path, "as"],
-        "must be a node name, in which {name} and {host} may stand: {name}@10.0.0.5.",
+        "must be a node name, which may contain {name} and {host}. For example: {name}@10.0.0.5.",
       );
     else if (as?.includes("{name}") === false && !isOne)
       this.#report(
@@ -232,9 +235,9 @@ class Checker {
     const { scope = "pg", groups } = group;
     this.#between(group, path, "group");
     if (groups.length === 0) this.#report(path, "lacks the key groups: which groups they are.");
-    // the bridge's nodes have processes of such names
+    // The bridge's own nodes already register some of these names.
     if (scope !== "pg" && RESERVED_NAMES.has(scope))
-      this.#report([...path, "scope"], `is the name of a process of OTP; give the scope another one.`);
+      this.#report([...path, "scope"], `is the name of a process of OTP. Give the scope another name.`);
     for (const key of ["maxMembers", "maxMembersPerGroup"] as const)
       if (!((group[key] ?? 0) >= 0)) this.#report([...path, key], "must be 0 or more.");
   }
@@ -242,7 +245,7 @@ class Checker {
   #pair({ clusters }: PairOptions, path: OptionPath): void {
     for (const [i, id] of clusters.entries()) this.#known(id, this.#ids, [...path, i]);
     const [one, other] = clusters;
-    if (one === other) this.#report(path, "names one cluster twice; a pair has two.");
+    if (one === other) this.#report(path, "names one cluster twice. A pair needs two different clusters.");
     else
       this.#joined(one, other, (remote, id) =>
         this.#report(path, `has ${remote}, which is of another site and not joined with ${id}.`),
@@ -260,25 +263,31 @@ class Checker {
       for (const [at, id] of (rule[side] ?? []).entries()) this.#known(id, this.#ids, [...path, side, at]);
     const [subject, second] = SUBJECTS.filter(has);
     if (second !== undefined)
-      this.#report([...path, second], `and ${subject} are both given; make two rules of it.`);
-    if (rule.action === "deny") none(FOR_ALLOW, "has no meaning where nothing is allowed; take it out.");
+      this.#report(
+        [...path, second],
+        `and ${subject} are both given. A rule is about one of them, so write two rules.`,
+      );
+    if (rule.action === "deny") none(FOR_ALLOW, "applies only to allow rules. Remove it.");
     else if (subject === undefined) this.#report(path, "lacks what it allows: names, groups, pid or rpc.");
     else if (subject !== "rpc")
-      none(["nodes", "balance"], "is for rules about rpc; where a name is, its route says.");
-    else this.#running(rule, path, none);
+      none(["nodes", "balance"], "applies only to rpc rules. For a registered name, set it on its route.");
+    else this.#functionNodes(rule, path, none);
     if (subject === "groups")
-      none(FOR_MESSAGES, "has no meaning for groups, of which a cluster sees who is in them; take it out.");
+      none(
+        FOR_MESSAGES,
+        "has no meaning for groups, because a rule about groups only decides which members a cluster sees. Remove it.",
+      );
     rule.rpc?.forEach((text, at) => {
       const problem = functionPattern(text);
       if (typeof problem === "string") this.#report([...path, "rpc", at], problem);
     });
     const first = rule.id === undefined ? undefined : seen(ids, rule.id, i);
     if (first !== undefined)
-      this.#report([...path, "id"], `is the id of policy[${first}] too; give each rule its own.`);
+      this.#report([...path, "id"], `is the id of policy[${first}] too. Give each rule its own id.`);
   }
 
-  /** A rule that lets functions run says where: one cluster, and its nodes if the bridge has to choose. */
-  #running(
+  /** A rule that allows functions must name the cluster that runs them, and also the nodes unless a mirror or another site chooses. */
+  #functionNodes(
     { from, to = [], nodes }: PolicyRule,
     path: OptionPath,
     none: (keys: readonly (keyof PolicyRule)[], message: string) => void,
@@ -290,14 +299,17 @@ class Checker {
         "must have one cluster in to: the one that runs the functions.",
       );
     else if (this.#isRemote(only))
-      none(["nodes"], "has no meaning for a cluster of another site, whose bridge chooses; take it out.");
+      none(
+        ["nodes"],
+        "has no meaning for a cluster of another site, whose bridge chooses the node. Remove it.",
+      );
     else if (nodes !== undefined) this.#nodes(nodes, [...path, "nodes"], only);
     else if (!this.#options.mirrors?.some((one) => one.to === only && (from?.includes(one.from) ?? true)))
       this.#report(path, "lacks the key nodes: which nodes run the functions.");
-    none(["toNodes"], "has no meaning here; nodes says where functions run.");
+    none(["toNodes"], "cannot be used in a rule that allows functions. Use nodes to say where they run.");
   }
 
-  /** Whatever crosses does so between two clusters. One of another site meets only the one that it is joined with. */
+  /** An entry needs two different clusters. A cluster of another site can only be paired with the cluster that it joins. */
   #between(
     { from, to }: { readonly from: string; readonly to: string },
     path: OptionPath,
@@ -314,7 +326,7 @@ class Checker {
       this.#joined(from, to, (remote, id, joins) =>
         this.#report(
           [...path, id === from ? "from" : "to"],
-          `is not joined with ${remote}, which joins ${joins}; that is what can be here.`,
+          `is not joined with ${remote}, which joins ${joins}. Only ${joins} can exchange signals with it.`,
         ),
       );
   }
@@ -334,7 +346,7 @@ class Checker {
     nodes.forEach((node, i) => {
       const isTwice = seen(listed, node, i) !== undefined;
       const problem = node.includes("*") ? undefined : nodeProblem(node, cluster, own);
-      if (isTwice) this.#report([...path, i], "is in this list already; take one out.");
+      if (isTwice) this.#report([...path, i], "is already in this list. Remove the duplicate.");
       else if (problem !== undefined) this.#report([...path, i], problem);
     });
   }
@@ -352,7 +364,7 @@ class Checker {
   }
 }
 
-/** The number of the first item with this key; undefined when `i` is the first. */
+/** The index of the first item with this key, or undefined if that is the item `i` itself. */
 function seen(items: Map<string, number>, key: string, i: number): number | undefined {
   const first = items.get(key);
   if (first === undefined) items.set(key, i);

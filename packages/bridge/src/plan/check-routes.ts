@@ -46,10 +46,16 @@ function checkName(route: RouteOptions, path: OptionPath, report: Report): strin
         "must not contain a *, because a tuple names exactly one process.",
       );
     else
-      report([...path, "as"], `must have as many * as name (${stars}), each of which stands for the same.`);
+      report(
+        [...path, "as"],
+        `must have as many * as name (${stars}), because each * stands for the same characters in both.`,
+      );
   }
   if (as === "net_kernel")
-    report(asPath, "is a name that the bridge's own node has; export it under another one with as.");
+    report(
+      asPath,
+      "is a name that the bridge's own node uses. Export the process under another name with as.",
+    );
   return as;
 }
 

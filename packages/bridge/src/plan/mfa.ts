@@ -75,3 +75,8 @@ export function validFunctionPattern(text: string): FunctionPattern {
   if (typeof compiled === "string") throw new TypeError(`${text} ${compiled}`);
   return compiled;
 }
+
+/** The most general function that a pattern matches. No function has the arity 256, so only a pattern for every arity matches it. */
+export function exampleFunction({ module, function: name, arity = 256 }: FunctionPattern): string {
+  return `${module}:${name.text}/${arity}`;
+}

@@ -1,6 +1,7 @@
 import { writtenName } from "@isthmus/wire";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import type { Denial } from "./audit-record.ts";
+import { shippedWith } from "./standard-modules.ts";
 
 /** A denied signal, and what would allow it. */
 export interface AdvisedDenial extends Denial {
@@ -29,12 +30,8 @@ const HARMLESS: ReadonlySet<string> = new Set(["call", "cast", "info", "monitor"
 /** Names that mean the same to YAML and to every reader. Others may be made up to deceive. */
 const PLAIN = /^[a-z][\w.@-]*$/i;
 const YAML_WORDS = /^(true|false|null|yes|no|on|off|y|n)$/i;
-/**
- * Functions of an application written in Elixir: `Shop.Orders.get/1`. The modules of Elixir itself can run any code, and the name of an
- * Erlang module does not tell whether it is one of OTP.
- */
-const OWN_FUNCTION =
-  /^Elixir\.(?!(?:Code|Config|EEx|ExUnit|File|Hex|IEx|Kernel|Logger|Macro|Mix|Module|Stream|Task)\.)(?:[A-Z]\w*\.)+[A-Z]\w*:[a-z_]\w*[?!]?\/\d+$/;
+/** A function of an Elixir module, in a spelling that needs no escaping. */
+const ELIXIR_FUNCTION = /^(Elixir(?:\.[A-Z]\w*){2,}):[a-z_]\w*[?!]?\/\d+$/;
 const MAX_NODES = 4;
 const STARTS_FUNCTIONS =
   "it starts functions, so a route is not enough: see “Servers that run functions” in policy.md";
@@ -51,7 +48,10 @@ export function advise(
   const { cluster: from, to, operation, rule, reason } = denied;
   const target = writtenName(denied.target);
   const denial = { ...denied, target };
-  const isFunction = OWN_FUNCTION.test(denied.target);
+  // Only an application's own functions are proposed. Libraries tend to use Erlang modules or top-level ones, which may run any code.
+  const module = ELIXIR_FUNCTION.exec(denied.target)?.[1];
+  const isFunction =
+    module !== undefined && shippedWith(module) === undefined && !module.startsWith("Elixir.Hex.");
   const isName = PLAIN.test(denied.target) && !YAML_WORDS.test(target) && !RESERVED_NAMES.has(denied.target);
   if (reason !== undefined || !(isFunction || isName)) return denial;
   if (rule !== undefined && (rule !== "default:deny" || to === undefined)) return denial;

@@ -1,5 +1,5 @@
 import { registeredName } from "@isthmus/wire";
-import { validFunctionPattern } from "../plan/mfa.ts";
+import { exampleFunction, validFunctionPattern } from "../plan/mfa.ts";
 import { OPERATIONS } from "../plan/operations.ts";
 import type { AnyRouteOptions, BridgeOptions } from "../plan/options.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
@@ -10,8 +10,6 @@ import { deniedEverywhere } from "./outcomes.ts";
 
 /** The kinds of message that a route allows, apart from replies. */
 const MESSAGES = ["call", "cast", "info"] as const;
-/** Stands for any arity, because a rule cannot list it. */
-const ANY_ARITY = 256;
 
 /** What the rules deny of a route on all of its nodes. */
 export interface RouteDenial {
@@ -55,6 +53,5 @@ function targetOf(plan: Plan, route: AnyRouteOptions): Pick<Question, "subject" 
     const isVia = viaOf(route, plan.bridges.has(route.to)) !== undefined;
     return { subject: "name", target: registeredName(isVia ? route.as! : route.name) };
   }
-  const { module, function: name, arity = ANY_ARITY } = validFunctionPattern(route.function);
-  return { subject: "rpc", target: `${module}:${name.text}/${arity}` };
+  return { subject: "rpc", target: exampleFunction(validFunctionPattern(route.function)) };
 }

@@ -1,63 +1,166 @@
-import { functionName, registeredName } from "@isthmus/wire";
-import { functionPattern } from "../plan/mfa.ts";
+/**
+ * What an `allow` rule or a function route gives away beyond the obvious. No list of dangerous functions can be complete, so every
+ * function that ships with OTP or Elixir gets a warning unless it is known to be harmless.
+ */
+import { registeredName, writtenName } from "@isthmus/wire";
+import { type FunctionPattern, validFunctionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
+import { shippedWith } from "./standard-modules.ts";
 
-/** Reports what a key of a rule gives away: the rest of a sentence that starts with the key. */
+/** Reports what a key of a rule gives away, as the rest of a sentence that starts with the key. */
 export type ReportEffect = (key: keyof PolicyRule, at: number | undefined, effect: string) => void;
 
-/** What the sender can do to a process with an operation, beyond asking it. */
+/** What the sender can do with an operation. Each text is followed by the receiving cluster. */
 const OPERATION_EFFECTS: Readonly<Record<string, string>> = {
-  exit: "ends processes of",
-  spawn: "runs any code on nodes of",
-  io: "runs any code on nodes of",
-  system: "reads the state of processes, and suspends or stops them, in",
-  group_leader: "takes the output of processes of",
+  exit: "kill processes in",
+  spawn: "run any code in",
+  io: "run any code in",
+  system: "read and replace the state of processes, and suspend or stop them, in",
+  group_leader: "redirect the output of processes in",
 };
 
-/** Functions with which a node can be taken over or stopped. */
-const FUNCTION_EFFECTS: Readonly<Record<string, readonly [functions: string, effect: string]>> = {
-  os: ["cmd putenv", "runs programs"],
-  erlang: ["halt open_port load_module load_nif purge_module set_cookie exit", "can stop or change the node"],
-  init: ["stop restart reboot", "stops the node"],
-  code: ["load_abs load_binary load_file eval delete purge add_path add_patha", "changes its code"],
-  file: ["write_file eval script path_eval delete rename consult read_file", "reads, writes or runs files"],
-  application: ["stop set_env unload", "stops applications or changes their settings"],
-  ets: ["delete insert delete_all_objects foldl", "changes any public table"],
-  "Elixir.System": ["cmd shell halt stop put_env", "runs programs, or stops the node"],
-  "Elixir.Code": ["eval_string eval_file eval_quoted compile_string compile_file require_file", "runs code"],
-  "Elixir.File": ["write write! read read! rm rm! rm_rf rm_rf! cp mv", "reads, writes or removes files"],
-  "Elixir.Application": ["stop put_env", "stops applications or changes their settings"],
-};
+/**
+ * Functions that only compute a value or report the time or version. None of them takes a fun, a module or a struct (whose protocol
+ * would run), or creates an atom. A function without an arity is harmless with every arity.
+ */
+const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
+  Object.entries({
+    calendar: "local_time universal_time",
+    erlang:
+      "abs date is_alive is_process_alive length localtime memory monotonic_time node system_time time timestamp universaltime",
+    init: "get_status",
+    lists: "append flatten last max member min nth reverse sort/1 sum",
+    math: "*",
+    os: "system_time timestamp type",
+    "Elixir.DateTime": "utc_now/0",
+    "Elixir.Kernel": "node",
+    "Elixir.Node": "alive? self",
+    "Elixir.Process": "alive?",
+    "Elixir.String": "downcase length reverse trim upcase",
+    "Elixir.System": "monotonic_time os_time otp_release schedulers_online system_time version",
+  }).map(([module, names]) => [module, names.split(" ")]),
+);
 
-/** Finds what an `allow` gives one cluster over another, besides messages to the processes that it names. */
+const RUNS_CODE = "runs any function that the caller names, so the caller controls the whole node";
+const REACHES_ALL =
+  "reaches every process, including those of OTP that run any code, so the caller controls the whole node. To reach one server, use a route, which also accepts {:global, name} and {:via, Module, name}";
+const FINDS_ALL =
+  "returns the pid of any such process, which the caller can then call. Export a lookup function of your own instead";
+const EVALUATES = "loads or evaluates any code, so the caller controls the whole node";
+const RUNS_PROGRAMS = "runs any operating system command as the node's user";
+const USES_FILES = "reaches every file that the node's user can, including the cookie and the node's code";
+const READS_SECRETS = "reveals the node's configuration, including its secrets";
+const CONFIGURES = "starts or stops applications, or changes their configuration";
+const STOPS = "stops the node";
+const USES_TABLES = "reads or changes any table";
+const READS_STATE = "reveals the state and messages of any process";
+const MAKES_ATOMS = "creates atoms without a limit, which eventually crashes the node";
+
+/** What the best-known functions give away. `*` stands for all functions of the modules, and the first match counts. */
+const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect: string])[] = [
+  [
+    "gen_server gen_statem gen_event gen Elixir.GenServer",
+    "call cast multi_call abcast send_request reply notify stop",
+    REACHES_ALL,
+  ],
+  ["gen_server gen_statem gen Elixir.GenServer", "start start_link start_monitor", RUNS_CODE],
+  [
+    "erlang timer global Elixir.Kernel Elixir.Process",
+    "send send_nosuspend send_after send_interval start_timer",
+    REACHES_ALL,
+  ],
+  [
+    "Elixir.Task Elixir.Task.Supervisor Elixir.Agent",
+    "start start_link start_child async async_nolink async_stream async_stream_nolink get get_and_update update cast",
+    RUNS_CODE,
+  ],
+  ["supervisor Elixir.Supervisor Elixir.DynamicSupervisor", "start_child start_link", RUNS_CODE],
+  ["Elixir.Registry", "dispatch", RUNS_CODE],
+  ["Elixir.Process", "spawn hibernate", RUNS_CODE],
+  ["sys", "*", "reads and replaces the state of any process, and can run any code in it"],
+  [
+    "erlang global pg Elixir.Process Elixir.GenServer Elixir.Registry",
+    "whereis whereis_name processes list lookup select match get_members get_local_members",
+    FINDS_ALL,
+  ],
+  ["erlang Elixir.Process", "process_info info", READS_STATE],
+  ["erlang Elixir.Process", "exit", "kills any process"],
+  [
+    "erlang auth Elixir.Node",
+    "get_cookie set_cookie cookie",
+    "reveals or changes the cookie, with which anyone can join the cluster",
+  ],
+  [
+    "erlang code",
+    "load_module load_nif load_abs load_binary load_file atomic_load add_path add_patha",
+    EVALUATES,
+  ],
+  ["file", "eval script path_eval path_script", EVALUATES],
+  ["Elixir.Code Elixir.EEx Elixir.Module compile c", "*", EVALUATES],
+  ["os erlang Elixir.System Elixir.Port", "cmd shell open_port open", RUNS_PROGRAMS],
+  [
+    "file prim_file Elixir.File",
+    "read read! read_file consult write write! write_file open open! stream! cp copy rename delete rm rm! rm_rf rm_rf!",
+    USES_FILES,
+  ],
+  ["erlang init Elixir.System", "halt stop restart reboot", STOPS],
+  [
+    "application os persistent_term Elixir.Application Elixir.System",
+    "get_env get_all_env fetch_env fetch_env! getenv env get",
+    READS_SECRETS,
+  ],
+  ["application os Elixir.Application Elixir.System", "start stop unload set_env put_env putenv", CONFIGURES],
+  ["ets dets mnesia", "*", USES_TABLES],
+  ["erlang Elixir.String", "list_to_atom binary_to_atom binary_to_term to_atom", MAKES_ATOMS],
+];
+
+/** Finds what an `allow` rule gives one cluster over another, besides messages to the processes that it names. */
 export function findEffects(rule: PolicyRule, report: ReportEffect): void {
   const { operations = [], rpc = [], pid, funs } = rule;
   const who = rule.from?.join(" and ") ?? "every cluster";
-  const whose = rule.to?.join(" and ") ?? "every other one";
+  const where = rule.to?.join(" and ") ?? "every other cluster";
   operations.forEach((operation, at) => {
     const effect = OPERATION_EFFECTS[operation];
-    // a function that a rule names is the only one that runs
+    // With `rpc`, even `spawn` runs only the functions that the rule lists.
     if (effect === undefined || rule.rpc !== undefined) return;
-    const which = pid === true ? "; it can do so with each pid that it gets" : "";
-    report("operations", at, `has ${operation}, with which ${who} ${effect} ${whose}${which}.`);
+    const which = pid === true ? ", using any pid that it receives" : "";
+    report("operations", at, `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`);
   });
   rpc.forEach((text, at) => {
-    const compiled = functionPattern(text);
-    if (typeof compiled === "string") return;
-    const [functions, effect] = FUNCTION_EFFECTS[compiled.module] ?? ["", ""];
-    const found = functions.split(" ").find((one) => one !== "" && compiled.function.matches(one));
-    if (found !== undefined)
-      report(
-        "rpc",
-        at,
-        `lets ${who} call ${functionName(text).split(":")[0]}:${found}, which ${effect}, in ${whose}.`,
-      );
+    const effect = functionEffect(text, who, where);
+    if (effect !== undefined) report("rpc", at, effect);
   });
   if (funs === true)
-    report("funs", undefined, `lets ${who} send code to ${whose}, which runs where a process calls it.`);
+    report(
+      "funs",
+      undefined,
+      `lets ${who} send funs to ${where}. A process that calls such a fun runs the sender's code.`,
+    );
 }
 
-/** Whether a registered name is that of a supervisor, by convention. */
+/** The warning about letting the clusters `who` call a function in `where`; undefined if it needs none. */
+export function functionEffect(text: string, who: string, where: string): string | undefined {
+  const compiled = validFunctionPattern(text);
+  const { module, function: pattern } = compiled;
+  const source = shippedWith(module);
+  if (source === undefined || isHarmless(compiled)) return undefined;
+  const lets = (name: string): string =>
+    `lets ${who} call ${writtenName(module)}${module.startsWith("Elixir.") ? "." : ":"}${name} in ${where}.`;
+  for (const [modules, functions, effect] of WELL_KNOWN) {
+    if (!modules.split(" ").includes(module)) continue;
+    const name = functions === "*" ? pattern.text : functions.split(" ").find((one) => pattern.matches(one));
+    if (name !== undefined) return `${lets(name)} That ${effect}.`;
+  }
+  return `${lets(pattern.text)} That is part of ${source}, whose functions trust their arguments, and many of them give access to the whole node. Wrap it in a function of your own that checks its arguments, and export that instead.`;
+}
+
+function isHarmless({ module, function: { text }, arity }: FunctionPattern): boolean {
+  return (
+    HARMLESS.get(module)?.some((one) => one === "*" || one === text || one === `${text}/${arity}`) ?? false
+  );
+}
+
+/** Whether a registered name follows the convention for supervisors. */
 export function isSupervisor(name: string): boolean {
   return /(Supervisor|Sup|_sup|_supervisor)$/.test(registeredName(name));
 }

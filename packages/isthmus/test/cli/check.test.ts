@@ -163,10 +163,10 @@ describe("isthmus check, of a policy", () => {
   policy[3]: allow any cluster -> any cluster; names logger; funs too; logged
 
 warnings
-  isthmus.yaml:10:46: policy[1].from_nodes is a claim in shop: who has the cookie can take any node name. Use tls with check_names there.
-  isthmus.yaml:10:91: policy[1].operations has exit, with which shop ends processes of billing; it can do so with each pid that it gets.
-  isthmus.yaml:12:29: policy[3].names opens logger, a process of OTP itself: with it a node can be taken over.
-  isthmus.yaml:12:56: policy[3].funs lets every cluster send code to every other one, which runs where a process calls it.`);
+  isthmus.yaml:10:46: policy[1].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name. Use tls with check_names there.
+  isthmus.yaml:10:91: policy[1].operations includes exit, which lets shop kill processes in billing, using any pid that it receives.
+  isthmus.yaml:12:29: policy[3].names opens logger, a process of OTP itself. Messages to it can take over the node.
+  isthmus.yaml:12:56: policy[3].funs lets every cluster send funs to every other cluster. A process that calls such a fun runs the sender's code.`);
     expect(describeConfig(await config(`${BASE}policy_mode: log\n`))).toContain("mode log");
     expect(describeConfig(await config(BASE))).not.toContain("policy");
   });

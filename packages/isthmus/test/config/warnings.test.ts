@@ -27,17 +27,20 @@ admin: {}
   });
 
   it.each([
-    ['routes: [{ from: shop, to: billing, name: "*", node: b@10.0.0.7 }]', "routes[0].name opens every name"],
+    [
+      'routes: [{ from: shop, to: billing, name: "*", node: b@10.0.0.7 }]',
+      "routes[0].name opens every registered name",
+    ],
     [
       "routes: [{ from: shop, to: billing, name: rex, node: b@10.0.0.7 }]",
       "routes[0].name opens rex, a process",
     ],
-    ['policy: [{ action: allow, names: "*" }]', "policy[0].names opens every name"],
+    ['policy: [{ action: allow, names: "*" }]', "policy[0].names opens every registered name"],
     ["policy: [{ action: allow, names: [orders, init] }]", "policy[0].names[1] opens init, a process of OTP"],
     ["admin: { listen: { host: 0.0.0.0 } }", "admin.listen.host shows the state of the bridge to everyone"],
     [
       "policy: [{ action: allow, from: shop, from_nodes: admin@*, pid: true }]",
-      "policy[0].from_nodes is a claim in shop: who has the cookie can take any node name.",
+      "policy[0].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name.",
     ],
     [
       "pairs: [{ clusters: [shop, billing], trust: full }]",
@@ -45,11 +48,11 @@ admin: {}
     ],
     [
       'mirrors: [{ from: billing, to: shop, as: "{name}@{host}" }]',
-      "mirrors[0].as has nodes of billing dial hosts of the other cluster",
+      "mirrors[0].as makes nodes of billing dial hosts of the other cluster",
     ],
     [
       "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, presence: true }]",
-      "groups[0].presence has nodes of shop and billing dial hosts of the other cluster",
+      "groups[0].presence makes nodes of shop and billing dial hosts of the other cluster",
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'ws://b.example/x', secret: 0123456789abcdef0 } } }",
@@ -57,7 +60,7 @@ admin: {}
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'wss://b.example', secret: &one 0123456789abcdef0 }, c: { connect: 'wss://c.example', secret: *one } } }",
-      "trunk.sites.c.secret is that of b, too: each can pose as the other.",
+      "trunk.sites.c.secret is also the secret of b, so each of the two sites can pose as the other.",
     ],
   ])("causes a warning with its line: %s", async (text, warning) => {
     expect(await warningsOf(`${text}\n`)).toEqual([expect.stringContaining(`4 ${warning}`)]);
@@ -66,24 +69,24 @@ admin: {}
   it.each([
     [
       "policy: [{ action: allow, from: shop, to: billing, pid: true, operations: [call, exit, spawn] }]",
-      "policy[0].operations[1] has exit, with which shop ends processes of billing; it can do so with each pid",
-      "policy[0].operations[2] has spawn, with which shop runs any code on nodes of billing",
+      "policy[0].operations[1] includes exit, which lets shop kill processes in billing, using any pid",
+      "policy[0].operations[2] includes spawn, which lets shop run any code in billing",
     ],
     [
       "policy: [{ action: allow, from: shop, to: billing, names: Shop.Tasks, operations: spawn }]",
-      "policy[0].operations has spawn, with which shop runs any code on nodes of billing.",
+      "policy[0].operations includes spawn, which lets shop run any code in billing.",
     ],
     [
       "policy: [{ action: allow, from: shop, to: billing, rpc: ['orders:get/1', 'System.cmd/2'], nodes: b@10.0.0.7 }]",
-      "policy[0].rpc[1] lets shop call Elixir.System:cmd, which runs programs, or stops the node, in billing.",
+      "policy[0].rpc[1] lets shop call System.cmd in billing. That runs any operating system command",
     ],
     [
       "policy: [{ action: allow, names: orders, funs: true }]",
-      "policy[0].funs lets every cluster send code to every other one",
+      "policy[0].funs lets every cluster send funs to every other cluster",
     ],
     [
       "routes: [{ from: shop, to: billing, name: Shop.Supervisor, node: b@10.0.0.7 }]",
-      "routes[0].name is the name of a supervisor, by its end.",
+      "routes[0].name looks like a supervisor's name.",
     ],
     [
       'groups: [{ from: shop, to: billing, groups: "*" }]',
@@ -93,7 +96,7 @@ admin: {}
     ["admin: { listen: { port: 4369 } }", "admin.listen.port is the port of epmd on this machine."],
     [
       "mirrors: [{ from: shop, to: billing, ports: 4300-4400 }]",
-      "mirrors[0].ports have the port of epmd among them.",
+      "mirrors[0].ports include the port of epmd.",
     ],
   ])("names the effect of %s", async (text, ...expected) => {
     expect(await warningsOf(`${text}\n`)).toEqual(expected.map((one) => expect.stringContaining(`4 ${one}`)));
@@ -110,7 +113,7 @@ admin: {}
 
   it("is one cookie for two clusters, also where secrets are not there", async () => {
     const same = SAFE.replace("BILLING", "SHOP");
-    const found = [expect.stringContaining("3 clusters.billing.cookie is that of shop, too")];
+    const found = [expect.stringContaining("3 clusters.billing.cookie is also the cookie of shop")];
     expect(await warningsOf("", same)).toEqual(found);
     const options = { file: "isthmus.yaml", env: {}, withoutSecrets: true };
     expect(shown(await parseConfig(same, options))).toEqual(found);
@@ -149,10 +152,10 @@ admin: {}
     expect(warnings.filter((one) => one.includes("chmod"))).toHaveLength(count);
   });
 
-  it("causes a warning for a cookie that starts or ends with a blank", async () => {
+  it("causes a warning for a cookie that starts or ends with a space", async () => {
     const blank = await parseConfig(SAFE, { file: "isthmus.yaml", env: { ...env, SHOP: `${env.SHOP} ` } });
     expect(shown(blank)).toEqual([
-      "2 clusters.shop.cookie starts or ends with a blank, which counts. Remove it.",
+      "2 clusters.shop.cookie starts or ends with a space, which is part of the cookie. Remove it.",
     ]);
   });
 
@@ -206,7 +209,7 @@ describe("a probable mistake", () => {
     expect(
       await warningsOf("routes: [{ from: shop, to: billing, name: orders, node: shop1@10.0.0.6 }]\n", listed),
     ).toEqual([
-      "4 routes[0].node is a node of shop, by its hosts, and the route leads to billing. Swap from and to.",
+      "4 routes[0].node is listed among the hosts of shop, but the route leads to billing. Swap from and to.",
     ]);
   });
 
@@ -244,7 +247,7 @@ describe("a probable mistake", () => {
       .join(", ");
     const names = "[Billing.Secrest, Billing.Invoices, Billing.Users, ledger_1]";
     expect(await warningsOf(`routes: [${routes}]\npolicy: [{ action: deny, names: ${names} }]\n`)).toEqual([
-      "5 policy[0].names[0] is the name of no route. Did you mean Billing.Secrets?",
+      "5 policy[0].names[0] is not the name of any route. Did you mean Billing.Secrets?",
     ]);
   });
 });

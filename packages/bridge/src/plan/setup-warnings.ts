@@ -1,0 +1,147 @@
+/** Warnings about cookies, ports, secrets and the entries that open a lot at once. None of them depends on the rules. */
+import type { Hash } from "node:crypto";
+import type { Cookie } from "@isthmus/dist-handshake";
+import { isLoopback, type OptionPath } from "@isthmus/wire";
+import { isRemote, type OwnClusterOptions } from "./options.ts";
+import type { CheckedOptions, Report } from "./problems.ts";
+
+/** OTP generates cookies of 20 characters. */
+const MIN_COOKIE_LENGTH = 12;
+const SPACE = 0x20;
+const DEFAULT_EPMD_PORT = 4369;
+
+type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
+
+/** Reports these warnings for options that have no errors. */
+export function warnAboutSetup(options: CheckedOptions, warn: Report): void {
+  const own = Object.entries(options.clusters).flatMap(([id, one]) =>
+    isRemote(one) ? [] : [[id, one] as const],
+  );
+  checkCookies(own, warn);
+  checkPorts(options, own, warn);
+  checkExposure(options, own, warn);
+}
+
+function checkCookies(own: OwnClusters, warn: Report): void {
+  for (const [id, { cookie }] of own) {
+    const texts = typeof cookie === "function" ? [] : [cookie].flat().map(bytesOf);
+    if (texts.some((text) => text.length < MIN_COOKIE_LENGTH))
+      warn(
+        ["clusters", id, "cookie"],
+        `has fewer than ${MIN_COOKIE_LENGTH} characters and can be guessed. Use a random cookie of 20 characters.`,
+      );
+    if (texts.some((text) => text.at(0) === SPACE || text.at(-1) === SPACE))
+      warn(
+        ["clusters", id, "cookie"],
+        "starts or ends with a space, which is part of the cookie. Remove it.",
+      );
+    if (texts.some((text) => /^(["']).*\1$/.test(text.toString("latin1"))))
+      warn(
+        ["clusters", id, "cookie"],
+        "is in quotes, which are part of the cookie. Some programs do not strip the quotes in an environment file. Remove them.",
+      );
+  }
+
+  const cookies = new Map<string, string>();
+  for (const [id, { cookie }] of own)
+    for (const text of typeof cookie === "function" ? [] : [cookie].flat().map(bytesOf)) {
+      const other = cookies.get(text.toString("hex"));
+      if (other === undefined) cookies.set(text.toString("hex"), id);
+      else if (other !== id)
+        warn(
+          ["clusters", id, "cookie"],
+          `is also the cookie of ${other}, so nodes of the two clusters can connect to each other and bypass the bridge. Give each cluster its own cookie.`,
+        );
+    }
+}
+
+function checkExposure(options: CheckedOptions, own: OwnClusters, warn: Report): void {
+  const { groups = [], mirrors = [], pairs = [], policyMode, admin, trunk } = options;
+  const checkHosts = (ids: readonly string[], path: OptionPath): void => {
+    const open = own.flatMap(([id, one]) => (ids.includes(id) && !isVerified(one) ? [id] : []));
+    if (open.length > 0)
+      warn(
+        path,
+        `makes nodes of ${open.join(" and ")} dial hosts of the other cluster, and a hostile node there can use that to join them. Block their network access to hosts outside their cluster, or use tls with verification there.`,
+      );
+  };
+  mirrors.forEach(({ from, as }, i) => {
+    if (as?.endsWith("@{host}")) checkHosts([from], ["mirrors", i, "as"]);
+  });
+  if (policyMode === "log")
+    warn(
+      ["policyMode"],
+      "forwards what the rules deny. To try out a single rule, set mode: log on that rule instead.",
+    );
+  groups.forEach(({ from, to, groups: patterns, presence }, i) => {
+    const all = patterns.indexOf("*");
+    if (all >= 0)
+      warn(
+        ["groups", i, "groups", all],
+        `shows ${from} the members of every group of ${to}, now or later, and lets it send to them. List the groups instead.`,
+      );
+    if (presence === true) checkHosts([from, to], ["groups", i, "presence"]);
+  });
+
+  pairs.forEach(({ clusters: [one, other] }, i) => {
+    warn(
+      ["pairs", i, "trust"],
+      `opens everything: any node of ${one} can run any code on any node of ${other}, and the reverse. No rule can restrict this.`,
+    );
+  });
+
+  const known = new Map<string, string>();
+  for (const [site, { secret, certificate }] of Object.entries(trunk?.sites ?? {})) {
+    if (secret === undefined || certificate === true) continue;
+    const text = Buffer.from(secret).toString("hex");
+    const other = known.get(text);
+    if (other === undefined) known.set(text, site);
+    else
+      warn(
+        ["trunk", "sites", site, "secret"],
+        `is also the secret of ${other}, so each of the two sites can pose as the other. Give each site its own secret.`,
+      );
+  }
+
+  const { host = "0.0.0.0" } = admin?.listen ?? {};
+  if (admin !== undefined && !isLoopback(host))
+    warn(
+      ["admin", "listen", "host"],
+      `shows the state of the bridge to everyone who can reach ${host}. Use 127.0.0.1, or protect the port with a firewall.`,
+    );
+}
+
+/** If an epmd runs on this machine, nothing else can listen on its port. */
+function checkPorts({ admin, trunk, mirrors = [] }: CheckedOptions, own: OwnClusters, warn: Report): void {
+  const epmds = own.flatMap(([, { epmd }]) =>
+    epmd !== false && isLoopback(epmd?.host ?? "127.0.0.1") ? [epmd?.port ?? DEFAULT_EPMD_PORT] : [],
+  );
+  const taken = "is the port of epmd on this machine. Choose another port.";
+  const check = (port: number | undefined, path: OptionPath): void => {
+    if (port !== undefined && epmds.includes(port)) warn([...path, "listen", "port"], taken);
+  };
+  for (const [id, { listen }] of own) check(listen?.port, ["clusters", id]);
+  check(trunk?.listen?.port, ["trunk"]);
+  check(admin?.listen.port, ["admin"]);
+  mirrors.forEach(({ ports }, i) => {
+    const isWithin = (port = 0): boolean => ports !== undefined && ports.from <= port && port <= ports.to;
+    const other = own.find(([, { listen }]) => isWithin(listen?.port));
+    if (epmds.some(isWithin))
+      warn(["mirrors", i, "ports"], "include the port of epmd. Choose another range.");
+    else if (other !== undefined)
+      warn(["mirrors", i, "ports"], `include the port of ${other[0]}. Choose another range.`);
+  });
+}
+
+/** Whether the nodes of a cluster have to present a valid certificate. */
+export function isVerified({ tls }: OwnClusterOptions): boolean {
+  return tls !== undefined && tls.dial.verify !== false && tls.accept.verify !== false;
+}
+
+/** A `Cookie` reveals its bytes only to a hash, so this passes it a fake hash that collects them. */
+function bytesOf(cookie: string | Cookie): Buffer {
+  if (typeof cookie === "string") return Buffer.from(cookie, "latin1");
+  const found: Buffer[] = [];
+  cookie.addTo({ update: (bytes: Buffer) => found.push(bytes) } as unknown as Hash);
+  return Buffer.concat(found);
+}

@@ -1,0 +1,106 @@
+/** Warnings about routes that open more than it seems, or that cannot work as they are written. */
+import { type OptionPath, registeredName } from "@isthmus/wire";
+import { exampleFunction, validFunctionPattern } from "../plan/mfa.ts";
+import {
+  type AnyRouteOptions,
+  type FunctionRouteOptions,
+  isRemote,
+  type RouteOptions,
+} from "../plan/options.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Report } from "../plan/problems.ts";
+import { RESERVED_NAMES } from "../plan/reserved-names.ts";
+import { isTuple, parseViaName } from "../plan/via-name.ts";
+import { functionExports } from "./decide.ts";
+import { routeDenial } from "./denied-routes.ts";
+import { functionEffect, isSupervisor } from "./effects.ts";
+
+/** Reports the warnings about all routes of a plan. */
+export function warnAboutRoutes(plan: Plan, warn: Report): void {
+  plan.options.routes.forEach((route, i) => {
+    const path: OptionPath = ["routes", i];
+    if (route.function !== undefined) checkFunction(plan, route, i, warn);
+    else if (isTuple(route.name)) checkTuple(plan, route, [...path, "name"], warn);
+    else {
+      warnAboutName(route.name, [...path, "name"], warn);
+      if (isSupervisor(route.name))
+        warn(
+          [...path, "name"],
+          "looks like a supervisor's name. Requests that start or stop its children are denied, so export the servers below it instead.",
+        );
+    }
+    const denial = routeDenial(plan, route);
+    if (denial?.isAll)
+      warn(
+        path,
+        `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove one of them.`,
+      );
+    checkNodes(plan, route, path, warn);
+  });
+}
+
+/** Warns about a name in a route or an `allow` rule that opens far more than one server. */
+export function warnAboutName(name: string, path: OptionPath, warn: Report): void {
+  if (name === "*")
+    warn(path, "opens every registered name, including those that are added later. List the names instead.");
+  else if (RESERVED_NAMES.has(registeredName(name)))
+    warn(path, `opens ${name}, a process of OTP itself. Messages to it can take over the node.`);
+}
+
+function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn: Report): void {
+  const path: OptionPath = ["routes", i, "function"];
+  const effect = functionEffect(route.function, route.from, route.to);
+  if (effect !== undefined) warn(path, effect);
+  const first = functionExports(plan, route.from, exampleFunction(validFunctionPattern(route.function))).at(
+    -1,
+  )!;
+  if (!first.targets.some(({ id }) => id === `routes[${i}]`))
+    warn(
+      path,
+      `is never used, because ${first.targets[0]!.id} already exports ${first.label} and the first matching route wins. Move this route above it.`,
+    );
+}
+
+/** These cases are not errors, because earlier releases accepted any tuple as the text of an atom. */
+function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath, warn: Report): void {
+  const via = parseViaName(name);
+  const asAtom = "It is treated as a locally registered atom, which probably does not exist.";
+  if (typeof via === "string") warn(path, `${via} ${asAtom}`);
+  else if (plan.bridges.has(to))
+    warn(
+      path,
+      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Put the tuple in the route at that site, and use that route's as for the name here.`,
+    );
+  else if (as === undefined)
+    warn(
+      path,
+      `is a tuple, but the route lacks the key as. ${asAtom} Add as with the name that callers should use.`,
+    );
+}
+
+/** Where a cluster lists its hosts, the nodes of a route should be among them. */
+function checkNodes(
+  plan: Plan,
+  { from, to, nodes = [] }: AnyRouteOptions,
+  path: OptionPath,
+  warn: Report,
+): void {
+  const [callers, targets] = [from, to].map((id) => {
+    const cluster = plan.options.clusters[id]!;
+    return isRemote(cluster) ? undefined : cluster;
+  });
+  const { hosts = [], discovery = {} } = targets ?? {};
+  nodes.forEach((node, at) => {
+    if (node.includes("*") || hosts.includes(node)) return;
+    if (callers?.hosts?.includes(node))
+      warn(
+        [...path, "nodes", at],
+        `is listed among the hosts of ${from}, but the route leads to ${to}. Swap from and to.`,
+      );
+    else if (hosts.length > 0 && Object.keys(discovery).length === 0)
+      warn(
+        [...path, "nodes", at],
+        `is not among the hosts of ${to}: ${hosts.join(", ")}. Correct it, or add it there.`,
+      );
+  });
+}

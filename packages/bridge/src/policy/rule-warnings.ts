@@ -1,0 +1,179 @@
+/** Warnings about rules that open more than it seems, or that do not do what their author expects. */
+import { type OptionPath, registeredName, writtenName } from "@isthmus/wire";
+import { exampleFunction } from "../plan/mfa.ts";
+import { OPERATIONS } from "../plan/operations.ts";
+import { isRemote, type PolicyRule } from "../plan/options.ts";
+import { anyMatches, pattern } from "../plan/pattern.ts";
+import { PatternIndex } from "../plan/pattern-index.ts";
+import type { Plan } from "../plan/plan.ts";
+import type { Report } from "../plan/problems.ts";
+import { type CompiledRule, DEFAULT_OPERATIONS, type Subject } from "../plan/rule.ts";
+import { directionKey } from "../plan/rules.ts";
+import { isVerified } from "../plan/setup-warnings.ts";
+import { casesOf } from "./cases.ts";
+import { decide, type Question } from "./decide.ts";
+import { findEffects } from "./effects.ts";
+import { warnAboutName } from "./route-warnings.ts";
+import { SimilarNames } from "./similar-names.ts";
+
+interface Direction {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The key of a rule that lists its targets. */
+const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const;
+
+/** Reports the warnings about all rules of a plan. */
+export function warnAboutRules(plan: Plan, warn: Report): void {
+  const directions = usedDirections(plan);
+  const checkDeniedName = deniedNameCheck(plan, warn);
+  plan.rules.written.forEach((compiled, i) => {
+    if (compiled.isTried) return;
+    const rule = plan.options.policy![i]!;
+    const path: OptionPath = ["policy", i];
+    if (compiled.allows)
+      findEffects(rule, (key, at, effect) => warn([...path, key, ...(at === undefined ? [] : [at])], effect));
+    rule.names?.forEach((name, at) => {
+      if (compiled.allows) warnAboutName(name, [...path, "names", at], warn);
+      else checkDeniedName(compiled, name, [...path, "names", at]);
+    });
+    checkOrder(plan, compiled, directions, path, warn);
+    checkNodeConditions(plan, rule, path, warn);
+  });
+}
+
+/** The directions in which some entry exports something. */
+function usedDirections({ options, exports }: Plan): Direction[] {
+  const { routes, mirrors = [], groups = [] } = options;
+  const functions = [...exports].flatMap(([from, one]) =>
+    one.functions.map(({ targets }) => ({ from, to: targets[0]!.to })),
+  );
+  const all: Direction[] = [...routes, ...mirrors, ...groups, ...functions];
+  return [...new Map(all.map(({ from, to }) => [directionKey(from, to), { from, to }])).values()];
+}
+
+/** Warns about each target of a rule for which earlier rules always decide the opposite. */
+function checkOrder(
+  plan: Plan,
+  rule: CompiledRule,
+  used: readonly Direction[],
+  path: OptionPath,
+  warn: Report,
+): void {
+  const { subject } = rule;
+  if (subject === undefined) return;
+  // Pids travel back too.
+  const both = subject === "pid" ? [...used, ...used.map(({ from, to }) => ({ from: to, to: from }))] : used;
+  const directions = both.filter(({ from, to }) => rule.between(from, to));
+  // A pattern is its own most general example: an earlier rule that matches it matches everything that it stands for.
+  const targets =
+    subject === "pid"
+      ? [""]
+      : subject === "rpc"
+        ? rule.functions.map(exampleFunction)
+        : rule.targets.map(({ text }) => text);
+  targets.forEach((target, at) => {
+    const earlier = overruledBy(plan, rule, questionsFor(rule, directions, subject, target));
+    if (earlier === undefined) return;
+    const fix = plan.rules.written.includes(earlier)
+      ? `The first matching rule decides, so move this rule above ${earlier.id}.`
+      : "No rule can restrict full trust.";
+    warn(
+      [...path, KEYS[subject], ...(subject === "pid" ? [] : [at])],
+      `is never ${rule.allows ? "allowed" : "denied"} by this rule, because ${earlier.id} ${earlier.allows ? "allows" : "denies"} it first. ${fix}`,
+    );
+  });
+}
+
+/** The signals that a rule is meant for. A `deny` without operations is meant for the usual ones, since the rest are denied anyway. */
+function* questionsFor(
+  rule: CompiledRule,
+  directions: readonly Direction[],
+  subject: Subject,
+  target: string,
+): Generator<Question> {
+  for (const [operation, word] of OPERATIONS.entries()) {
+    if (!rule.has(operation) || !(rule.rule.operations ?? DEFAULT_OPERATIONS[subject].includes(word)))
+      continue;
+    for (const { from, to } of directions)
+      for (const sender of rule.fromNodes ?? [undefined])
+        for (const receiver of rule.toNodes ?? [undefined])
+          yield { from, to, fromNode: sender?.text, toNode: receiver?.text, subject, target, operation };
+  }
+}
+
+/** The first rule that decides the opposite of `rule`, provided that such rules decide all of the questions. */
+function overruledBy(
+  plan: Plan,
+  rule: CompiledRule,
+  questions: Iterable<Question>,
+): CompiledRule | undefined {
+  let first: CompiledRule | undefined;
+  for (const question of questions) {
+    // A function runs only on the nodes that export it, so a `deny` has no effect on any others.
+    const verdicts =
+      question.subject === "rpc" && !rule.allows ? casesOf(plan, question) : [decide(plan, question)];
+    if (verdicts.some((one) => one.rule.allows === rule.allows)) return undefined;
+    first ??= verdicts[0]!.rule;
+  }
+  return first;
+}
+
+/** A `deny` with a misspelt name denies nothing, so compare its names with those of the routes. */
+function deniedNameCheck(
+  plan: Plan,
+  warn: Report,
+): (rule: CompiledRule, name: string, path: OptionPath) => void {
+  const exported = [...plan.exports.values()].flatMap(({ names }) =>
+    names.flatMap(({ from, as, targets }) => targets.map(({ to, name }) => ({ from, to, as, name }))),
+  );
+  const index = new PatternIndex(exported, ({ name, as }) => [name, as]);
+  const similar = new SimilarNames(exported);
+  return (rule, written, path) => {
+    if (written.includes("*")) return;
+    const name = registeredName(written);
+    const isBetween = ({ from, to }: Direction): boolean => rule.between(from, to);
+    const routes = index.candidates(name).filter(isBetween);
+    if (routes.some((route) => pattern(route.name).matches(name))) return;
+    const renamed = routes.find(({ as }) => as === name);
+    const guess = renamed?.name ?? similar.find(name, isBetween);
+    if (guess === undefined) return;
+    const problem =
+      renamed === undefined
+        ? "is not the name of any route"
+        : `is the as of a route, but rules match the name that the process has in ${renamed.to}`;
+    warn(path, `${problem}. Did you mean ${writtenName(guess)}?`);
+  };
+}
+
+function checkNodeConditions(
+  { options, bridges }: Plan,
+  rule: PolicyRule,
+  path: OptionPath,
+  warn: Report,
+): void {
+  for (const [side, key] of [
+    ["from", "fromNodes"],
+    ["to", "toNodes"],
+  ] as const) {
+    const nodes = rule[key]?.map(pattern);
+    const remote = rule[side]?.find((id) => bridges.has(id) && !anyMatches(nodes, bridges.get(id)!));
+    if (remote !== undefined)
+      warn(
+        [...path, key],
+        `never matches in ${remote}, because the rules see another site only as its bridge. Put this rule in the configuration of that site.`,
+      );
+  }
+  if (rule.fromNodes === undefined) return;
+  const unproven = Object.entries(options.clusters).flatMap(([id, one]) =>
+    isRemote(one) || rule.from?.includes(id) === false || (one.tls?.checkNames === true && isVerified(one))
+      ? []
+      : [id],
+  );
+  if (unproven.length > 0)
+    warn(
+      [...path, "fromNodes"],
+      `cannot be enforced in ${unproven.join(", ")}: anyone with the cookie can use any node name. Use tls with check_names there.`,
+    );
+}
