@@ -1,11 +1,19 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Bridge, type BridgeOptions, startBridge, type TakeoverOptions } from "@isthmus/bridge";
+import {
+  type Bridge,
+  type BridgeOptions,
+  DEFAULT_SILENT_AFTER_MS,
+  startBridge,
+  type TakeoverOptions,
+} from "@isthmus/bridge";
 import { boundedLogger, type Clock, type Logger, systemClock } from "@isthmus/wire";
 import { problemsOf } from "./admin/problems.ts";
 import { readiness } from "./admin/readiness.ts";
 import type { Admin } from "./admin/server.ts";
 import type { DaemonStatus } from "./admin/status.ts";
 import { type BridgeConfig, loadConfig } from "./config/config.ts";
+import type { LoadOptions } from "./config/load.ts";
+import { logWarnings } from "./config/problem.ts";
 import { withoutUndefined } from "./config/schema-types.ts";
 import { Reloads } from "./reloads.ts";
 import { type Active, type Standby, startStandby } from "./standby.ts";
@@ -17,28 +25,27 @@ export interface Daemon {
   readonly adminPort: number | undefined;
   status(): DaemonStatus;
   /**
-   * Reads the configuration again, as on SIGHUP, and applies everything but another lease. If that fails, the old configuration
-   * stays, and the log says why.
+   * Reloads the configuration, as SIGHUP does. A changed lease takes effect only after a restart. If the reload fails, the old
+   * configuration stays active and the log says why.
    * @returns whether the configuration was reloaded
    */
   reload(): Promise<boolean>;
-  /** Drains for at most `shutdown.drain_seconds`, then stops. May be called again. */
+  /** Drains for at most `shutdown.drain_seconds`, then stops. It is safe to call this more than once. */
   stop(): Promise<void>;
 }
 
-/** Options of {@link startDaemon}. */
 export interface DaemonOptions {
   readonly logger: Logger;
   /** Reads the configuration again. @default from its file */
-  readonly load?: () => Promise<BridgeConfig>;
-  /** Called with each configuration that was reloaded. */
+  readonly load?: (options: Pick<LoadOptions, "onRead">) => Promise<BridgeConfig>;
+  /** Called after each successful reload. */
   readonly onReload?: (config: BridgeConfig) => void;
-  /** How many lines the log has lost. @default none */
+  /** Returns how many log lines could not be written. @default 0 */
   readonly lostLogLines?: () => number;
   readonly clock?: Clock;
 }
 
-/** The states of a standby, as the status shows them. */
+/** How the status names each state of a standby. */
 const STATES = {
   standby: "standby",
   starting: "starting",
@@ -49,10 +56,9 @@ const STATES = {
 
 /** Starts the daemon of `isthmus run`. It reloads its configuration on SIGHUP. */
 export async function startDaemon(config: BridgeConfig, options: DaemonOptions): Promise<Daemon> {
-  const { clock = systemClock, load = () => loadConfig(config.file) } = options;
+  const { clock = systemClock, load = (how) => loadConfig(config.file, how) } = options;
   const { onReload = () => undefined, lostLogLines = () => 0 } = options;
-  const logger = boundedLogger(options.logger, clock);
-  const daemon = new RunningDaemon(config, { logger, clock, load, onReload, lostLogLines });
+  const daemon = new RunningDaemon(config, { logger: options.logger, clock, load, onReload, lostLogLines });
   try {
     await daemon.start();
   } catch (error) {
@@ -73,7 +79,9 @@ function countsOf({ routes, mirrors, groups, policy }: BridgeConfig): Readonly<R
 function bridgeOptions(config: BridgeConfig) {
   const { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile } = config;
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
-  return { ...all, tracing: config.tracing } satisfies {
+  // a reload keeps the old value of a missing option, so a key that was removed from the file needs its default here
+  const { tracing, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
+  return { ...all, tracing, pool, silentAfterMs } satisfies {
     readonly [Key in keyof BridgeOptions]: BridgeOptions[Key] | undefined;
   };
 }
@@ -87,7 +95,7 @@ class RunningDaemon implements Daemon {
   readonly #version = version();
   #config: BridgeConfig;
   #admin: Admin | undefined;
-  /** The configuration of `#admin`. */
+  /** The settings that `#admin` was started with. */
   #served: BridgeConfig["admin"];
   #bridge: Bridge | undefined;
   #standby: Standby<Active> | undefined;
@@ -97,10 +105,14 @@ class RunningDaemon implements Daemon {
 
   constructor(config: BridgeConfig, options: Required<DaemonOptions>) {
     this.#config = config;
-    this.#logger = options.logger;
+    this.#logger = boundedLogger(options.logger, options.clock);
     this.#clock = options.clock;
     this.#options = options;
-    this.#reloads = new Reloads({ ...options, reload: () => this.#reload() });
+    this.#reloads = new Reloads({
+      logger: this.#logger,
+      clock: this.#clock,
+      reload: (onRead) => this.#reload(onRead),
+    });
     this.#since = options.clock.now();
   }
 
@@ -108,6 +120,7 @@ class RunningDaemon implements Daemon {
   async start(): Promise<void> {
     const { availability } = this.#config;
     const logger = this.#logger;
+    this.#activated();
     await this.#serve(this.#config.admin);
     if (availability === undefined) this.#active = await this.#startBridge();
     else {
@@ -117,7 +130,6 @@ class RunningDaemon implements Daemon {
       const start = (): Promise<Active> => this.#startBridge();
       this.#standby = startStandby({ lease, start, logger, clock: this.#clock });
     }
-    this.#watch();
   }
 
   get adminPort(): number | undefined {
@@ -199,9 +211,9 @@ class RunningDaemon implements Daemon {
     if (this.#config.policyMode === "log") this.#logger.warn({ policy_mode: "log" }, "policy not enforced");
   }
 
-  async #reload(): Promise<Readonly<Record<string, unknown>>> {
+  async #reload(onRead: (path: string) => void): Promise<Readonly<Record<string, unknown>>> {
     const before = this.#config;
-    const config = await this.#options.load();
+    const config = await this.#options.load({ onRead });
     const { availability } = before;
     try {
       await this.#serve(config.admin);
@@ -212,22 +224,22 @@ class RunningDaemon implements Daemon {
     }
     // the lease decides which bridge is active, so it never changes while this one runs
     this.#config = { ...config, availability };
-    this.#watch();
     this.#options.onReload(config);
+    this.#activated();
     this.#warnOfLogMode();
     const isSameLease = config.availability?.fingerprint === availability?.fingerprint;
     if (isSameLease && availability) Object.assign(availability.access(), config.availability?.access());
     return { ...countsOf(config), ...(isSameLease ? {} : { restart_required: ["high_availability"] }) };
   }
 
-  /** Serves the administration there, and nowhere else. */
+  /** Starts, moves or stops the admin server to match these settings. */
   async #serve(admin: BridgeConfig["admin"]): Promise<void> {
     if (isDeepStrictEqual(admin, this.#served)) return;
     await this.#admin?.close();
     this.#admin = undefined;
     this.#served = undefined;
     if (admin === undefined) return;
-    // what it needs is only read when there is one
+    // loaded on demand, so that a bridge without an admin server starts faster
     const { startAdmin } = await import("./admin/server.ts");
     this.#admin = await startAdmin({
       ...admin,
@@ -239,7 +251,10 @@ class RunningDaemon implements Daemon {
     this.#served = admin;
   }
 
-  #watch(): void {
+  /** What a start and a reload both do with their configuration. */
+  #activated(): void {
+    // not rate-limited, because a start and a reload must report the same warnings as `isthmus check`
+    logWarnings(this.#options.logger, this.#config);
     this.#reloads.watch(this.#config.watch ? this.#config.files : []);
   }
 

@@ -1,7 +1,9 @@
 import type { LogFacts } from "@isthmus/wire/internal";
+import { LEASE_LOG } from "./lease/log-messages.ts";
 
 /** The messages that this package logs, each with its meaning. */
 export const ISTHMUS_LOG = {
+  ...LEASE_LOG,
   "admin request failed": {
     meaning: "The admin server could not answer a request.",
     cure: "Report the error in `err`.",

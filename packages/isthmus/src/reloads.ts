@@ -1,15 +1,23 @@
+// Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its files changes.
+//
+// The watcher polls, because unlike file system events that also notices replaced files and the symbolic links that Kubernetes swaps.
+// It remembers the version of each file from just before the file was last read. After a refused reload it also watches the files that
+// this attempt tried to read, so fixing any of them, or creating a missing one, triggers another attempt.
 import { statSync } from "node:fs";
 import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
 
-/** Options of {@link Reloads}. */
 export interface ReloadsOptions {
-  /** Reads the configuration and applies it. An error must change nothing. @returns fields for the log */
-  readonly reload: () => Promise<Readonly<Record<string, unknown>>>;
+  /**
+   * Reads the configuration and applies it. If it throws, nothing may have changed.
+   * @param onRead must be called with each file's path before that file is read
+   * @returns fields for the log
+   */
+  readonly reload: (onRead: (path: string) => void) => Promise<Readonly<Record<string, unknown>>>;
   readonly logger: Logger;
   readonly clock: Clock;
 }
 
-/** A reload that changed nothing. */
+/** A reload that failed, and so changed nothing. */
 export interface RefusedReload {
   /** ISO 8601, UTC. */
   readonly at: string;
@@ -17,12 +25,12 @@ export interface RefusedReload {
   readonly reason: string;
 }
 
-/** How often watched files are checked. */
-const WATCH_MS = 1000;
-/** A file that is missing so often is not being replaced. */
-const MAX_MISSING = 10;
+const POLL_MS = 1000;
+/** A file may be missing for a moment while it is replaced. After this many polls, a reload reports it. */
+const MISSING_POLLS = 10;
+const MISSING = "missing";
 
-/** Reloads a configuration on SIGHUP, on request, and when its files change: one reload after the other. */
+/** Runs reloads one after the other. */
 export class Reloads {
   readonly #options: ReloadsOptions;
   readonly #onHangup = (): void => {
@@ -30,9 +38,9 @@ export class Reloads {
     void this.now();
   };
   #running: Promise<unknown> = Promise.resolve();
-  #files: readonly string[] = [];
-  #version = "";
-  #missing = 0;
+  /** The files of the active configuration. Empty when watching is off. */
+  #active: readonly string[] = [];
+  #watched = new Map<string, { readonly version: string; missingPolls: number }>();
   #refused: RefusedReload | undefined;
   #timer: Timer | undefined;
   #stopped = false;
@@ -42,38 +50,26 @@ export class Reloads {
     process.on("SIGHUP", this.#onHangup);
   }
 
-  /** The last reload; undefined when it succeeded. */
+  /** The last reload, if it failed. */
   get refused(): RefusedReload | undefined {
     return this.#refused;
   }
 
-  /** @returns whether the configuration was reloaded; otherwise the log says why it was not */
+  /** @returns whether the configuration was reloaded. If not, the log says why. */
   now(): Promise<boolean> {
     const done = this.#running.then(() => !this.#stopped && this.#reload());
     this.#running = done;
     return done;
   }
 
-  /** Reloads after each change of one of these files, and of no others. */
+  /** Sets the files of the active configuration. An empty list turns watching off. */
   watch(files: readonly string[]): void {
-    if (files.join() !== this.#files.join()) {
-      this.#files = files;
-      this.#version = versionOf(files);
-    }
-    this.#timer?.cancel();
-    this.#timer = undefined;
-    if (files.length === 0 || this.#stopped) return;
-    // unlike a file system watcher, this also notices replaced files and moved symbolic links
-    this.#timer = this.#options.clock.after(WATCH_MS, () => {
-      const found = versionOf(this.#files);
-      this.#missing = found === "" ? this.#missing + 1 : 0;
-      // the reload says which file is missing
-      if (found === "" ? this.#missing === MAX_MISSING : found !== this.#version) void this.now();
-      this.watch(this.#files);
-    });
+    this.#active = files;
+    for (const file of files) if (!this.#watched.has(file)) this.#remember(file);
+    this.#schedule();
   }
 
-  /** Waits for the present reload, starts no other, and runs `shutDown`. Until then SIGHUP does not end the process. */
+  /** Waits for a reload in progress, starts no other, and runs `shutDown`. Until that is done, SIGHUP does not end the process. */
   async stop(shutDown: () => Promise<void>): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();
@@ -82,34 +78,60 @@ export class Reloads {
     process.off("SIGHUP", this.#onHangup);
   }
 
+  #remember(file: string): void {
+    this.#watched.set(file, { version: versionOf(file), missingPolls: 0 });
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel();
+    if (this.#active.length === 0 || this.#stopped) return;
+    this.#timer = this.#options.clock.after(POLL_MS, () => {
+      if (this.#hasChanged()) void this.now();
+      else this.#schedule();
+    });
+  }
+
+  #hasChanged(): boolean {
+    let hasChanged = false;
+    for (const [file, known] of this.#watched) {
+      const version = versionOf(file);
+      known.missingPolls = version === MISSING ? known.missingPolls + 1 : 0;
+      if (version !== known.version && (version !== MISSING || known.missingPolls >= MISSING_POLLS))
+        hasChanged = true;
+    }
+    return hasChanged;
+  }
+
   async #reload(): Promise<boolean> {
     const { reload, logger } = this.#options;
-    this.#version = versionOf(this.#files);
+    this.#watched = new Map();
+    for (const file of this.#active) this.#remember(file);
     try {
-      logger.info(await reload(), "configuration reloaded");
+      const fields = await reload((file) => this.#watched.has(file) || this.#remember(file));
+      logger.info(fields, "configuration reloaded");
       this.#refused = undefined;
+      const active = new Set(this.#active);
+      for (const file of this.#watched.keys()) if (!active.has(file)) this.#watched.delete(file);
       return true;
     } catch (error) {
-      // also an unexpected error: the old configuration stays
+      // even after an unexpected error, the old configuration stays active
       const code = isIsthmusError(error) ? error.code : "UNEXPECTED";
       const reason = error instanceof Error ? error.message : String(error);
       this.#refused = { at: new Date().toISOString(), code, reason };
       logger.error(isIsthmusError(error) ? { code, reason } : { err: error }, "configuration not reloaded");
       return false;
+    } finally {
+      this.#schedule();
     }
   }
 }
 
-/** Changes with each of the files; empty when one is missing. */
-function versionOf(files: readonly string[]): string {
+/** Changes whenever the file does. The change time also covers its owner and permissions, which decide whether a secret is accepted. */
+function versionOf(file: string): string {
   try {
-    return files
-      .map((file) => {
-        const { dev, ino, size, mtimeNs } = statSync(file, { bigint: true });
-        return `${dev} ${ino} ${size} ${mtimeNs}`;
-      })
-      .join();
+    const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
+    return `${dev} ${ino} ${size} ${mtimeNs} ${ctimeNs}`;
   } catch {
-    return "";
+    return MISSING;
   }
 }

@@ -1,5 +1,6 @@
+// The `high_availability` section: the lease that decides which of several bridges is active.
 import { createHmac, randomBytes } from "node:crypto";
-import { databaseConfig } from "@isthmus/strategies/internal";
+import { about, databaseConfig, filePath, oneOf, port, seconds, textOf } from "@isthmus/strategies/internal";
 import { type Clock, type Logger, type OptionPath, silentLogger, systemClock } from "@isthmus/wire";
 import * as v from "valibot";
 import { consulLease } from "../lease/consul.ts";
@@ -7,69 +8,66 @@ import { kubernetesLease } from "../lease/kubernetes.ts";
 import type { Lease } from "../lease/lease.ts";
 import { postgresLease } from "../lease/postgres.ts";
 import type { ConfigReader } from "./reader.ts";
-import { about, map, oneOf, port, secret, text, whole, withoutUndefined } from "./schema-types.ts";
+import { map, secret, withoutUndefined } from "./schema-types.ts";
 
 const database = map({
   url: about(
-    "`postgres`: `postgres://user:password@host/database`, as a text or `{ file: PATH }`.",
+    "`postgres://user:password@host/database`, as a string or `{ file: PATH }`.",
     v.optional(secret),
   ),
-  host: about("`postgres`: host, or folder of the socket. Default: `PGHOST`.", v.optional(text("a host"))),
-  port: about("`postgres`: port. Default: `PGPORT`, or 5432.", v.optional(port(1))),
-  user: about("`postgres`: user. Default: `PGUSER`.", v.optional(text("a text"))),
-  password: about("`postgres`: a secret. Default: `PGPASSWORD`.", v.optional(secret)),
+  host: about("The host, or the folder of the Unix socket. Default: `PGHOST`.", v.optional(textOf("a host"))),
+  port: about("The port. Default: `PGPORT`, or 5432.", v.optional(port)),
+  user: about("The user. Default: `PGUSER`.", v.optional(textOf("a user name"))),
+  password: about("The password: a string or `{ file: PATH }`. Default: `PGPASSWORD`.", v.optional(secret)),
   database: about(
-    "`postgres`: name of the database. Default: `PGDATABASE`.",
-    v.optional(text("the name of a database")),
+    "The name of the database. Default: `PGDATABASE`.",
+    v.optional(textOf("the name of a database")),
   ),
   ca: about(
-    "`postgres`: the authority of its certificate; given, the connection is encrypted. Default: plain TCP.",
-    v.optional(text("the path of a file")),
+    "The CA of the server's certificate. Setting it encrypts the connection. Default: plain TCP.",
+    v.optional(filePath),
   ),
 });
-/** A lease, which only one bridge of a group holds. */
+
 export const leaseSchema = map({
   lease: about(
-    "`consul`, `kubernetes` or `postgres` (which needs the npm package `pg`).",
-    oneOf("consul", "postgres", "kubernetes"),
+    "The service that keeps the lease: `consul`, `kubernetes` or `postgres`. `postgres` needs the npm package `pg`.",
+    oneOf(["consul", "postgres", "kubernetes"]),
   ),
   name: about(
-    "Name of the lease, the same for all these bridges.",
-    v.pipe(
-      text("a name that all bridges of the group give"),
-      v.maxLength(200, "is longer than 200 characters."),
-    ),
+    "The name of the lease. All bridges that compete for it use the same name.",
+    v.pipe(textOf("a name for the lease"), v.maxLength(200, "is longer than 200 characters.")),
   ),
   secret: about(
-    "Keeps references to processes of other clusters valid after a takeover: text of at least 16 characters or `{ file: PATH }`, the same for all bridges.",
+    "Keeps pids from other clusters valid after a takeover. Give all bridges the same string of at least 16 characters, or `{ file: PATH }`.",
     v.optional(secret),
   ),
   ttl_seconds: about(
-    "How long the lease of a bridge that does not answer stays valid; 1 to 600. Default: `10`.",
-    v.optional(whole("seconds", 1, 600)),
+    "How long the lease stays valid when its holder stops renewing it, from 1 to 600. Default: `10`.",
+    v.optional(seconds(1, 600)),
   ),
   url: about(
-    "`consul`: an agent or server, by default `http://127.0.0.1:8500`. `kubernetes`: the API, by default that of every pod; with `http://` (for `kubectl proxy`) no token is sent.",
-    v.optional(text("the address of the service, http://host:port or https://host:port")),
+    "For `consul`, an agent or server. The default is `http://127.0.0.1:8500`. For `kubernetes`, the API server. The default is the pod's own, and no token is sent to an `http://` URL such as that of `kubectl proxy`.",
+    v.optional(textOf("the service's URL, http://host:port or https://host:port")),
   ),
   token: about(
-    "A secret. `consul`: it may write the key `isthmus/lease/NAME`. `kubernetes`: a token that does not change; default: the service account's.",
+    "A string or `{ file: PATH }`. For `consul`, a token that may write the key `isthmus/lease/NAME`. For `kubernetes`, a fixed token to use instead of the service account's.",
     v.optional(secret),
   ),
   token_file: about(
-    "`kubernetes`: file with the token, read for every request. Default: the service account's.",
-    v.optional(text("the path of a file")),
+    "For `kubernetes`, a token file that is read again for every request. Default: the service account's.",
+    v.optional(filePath),
   ),
   namespace: about(
-    "`kubernetes`: where the Lease is. Default: the pod's.",
-    v.optional(text("the name of a namespace")),
+    "For `kubernetes`, the namespace of the Lease. Default: the pod's.",
+    v.optional(textOf("the name of a namespace")),
   ),
   ca: about(
-    "The authority of the service's certificate. Default: the system's; `kubernetes`: the service account's.",
-    v.optional(text("the path of a file")),
+    "The certificate authority (CA) of the service's certificate. Default: the system's CAs, or for `kubernetes` the service account's.",
+    v.optional(filePath),
   ),
   database: about(
-    "`postgres`: the database. Default: the variables `PGHOST` and its like.",
+    "For `postgres`, how to reach the database. Default: `PGHOST` and the other `PG*` environment variables.",
     v.optional(database),
   ),
 });

@@ -1,6 +1,6 @@
-import { createHash } from "node:crypto";
-import { existsSync, statSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+// Loads isthmus.yaml: turns its sections into the bridge's options, and reports what the bridge finds wrong with them at the right line.
+import { dirname } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import {
   type BridgeLimits,
   type CheckedOptions,
@@ -11,45 +11,48 @@ import {
   type PairOptions,
   type PolicyMode,
   type PolicyRule,
+  type PoolOptions,
   type RouteOptions,
   type TracingOptions,
   type TrunkOptions,
 } from "@isthmus/bridge";
-import type { OptionPath } from "@isthmus/wire";
+import { snakeCase } from "@isthmus/strategies/internal";
+import { isIsthmusError, type OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
 import type { LogOptions } from "../log.ts";
 import { type AvailabilityConfig, readAvailability } from "./availability.ts";
+import type { OwnCertificate } from "./certificates.ts";
 import { type ReadCluster, readCluster } from "./cluster.ts";
-import { readConfigFile } from "./named-file.ts";
+import { type LoadedFile, type LoadOptions, loadFile, readConfig } from "./load.ts";
 import type { ConfigProblem } from "./problem.ts";
-import { type ConfigReader, type OwnCertificate, type ReadConfigOptions, readConfig } from "./reader.ts";
+import type { ConfigReader, ReadConfigOptions } from "./reader.ts";
 import { groupOptions, mirrorOptions, routeOptions, ruleOptions } from "./routing.ts";
 import { wholeSchema } from "./schema.ts";
 import { camelCased, isRecord, withoutUndefined } from "./schema-types.ts";
 import { readTracing } from "./tracing.ts";
 import { readTrunk } from "./trunk.ts";
 
-/** A checked configuration, ready to run. */
-export interface BridgeConfig {
-  /** Absolute path of the file. */
-  readonly file: string;
+/** A checked isthmus.yaml, ready to run. */
+export interface BridgeConfig extends LoadedFile {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
-  /** The names of the strategies of clusters, by cluster and topology. */
+  /** The name of each strategy, by cluster and topology. */
   readonly strategies: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly routes: readonly RouteOptions[];
   readonly mirrors: readonly MirrorOptions[];
   readonly groups: readonly GroupOptions[];
   readonly trunk: TrunkOptions | undefined;
-  /** Addresses of other sites, without secrets. */
+  /** The URLs of each other site, with credentials removed. */
   readonly addresses: ReadonlyMap<string, readonly string[]>;
   readonly availability: AvailabilityConfig | undefined;
-  /** Address of the admin server. */
+  readonly pool?: PoolOptions | undefined;
+  readonly silentAfterMs?: number | undefined;
+  /** Where the admin server listens. */
   readonly admin:
     | {
         readonly host: string;
         readonly port: number;
         readonly hosts: readonly string[];
-        /** The path of a Unix socket for the same, as an absolute path. */
+        /** The absolute path of its Unix socket. */
         readonly socket: string | undefined;
       }
     | undefined;
@@ -59,78 +62,52 @@ export interface BridgeConfig {
   readonly policyMode: PolicyMode;
   readonly limits: Partial<BridgeLimits>;
   readonly tracing?: TracingOptions | undefined;
-  /** Whether a change of the file reloads it. */
+  /** Whether a change to one of `files` triggers a reload. */
   readonly watch: boolean;
-  /** Absolute path of the state file. */
+  /** The absolute path of the state file. */
   readonly stateFile: string | undefined;
   readonly log: Pick<LogOptions, "level" | "format">;
-  /** Valid settings that allow more than they seem to, or are probably a mistake. */
-  readonly warnings: readonly ConfigProblem[];
-  /** The certificates that the bridge shows to nodes, sites and NATS. */
+  /** The certificates that the bridge presents to nodes, sites and NATS. */
   readonly certificates: readonly OwnCertificate[];
-  /** SHA-256 of the text of the file, as hex. */
-  readonly digest: string;
-  /** The file and those that it names: certificates, cookies and secrets. Absolute paths. */
-  readonly files: readonly string[];
   readonly shutdown: {
-    /** Time for running calls at shutdown. */
+    /** How long calls in flight may continue at shutdown. */
     readonly drainSeconds: number;
   };
 }
 
-/** Options of {@link parseConfig}. */
-export interface ParseConfigOptions extends ReadConfigOptions {
-  /** Whether every user of the machine can read the file. @default false */
-  readonly isPublic?: boolean;
-  /** Whether a folder exists on the machine where the bridge runs. @default yes */
-  readonly hasFolder?: (path: string) => boolean;
-}
+export type ParseConfigOptions = ReadConfigOptions;
 
 /**
- * Reads a configuration file.
+ * Loads an isthmus.yaml.
  * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` with every problem of the file
  */
-export async function loadConfig(
-  file: string,
-  options: Pick<ReadConfigOptions, "env" | "withoutSecrets"> = {},
-): Promise<BridgeConfig> {
-  const text = readConfigFile(file);
-  const isPublic = process.platform !== "win32" && (statSync(file).mode & 0o004) !== 0;
-  const hasFolder = options.withoutSecrets === true ? undefined : existsSync;
-  return parseConfig(text, { ...options, file, isPublic, ...withoutUndefined({ hasFolder }) });
+export function loadConfig(file: string, options: LoadOptions = {}): Promise<BridgeConfig> {
+  return loadFile(file, options, parseConfig);
 }
 
+const FOR_FORM = "This is a file for `isthmus form`";
+
 /**
- * Parses the text of a configuration file. It reads the files that the text names, and starts nothing.
+ * Parses the text of an isthmus.yaml. It reads the files that the text names, but starts nothing.
  * @throws IsthmusError `CONFIG_INVALID` with every problem of the file
  */
-export async function parseConfig(text: string, options: ParseConfigOptions): Promise<BridgeConfig> {
+export function parseConfig(text: string, options: ParseConfigOptions): Promise<BridgeConfig> {
   return readConfig(text, options, {
     schema: wholeSchema,
     misplaced: (raw) =>
-      "topologies" in raw && !("clusters" in raw)
-        ? `This is a file for \`isthmus form\`. To check it, run: isthmus form --dry-run ${options.file}`
+      ("topologies" in raw || "node" in raw) && !("clusters" in raw)
+        ? `${FOR_FORM}. To check it, run: isthmus check ${options.file}`
         : undefined,
-    read: async (reader, given) => {
-      const config = await readBridge(reader, given, options);
-      const { yaml } = reader;
-      const secret = options.isPublic === true ? yaml.writtenSecret() : undefined;
-      if (secret !== undefined)
-        reader.warn(
-          secret,
-          `is written out in a file that every user can read. Run: chmod 600 ${options.file}`,
-        );
-      const folder = config.stateFile && dirname(config.stateFile);
-      if (folder && options.hasFolder?.(folder) === false)
-        reader.warn(
-          ["state_file"],
-          `is in a folder that does not exist, so nothing would be saved. Run: mkdir -p ${folder}`,
-        );
-      const warnings = yaml.warnings.sort((a, b) => a.line - b.line || a.column - b.column);
-      const digest = createHash("sha256").update(text).digest("hex");
-      return { ...config, warnings, digest };
-    },
+    read: (reader, given) => readBridge(reader, given, options),
   });
+}
+
+/** Whether {@link parseConfig} failed because it was given a form.yaml. */
+export function isFormFile(error: unknown): boolean {
+  const problems = isIsthmusError(error)
+    ? (error.context["problems"] as ConfigProblem[] | undefined)
+    : undefined;
+  return problems?.some(({ message }) => message.startsWith(FOR_FORM)) ?? false;
 }
 
 type File = v.InferOutput<typeof wholeSchema>;
@@ -138,8 +115,8 @@ type File = v.InferOutput<typeof wholeSchema>;
 async function readBridge(
   reader: ConfigReader,
   file: File,
-  { file: path, env = process.env }: ReadConfigOptions,
-): Promise<Omit<BridgeConfig, "warnings" | "digest">> {
+  { env = process.env, hasFolder }: ReadConfigOptions,
+): Promise<Omit<BridgeConfig, keyof LoadedFile>> {
   const clusters = await readClusters(reader, file.clusters);
   const trunk = file.trunk && readTrunk(reader, file.trunk);
   const options = {
@@ -150,12 +127,28 @@ async function readBridge(
     pairs: file.pairs,
     policy: file.policy.map(ruleOptions),
     policyMode: file.policy_mode,
+    ...withoutUndefined({
+      pool: file.pool && withoutUndefined(file.pool),
+      silentAfterMs: file.silent_after_ms,
+    }),
   };
+  await setImmediate();
   check(reader, { ...options, ...withoutUndefined({ trunk: trunk?.options, admin: file.admin }) });
   const { admin, log, shutdown, high_availability } = file;
+  const stateFile = file.state_file === undefined ? undefined : reader.path(file.state_file);
+  if (stateFile !== undefined && hasFolder?.(dirname(stateFile)) === false)
+    reader.warn(
+      ["state_file"],
+      `is in a folder that does not exist, so nothing would be saved. Run: mkdir -p ${dirname(stateFile)}`,
+    );
+  if (file.pool !== undefined && high_availability !== undefined)
+    reader.add(
+      ["pool"],
+      "cannot be combined with high_availability. All bridges of a pool are active, so a pool needs no lease. Remove high_availability, or remove pool if you need presence, full trust or mirrors under their own names.",
+      "key",
+    );
   return {
     ...options,
-    file: resolve(path),
     strategies: new Map(Array.from(clusters, ([id, { strategies }]) => [id, strategies])),
     limits: camelCased(file.limits ?? {}),
     tracing: file.tracing && readTracing(reader, file.tracing, env),
@@ -168,9 +161,8 @@ async function readBridge(
       socket: admin.socket === undefined ? undefined : reader.path(admin.socket),
     },
     watch: file.watch_config,
-    stateFile: file.state_file === undefined ? undefined : reader.path(file.state_file),
+    stateFile,
     certificates: reader.certificates,
-    files: [resolve(path), ...reader.files],
     log,
     shutdown: { drainSeconds: shutdown.drain_seconds },
   };
@@ -187,14 +179,13 @@ async function readClusters(
   return clusters;
 }
 
-/** Short forms of keys, with the long ones. */
+/** Keys that are shorthand for another key, so an entry cannot have both. */
 const SHORT = [
   ["node", "nodes"],
   ["phoenix_pubsub", "groups"],
   ["phoenix_pubsub", "scope"],
 ] as const;
 
-/** Makes the options of each item. */
 function readList<Item extends object, Options>(
   reader: ConfigReader,
   key: string,
@@ -209,9 +200,8 @@ function readList<Item extends object, Options>(
   });
 }
 
-/** Reports what the bridge finds in its options, at their places in the file. */
 function check(reader: ConfigReader, options: CheckedOptions): void {
-  const given = reader.raw();
+  const given = reader.yaml.value;
   for (const { path, message, severity } of checkOptions(options)) {
     const { place, value } = placeOf(path, given);
     const isNested = typeof value === "object" && typeof place.at(-1) === "string";
@@ -220,14 +210,14 @@ function check(reader: ConfigReader, options: CheckedOptions): void {
   }
 }
 
-/** Options of the bridge that have other keys in the file. */
+/** The bridge's options whose key in the file is not just their snake_case form. */
 const PLACES: Readonly<Record<string, OptionPath>> = {
   hosts: ["discovery", "hosts"],
   embeddedEpmd: ["epmd", "embedded"],
   open: ["connect"],
 };
 
-/** The path and value in the file for a `path` in the options of the bridge. */
+/** Translates a path in the bridge's options to the path and value in the file. */
 function placeOf(path: OptionPath, given: unknown): { place: OptionPath; value: unknown } {
   const place: (string | number)[] = [];
   let value = given;
@@ -238,13 +228,11 @@ function placeOf(path: OptionPath, given: unknown): { place: OptionPath; value: 
   };
   for (const key of path) {
     if (typeof key === "number") {
-      // a list of one may be written as text
+      // a list with one entry may be written without brackets
       if (Array.isArray(value)) enter(key);
     } else if (isRecord(value) && Object.hasOwn(value, key)) enter(key);
     else if (key === "nodes" && isRecord(value) && "node" in value) enter("node");
-    else
-      for (const one of PLACES[key] ?? [key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)])
-        enter(one);
+    else for (const one of PLACES[key] ?? [snakeCase(key)]) enter(one);
   }
   return { place, value };
 }

@@ -1,8 +1,16 @@
-import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
+// Reads configuration files, and the certificates and secrets that they name, within size limits.
+import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { decodeText, limitAdvice } from "@isthmus/wire/internal";
 import { isthmusError } from "../errors.ts";
 import { configInvalid } from "./problem.ts";
+
+const MIB = 1024 * 1024;
+/** Enough for tens of thousands of routes and rules. */
+const MAX_CONFIG_MIB = 8;
+/** Enough for any certificate bundle or key. */
+const MAX_NAMED_MIB = 1;
+const BYTE_ORDER_MARK = Buffer.from("\ufeff");
 
 /**
  * Reads a file that a configuration names, such as a certificate.
@@ -10,55 +18,65 @@ import { configInvalid } from "./problem.ts";
  */
 export type ReadNamedFile = (path: string, options: { readonly checkPermissions: boolean }) => Buffer;
 
-/** No certificate or key is longer. */
-const MAX_BYTES = 1024 * 1024;
-
-/** {@link ReadNamedFile} from the file system; with `checkPermissions` only its owner may access it. */
+/** Reads from the file system. With `checkPermissions`, only the file's owner may have access to it. */
 export const readNamedFile: ReadNamedFile = (path, { checkPermissions }) => {
-  let file: number | undefined;
-  try {
-    file = openSync(path, "r");
-    const found = fstatSync(file);
-    const { mode, size } = found;
-    if (!found.isFile()) throw unreadable(path, `The file ${path} is not a regular file.`);
-    if (checkPermissions && process.platform !== "win32" && (mode & 0o077) !== 0)
+  // without O_NONBLOCK, opening a named pipe would wait for a writer
+  const { bytes } = read(path, `The file ${path}`, MAX_NAMED_MIB, constants.O_NONBLOCK, (stats) => {
+    if (!stats.isFile()) throw unreadable(path, `The file ${path} is not a regular file.`);
+    if (checkPermissions && process.platform !== "win32" && (stats.mode & 0o077) !== 0)
       throw unreadable(path, `The file ${path} must be accessible by its owner only. Run: chmod 400 ${path}`);
-    if (size > MAX_BYTES) throw unreadable(path, `The file ${path} is larger than ${MAX_BYTES} bytes.`);
-    return withoutMark(readFileSync(file));
-  } catch (cause) {
-    if (isIsthmusError(cause)) throw cause;
-    throw unreadable(path, `The file ${path} cannot be read: ${reasonOf(cause)}.`, cause);
-  } finally {
-    if (file !== undefined) closeSync(file);
-  }
+  });
+  // OpenSSL finds nothing in a file that starts with a byte order mark
+  return bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? bytes.subarray(3) : bytes;
 };
 
-/** Without the byte order mark of Windows, with which OpenSSL finds nothing. */
-function withoutMark(bytes: Buffer): Buffer {
-  return bytes.subarray(0, 3).equals(MARK) ? bytes.subarray(3) : bytes;
-}
-
-const MARK = Buffer.from("\ufeff");
-
 /**
- * Reads the configuration file that a command was given.
- * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` when it is not UTF-8
+ * Reads the configuration file that a command was given. It may be a pipe.
+ * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` if it is not UTF-8
  */
-export function readConfigFile(file: string): string {
-  let bytes: Buffer;
-  try {
-    bytes = readFileSync(file);
-  } catch (cause) {
-    throw unreadable(file, `The configuration ${file} cannot be read: ${reasonOf(cause)}.`, cause);
-  }
+export function openConfigFile(file: string): { readonly text: string; readonly isPublic: boolean } {
+  const { bytes, stats } = read(file, `The configuration ${file}`, MAX_CONFIG_MIB, 0);
   const text = decodeText(bytes);
-  if (typeof text === "string") return text;
-  const { problem, line } = text;
-  const found = { line, column: 1, key: "", message: `The file ${problem}.` };
+  if (typeof text === "string")
+    return { text, isPublic: process.platform !== "win32" && (stats.mode & 0o004) !== 0 };
+  const found = { line: text.line, column: 1, key: "", message: `The file ${text.problem}.` };
   throw configInvalid(file, [found], () => undefined);
 }
 
-/** Why a file could not be read. */
+/** The text of {@link openConfigFile}. */
+export function readConfigFile(file: string): string {
+  return openConfigFile(file).text;
+}
+
+/** Reads at most `maxMib`. A pipe or a device has no size, so the limit is checked while reading. */
+function read(
+  path: string,
+  subject: string,
+  maxMib: number,
+  flags: number,
+  check?: (stats: Stats) => void,
+): { bytes: Buffer; stats: Stats } {
+  let file: number | undefined;
+  try {
+    file = openSync(path, constants.O_RDONLY | flags);
+    const stats = fstatSync(file);
+    check?.(stats);
+    const chunks: Buffer[] = [];
+    const buffer = Buffer.allocUnsafe(64 * 1024);
+    for (let total = 0, length = 0; total <= maxMib * MIB; total += length) {
+      length = readSync(file, buffer);
+      if (length === 0) return { bytes: Buffer.concat(chunks), stats };
+      chunks.push(Buffer.from(buffer.subarray(0, length)));
+    }
+    throw unreadable(path, `${subject} is larger than the limit of ${maxMib} MiB. Is it the right file?`);
+  } catch (cause) {
+    if (isIsthmusError(cause)) throw cause;
+    throw unreadable(path, `${subject} cannot be read: ${reasonOf(cause)}.`, cause);
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
 function reasonOf(cause: unknown): string {
   const { code } = cause as NodeJS.ErrnoException;
   const advice = limitAdvice(cause);

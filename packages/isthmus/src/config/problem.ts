@@ -1,45 +1,74 @@
-import type { IsthmusError } from "@isthmus/wire";
+import { relative } from "node:path";
+import type { IsthmusError, Logger } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 
-/** A problem in a configuration file. */
+/** An error or a warning about one place in a configuration file. */
 export interface ConfigProblem {
-  /** From 1. */
+  /** The first line is 1. */
   readonly line: number;
-  /** From 1. */
+  /** The first column is 1. */
   readonly column: number;
-  /** Its place, such as `clusters.shop.cookie` or `routes[0].to`; empty for the whole file. */
+  /** The value's path, such as `clusters.shop.cookie` or `routes[0].to`. It is empty for the file as a whole. */
   readonly key: string;
-  /** The problem and its solution: the rest of a sentence that starts with the key. */
+  /** What is wrong and how to fix it. It continues a sentence that starts with the key. */
   readonly message: string;
 }
 
-/** A line of the file without secrets, and the column of the problem in it. */
+/** A line of the file with its secrets masked, and the problem's column in that text. */
 export interface ShownLine {
   readonly text: string;
   readonly column: number;
 }
 
-/**
- * Creates one error for all problems of a file, in the order of the file. The message shows each with its line.
- */
+/** An error message lists this many problems. Its context has all of them. */
+const MAX_LISTED = 100;
+
+export function inFileOrder(problems: readonly ConfigProblem[]): ConfigProblem[] {
+  return problems.toSorted((a, b) => a.line - b.line || a.column - b.column);
+}
+
+/** `isthmus.yaml:3:5: routes[0].to names no cluster.`, a form that editors can jump to. */
+function problemText(file: string, { line, column, key, message }: ConfigProblem): string {
+  return `${file}:${line}:${column}: ${key === "" ? message : `${key} ${message}`}`;
+}
+
+/** Creates one error for all problems of a file. Its message shows each problem with its line. */
 export function configInvalid(
   file: string,
   problems: readonly ConfigProblem[],
   show: (problem: ConfigProblem) => ShownLine | undefined,
 ): IsthmusError {
-  const sorted = [...problems].sort((a, b) => a.line - b.line || a.column - b.column);
+  const sorted = inFileOrder(problems);
   const count = sorted.length === 1 ? "one problem" : `${sorted.length} problems`;
-  const texts = sorted.map((problem) => {
-    const { line, column, key, message } = problem;
-    const head = `${file}:${line}:${column}: ${key === "" ? message : `${key} ${message}`}`;
+  const texts = sorted.slice(0, MAX_LISTED).map((problem) => {
+    const head = problemText(file, problem);
     const shown = show(problem);
     if (shown === undefined || shown.text.trim() === "") return head;
-    const margin = " ".repeat(String(line).length);
-    // tabs stay tabs, so that the caret is below the right column
+    const margin = " ".repeat(String(problem.line).length);
+    // tabs are kept, so that the caret lands in the right column
     const before = shown.text.slice(0, shown.column - 1).replace(/[^\t]/g, " ");
-    return `${head}\n  ${line} | ${shown.text}\n  ${margin} | ${before}^`;
+    return `${head}\n  ${problem.line} | ${shown.text}\n  ${margin} | ${before}^`;
   });
+  if (sorted.length > MAX_LISTED) texts.push(`Only the first ${MAX_LISTED} problems are shown.`);
   return isthmusError("CONFIG_INVALID", `${file} has ${count}:\n\n${texts.join("\n\n")}`, {
     context: { file, problems: sorted },
   });
+}
+
+interface WithWarnings {
+  readonly file: string;
+  readonly warnings: readonly ConfigProblem[];
+}
+
+/** The paragraph of warnings that `isthmus check` prints, if there are any. */
+export function describeWarnings({ file, warnings }: WithWarnings): string[] {
+  const name = relative("", file);
+  const lines = warnings.map((warning) => `  ${problemText(name, warning)}`);
+  return lines.length === 0 ? [] : [["warnings", ...lines].join("\n")];
+}
+
+/** Logs the warnings of a configuration that has just become active, at the start or after a reload. */
+export function logWarnings(logger: Logger, { file, warnings }: WithWarnings): void {
+  for (const { line, key, message } of warnings)
+    logger.warn({ file, line, key, reason: `${key} ${message}` }, "configuration warning");
 }

@@ -1,3 +1,5 @@
+// The sections that say what may cross the bridge: routes, mirrors, groups, pairs and policy. The schemas check each value by itself.
+// How the values fit together is checked by the bridge, in `checkOptions`.
 import {
   type GroupOptions,
   type MirrorOptions,
@@ -6,55 +8,67 @@ import {
   type RouteOptions,
 } from "@isthmus/bridge";
 import { OPERATIONS } from "@isthmus/bridge/policy";
+import { about, flag, oneOf, port, textOf, whole } from "@isthmus/strategies/internal";
 import { plainNodeName } from "@isthmus/wire/internal";
 import * as v from "valibot";
-import {
-  about,
-  either,
-  flag,
-  isRecord,
-  map,
-  name,
-  oneOf,
-  oneOrMany,
-  text,
-  whole,
-  withoutUndefined,
-} from "./schema-types.ts";
+import { either, isRecord, map, name, oneOrMany, pattern, withoutUndefined } from "./schema-types.ts";
 
-// Each message is the rest of a sentence that starts with the key. valibot's own messages are for programmers.
-
+export const clusterName = textOf("the name of a cluster");
 const nodePattern = v.pipe(name("a node name, or a pattern of node names"), v.transform(plainNodeName));
+const groupPatterns = oneOrMany(pattern("a pattern of group names"));
+const balance = v.optional(oneOf(["first_up", "round_robin", "least_busy"]));
 const between = {
-  from: about("The cluster that uses what the entry exports.", text("the name of a cluster")),
-  to: about("The cluster that has it.", text("the name of a cluster")),
+  from: about("The cluster that gets access.", clusterName),
+  to: about("The cluster that gives access.", clusterName),
 };
 
-/** One route. */
+const NAME = "the registered name of a process";
+
 export const routeSchema = map({
   ...between,
   name: about(
-    "The registered name of the process in `to`; a `*` stands for any characters, and exports all names that match.",
-    name("the registered name of a process"),
+    'The registered name of the process in `to`. A `*` matches any characters and exports every matching name. A `"{:global, name}"` or `"{:via, module, name}"` tuple is written in quotes and needs `as`. A route has either `name` or `function`.',
+    v.optional(
+      either(
+        (input) => typeof input === "string" && input.startsWith("{"),
+        pattern(NAME),
+        name(`${NAME}. Put a {:global, name} or {:via, module, name} tuple in quotes`),
+      ),
+    ),
+  ),
+  function: about(
+    "The functions that `from` may call with `:erpc` or `:rpc`: `Billing.Invoices.create/2`, `invoices:create/2`, or `Billing.Api.*` for all functions of that module.",
+    v.optional(pattern("a function, such as Billing.Invoices.create/2")),
   ),
   as: about(
-    "The name under which `from` uses it: `{as, 'bridge@10.0.0.5'}`; with as many `*` as `name`. Default: the same as `name`.",
-    v.optional(name("the name to export it under")),
+    "The name that callers in `from` use, as in `{as, bridge_node}`. It needs as many `*` as `name` has. Default: the same as `name`.",
+    v.optional(name("the name that callers use")),
   ),
   node: about(
-    "The node that has the process; with `*`, all connected nodes that match.",
+    "The node that runs the process or function. With a `*`, every connected node that matches.",
     v.optional(nodePattern),
   ),
-  nodes: about("Instead of `node`: several nodes that have the process.", v.optional(oneOrMany(nodePattern))),
+  nodes: about("Several nodes or patterns, instead of `node`.", v.optional(oneOrMany(nodePattern))),
   balance: about(
-    "With `nodes`: `first_up`: the first where the name is registered; `round_robin`: each in turn. Default: `first_up`.",
-    v.optional(oneOf("first_up", "round_robin")),
+    "How a node is chosen: `first_up` takes the first that can answer, `round_robin` takes turns, and `least_busy` takes the one with the fewest calls in flight. Default: `first_up`.",
+    balance,
+  ),
+  ready: about(
+    "A node gets calls only while this name is registered on it. Use the last child of your supervision tree. Default: for functions, nodes that have finished booting are preferred.",
+    v.optional(name(NAME)),
+  ),
+  priority: about(
+    "For several routes that export the same name or function. The lowest priority that can answer gets the calls. Default: `0`.",
+    v.optional(whole(0, 1_000_000)),
+  ),
+  weight: about(
+    "This route's share of the calls among routes with the same name or function and the same priority. Default: `1`.",
+    v.optional(whole(0, 1_000_000)),
   ),
 });
 
-const PORTS = "must be a range of ports, such as 9200-9299, or { from: 9200, to: 9299 }.";
-const portOfRange = whole("a port", 1, 65_535);
-const range = map({ from: about("First port.", portOfRange), to: about("Last port.", portOfRange) });
+const PORTS = "must be a range of ports, such as 9200-9299 or { from: 9200, to: 9299 }.";
+const range = map({ from: about("The first port.", port), to: about("The last port.", port) });
 const rangeText = v.pipe(
   v.string(PORTS),
   v.regex(/^\d{1,5}-\d{1,5}$/, PORTS),
@@ -64,39 +78,37 @@ const rangeText = v.pipe(
   }),
 );
 
-/** Nodes that are mirrored in another cluster. */
 export const mirrorSchema = map({
   ...between,
   nodes: about(
-    "Patterns of the names of the nodes. Default: all that are not hidden.",
+    "Patterns of the node names to mirror. Default: all nodes that are not hidden.",
     v.optional(oneOrMany(nodePattern)),
   ),
   as: about(
-    "Name of a mirror; `{name}` and `{host}` stand for the parts of the node's name. Default: `{name}@` and the bridge's host.",
-    v.optional(name("a node name, in which {name} and {host} stand for the two parts of the node's")),
+    "The name of each mirror, in which `{name}` and `{host}` stand for the two parts of the real node's name. Default: `{name}@` followed by the bridge's host.",
+    v.optional(name('a node name in quotes, such as "{name}@{host}"')),
   ),
   ports: about(
-    "The ports that the mirrors listen on: `9200-9299`, or `{ from: 9200, to: 9299 }`. Default: any free ones.",
+    "The ports that the mirrors listen on: `9200-9299` or `{ from: 9200, to: 9299 }`. Default: any free ports.",
     v.optional(either(isRecord, range, rangeText)),
   ),
-  max: about("Limit of mirrors. Default: `64`.", v.optional(whole("a number of mirrors", 1, 10_000))),
+  max: about("The maximum number of mirrors. Default: `64`.", v.optional(whole(1, 10_000))),
 });
 
 const MODULE = "must be the name of the PubSub server, such as Shop.PubSub.";
 
-/** Process groups that are exported to another cluster. */
 export const groupSchema = map({
   ...between,
   scope: about(
-    "Name of the scope of `pg`, in both clusters. Default: `pg`.",
-    v.optional(name("the name of a scope of pg")),
+    "The `pg` scope, which has the same name in both clusters. Default: `pg`.",
+    v.optional(name("the name of a pg scope")),
   ),
   groups: about(
-    'Patterns of the names of groups: `orders`, `Shop.Events`, `{room,*}`, `<<"users">>`.',
-    v.optional(oneOrMany(text("a pattern of names of groups"))),
+    'Patterns of group names, such as `orders`, `Shop.Events`, `"{room,*}"` or `<<"users">>`.',
+    v.optional(groupPatterns),
   ),
   phoenix_pubsub: about(
-    "Instead of `groups` and `scope`: the name of a Phoenix.PubSub. `mode` is `fan_out` then, and `named` is `true`.",
+    "The name of a Phoenix.PubSub, instead of `groups` and `scope`. It implies `mode: fan_out` and `named: true`.",
     v.optional(
       v.pipe(
         v.string(MODULE),
@@ -106,135 +118,136 @@ export const groupSchema = map({
     ),
   ),
   presence: about(
-    "`true`: for Phoenix.Presence, in both directions: also mirrors the nodes under their own names, and allows messages to the processes with the names of the groups. Default: `false`.",
+    "Set it to `true` for Phoenix.Presence. In both directions, the bridge then also mirrors the nodes under their own names and allows messages to processes that are named after the groups. Default: `false`.",
     v.optional(flag),
   ),
   mode: about(
-    "`members`: one pid for each member. `fan_out`: one pid for the whole group. The bridge forwards a message to it to all members, so that it is sent between the clusters once. Default: `members`.",
-    v.optional(oneOf("members", "fan_out")),
+    "With `members`, the other cluster sees one pid for each member. With `fan_out`, it sees one pid for the whole group, so a broadcast crosses once and the bridge delivers it to every member. Default: `members`.",
+    v.optional(oneOf(["members", "fan_out"])),
   ),
   named: about(
-    "`true`: messages to the bridge's node in `from` that are addressed to the name of a group go to all its members, as `Phoenix.PubSub.direct_broadcast` sends them. Default: `false`.",
+    "If `true`, a message sent to `{group, bridge_node}` goes to all members of that group. `Phoenix.PubSub.direct_broadcast` sends such messages. Default: `false`.",
     v.optional(flag),
   ),
   max_members: about(
-    "Limit of members in all groups of the entry; further ones are left out, and logged. Default: `100000`.",
-    v.optional(whole("a number of members", 1, 10_000_000)),
+    "The maximum number of members in all groups of this entry. Further members are left out and logged. Default: `100000`.",
+    v.optional(whole(1, 10_000_000)),
   ),
   max_members_per_group: about(
-    "Limit of members in one group. Default: `10000`.",
-    v.optional(whole("a number of members", 1, 10_000_000)),
+    "The maximum number of members in one group. Default: `10000`.",
+    v.optional(whole(1, 10_000_000)),
   ),
 });
 
-const clusterNames = oneOrMany(text("the name of a cluster"));
+const clusterNames = oneOrMany(clusterName);
 const rate = map({
-  per_second: about("Signals a second.", whole("messages a second", 1, 1_000_000)),
-  burst: about("Signals at once. Default: `per_second`.", v.optional(whole("messages", 1, 1_000_000))),
+  per_second: about("The sustained number of signals per second.", whole(1, 1_000_000)),
+  burst: about(
+    "How many signals may arrive at once. Default: the value of `per_second`.",
+    v.optional(whole(1, 1_000_000)),
+  ),
 });
 
-/** One rule of the policy. */
 export const ruleSchema = map({
   id: about(
-    "What the log calls the rule. Default: its place, such as `policy[0]`.",
-    v.optional(v.pipe(text("a name for the log"), v.maxLength(100, "is longer than 100 characters."))),
+    "The rule's name in logs. Default: its position, such as `policy[0]`.",
+    v.optional(v.pipe(textOf("a name for the rule"), v.maxLength(100, "is longer than 100 characters."))),
   ),
-  action: about("Whether the rule allows or denies: `allow` or `deny`.", oneOf("allow", "deny")),
+  action: about("What happens to a signal that matches: `allow` or `deny`.", oneOf(["allow", "deny"])),
   mode: about(
-    "`log` tries the rule: the rules after it decide, and what it would have done is counted and logged. Default: `enforce`.",
-    v.optional(oneOf("enforce", "log")),
+    "Use `log` to try a rule out. What it would have done is counted and logged, but the later rules decide. Default: `enforce`.",
+    v.optional(oneOf(["enforce", "log"])),
   ),
-  from: about("The cluster, or clusters, that signals come from. Default: any.", v.optional(clusterNames)),
-  to: about("The cluster, or clusters, that signals are sent to. Default: any.", v.optional(clusterNames)),
+  from: about("The sending cluster, or a list of clusters. Default: any.", v.optional(clusterNames)),
+  to: about("The receiving cluster, or a list of clusters. Default: any.", v.optional(clusterNames)),
   from_nodes: about(
-    "Patterns of the names of the sending nodes: `shop1@*`. A `*` stands for any characters. Default: any.",
+    "Patterns of the sending nodes' names, such as `shop1@*`. A `*` matches any characters. Default: any.",
     v.optional(oneOrMany(nodePattern)),
   ),
   to_nodes: about(
-    "Patterns of the names of the receiving nodes. Default: any.",
+    "Patterns of the receiving nodes' names. Default: any.",
     v.optional(oneOrMany(nodePattern)),
   ),
   names: about(
-    "The rule is about registered names: patterns, as the cluster that has the process knows it. No pattern allows OTP's own names (`rex`, `init`): write them out.",
-    v.optional(oneOrMany(name("a pattern of registered names"))),
+    "Applies the rule to registered names that match these patterns. Use the name that the process has in its own cluster. A pattern never allows OTP's own names, such as `rex` and `init`. Those must be listed in full.",
+    v.optional(oneOrMany(name("a registered name, or a pattern of names"))),
   ),
   groups: about(
-    "The rule is about members of process groups: patterns of the groups' names, `{room,*}`. `to_nodes` are the nodes of the members.",
-    v.optional(oneOrMany(text("a pattern of names of groups"))),
+    'Applies the rule to members of the process groups that match these patterns, such as `"{room,*}"`. `to_nodes` then means the members\' nodes.',
+    v.optional(groupPatterns),
   ),
   pid: about(
-    "`true`: the rule is about signals to a pid or an alias.",
-    v.optional(v.pipe(flag, v.literal(true, "must be true. Remove it otherwise."))),
+    "Set it to `true` to apply the rule to signals that are addressed to a pid or an alias.",
+    v.optional(v.pipe(flag, v.literal(true, "must be true. Otherwise, remove the key."))),
   ),
   rpc: about(
-    "The rule is about functions: `module:function/arity`. The function may have `*`, the arity may be `*` or left out.",
-    v.optional(oneOrMany(text("a function: module:function/arity"))),
+    "Applies the rule to function calls, written as `module:function/arity` or `Module.function/arity`. The function name may contain `*`. The arity may be `*` or left out.",
+    v.optional(oneOrMany(pattern("a function, written as module:function/arity"))),
   ),
   operations: about(
-    "What the rule is about: `send` (that is `call`, `cast`, `info`, `reply`), `call`, `cast`, `info`, `reply`, `io`, `system`, `spawn`, `monitor`, `link`, `exit`, `group_leader`, `group` (that is what rules with `groups` are about). Default: all for `deny`; `send` and `monitor` for `allow`, with `pid` also `link`, with `rpc` only `call` and `cast`.",
-    v.optional(oneOrMany(oneOf("send", ...OPERATIONS))),
+    "The operations that the rule covers: `call`, `cast`, `info`, `reply` (or `send` for these four), `io`, `system`, `spawn`, `monitor`, `link`, `exit`, `group_leader`, and `group` for rules with `groups`. Default: a `deny` rule covers all of them. An `allow` rule covers `send` and `monitor`, with `pid` also `link`, and with `rpc` only `call` and `cast`.",
+    v.optional(oneOrMany(oneOf(["send", ...OPERATIONS]))),
   ),
   nodes: about(
-    "With `rpc`: the node, or nodes, of `to` that run the functions.",
+    "For `rpc` rules: the nodes of `to` that run the functions.",
     v.optional(oneOrMany(nodePattern)),
   ),
   balance: about(
-    "With `rpc`: `first_up` or `round_robin`. Default: `first_up`.",
-    v.optional(oneOf("first_up", "round_robin")),
+    "For `rpc` rules: how a node is chosen. `first_up`, `round_robin` and `least_busy` work as for routes. Default: `first_up`.",
+    balance,
   ),
   funs: about(
-    "`true`: messages can contain funs of `erl_eval`, which carry code; arguments of functions can contain any funs. Default: `false`.",
+    "If `true`, messages may contain `erl_eval` funs, which carry their code with them, and function arguments may contain any fun. Default: `false`.",
     v.optional(flag),
   ),
   records: about(
-    "`true`: native records of OTP 29 reach older releases as tuples, `{Name, Value, ...}`; otherwise such messages are denied. Default: `false`.",
+    "If `true`, OTP 29's native records are delivered to older releases as tuples, `{Name, Value, ...}`. Otherwise such messages are denied. Default: `false`.",
     v.optional(flag),
   ),
   max_bytes: about(
-    "Longer messages are denied. Default: no limit.",
-    v.optional(whole("bytes", 1, 999_999_999)),
+    "Messages larger than this are denied. Default: no limit.",
+    v.optional(whole(1, 999_999_999, "a number of bytes")),
   ),
   rate: about(
-    "Signals above this rate are denied. Each rule counts each sending cluster. Default: no limit.",
+    "Signals above this rate are denied. The rate is counted separately for each rule and sending cluster. Default: no limit.",
     v.optional(rate),
   ),
-  audit: about("`true`: log what the rule allows, too. Default: `false`.", v.optional(flag)),
+  audit: about(
+    "If `true`, the signals that the rule allows are logged too. Default: `false`.",
+    v.optional(flag),
+  ),
   trace: about(
-    "`true`: forward trace tokens of `seq_trace` with what the rule allows. With `tracing`, calls that a server makes then appear under the call that it answers. Default: `false`.",
+    "If `true`, `seq_trace` tokens are forwarded with the signals that the rule allows. With `tracing`, the calls that a server makes then appear under the call that it is handling. Default: `false`.",
     v.optional(flag),
   ),
 });
 
-const TWO = "must be a list of two clusters.";
-
-/** Two clusters that trust each other. */
 export const pairSchema = map({
   clusters: about(
     "The two clusters.",
-    v.strictTuple([text("the name of a cluster"), text("the name of a cluster")], TWO),
+    v.strictTuple([clusterName, clusterName], "must be a list of two clusters."),
   ),
   trust: about(
-    "`full`: all operations of the distribution protocol are allowed, both ways.",
+    "Must be `full`. Every operation of the distribution protocol is then allowed in both directions.",
     v.literal("full", "must be full."),
   ),
   visible: about(
-    "`true`: `nodes()`, `global` and `pg` see the nodes of the other cluster, as RabbitMQ and Mnesia need it. Default: `false`.",
+    "If `true`, `nodes()`, `global` and `pg` see the other cluster's nodes. RabbitMQ and Mnesia need this. Default: `false`.",
     v.optional(flag),
   ),
 });
 
-/** The options of a route. */
 export function routeOptions(route: v.InferOutput<typeof routeSchema>): RouteOptions {
   const { node, nodes = node === undefined ? undefined : [node], ...same } = route;
-  return withoutUndefined({ ...same, nodes });
+  // `checkOptions` refuses a route that has both `name` and `function`, or neither
+  return withoutUndefined({ ...same, nodes }) as object as RouteOptions;
 }
 
-/** The options of mirrored nodes. */
 export function mirrorOptions(mirror: v.InferOutput<typeof mirrorSchema>): MirrorOptions {
   return withoutUndefined(mirror);
 }
 
-/** The options of groups; `phoenix_pubsub` is short for the groups of Phoenix.PubSub's adapter for `pg`. */
+/** `phoenix_pubsub` is short for the scope and groups that Phoenix.PubSub's `pg` adapter uses. */
 export function groupOptions(group: v.InferOutput<typeof groupSchema>): GroupOptions {
   const { phoenix_pubsub, max_members, max_members_per_group, ...same } = group;
   const { from, to } = group;
@@ -247,7 +260,6 @@ export function groupOptions(group: v.InferOutput<typeof groupSchema>): GroupOpt
   return { groups: [], ...pubSub, ...given };
 }
 
-/** The options of a rule. */
 export function ruleOptions(rule: v.InferOutput<typeof ruleSchema>): PolicyRule {
   const { from_nodes, to_nodes, max_bytes, rate, ...same } = rule;
   return withoutUndefined({

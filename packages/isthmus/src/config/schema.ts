@@ -1,120 +1,122 @@
-import { DEFAULT_BRIDGE_LIMITS } from "@isthmus/bridge";
+import { DEFAULT_BRIDGE_LIMITS, DEFAULT_POOL_NAME, DEFAULT_SILENT_AFTER_MS } from "@isthmus/bridge";
+import { about, filePath, flag, listenPort, milliseconds, oneOf, textOf } from "@isthmus/strategies/internal";
 import * as v from "valibot";
 import { leaseSchema } from "./availability.ts";
 import { clusterSchema } from "./cluster.ts";
 import { groupSchema, mirrorSchema, pairSchema, routeSchema, ruleSchema } from "./routing.ts";
-import {
-  about,
-  flag,
-  limitsOf,
-  log,
-  map,
-  mapOf,
-  oneOf,
-  oneOrMany,
-  port,
-  shutdown,
-  text,
-} from "./schema-types.ts";
+import { limitsOf, log, map, mapOf, name, oneOrMany, pattern, shutdownEntries } from "./schema-types.ts";
 import { tracingSchema } from "./tracing.ts";
 import { trunkSchema } from "./trunk.ts";
 
-// Each message is the rest of a sentence that starts with the key. valibot's own messages are for programmers.
-
 const listOf = <T extends v.GenericSchema>(item: T, what: string) =>
-  v.optional(v.array(item, `must be a list of ${what}.`), []);
+  v.optional(v.array(item, `must be a list of ${what}. Start each entry with "- ".`), []);
 
 const CLUSTER = v.pipe(
   v.string(),
   v.regex(
     /^[A-Za-z][\w.-]*$/,
-    "is not a valid name of a cluster. Use a letter, then letters, digits, _, - and dots.",
+    "is not a valid cluster name. Start with a letter, and use only letters, digits, _, - and dots.",
   ),
 );
 
-/** The configuration of `isthmus run`, with all that can be said about each part by itself. */
+const admin = map({
+  listen: about(
+    "Where the server listens.",
+    v.optional(
+      map({
+        host: about("The address to listen on.", v.optional(textOf("an address"), "127.0.0.1")),
+        port: about(
+          "The port to listen on. With `0`, the server takes any free port and logs it.",
+          v.optional(listenPort, 4390),
+        ),
+      }),
+      {},
+    ),
+  ),
+  hosts: about(
+    "The host names that clients use for the server, such as `bridge.internal`. IP addresses and `localhost` always work. A request for any other name gets status 421, which stops web pages from reading the server through DNS rebinding.",
+    v.optional(oneOrMany(pattern("a host name"))),
+  ),
+  socket: about(
+    "The path of a Unix socket that serves the same pages to the bridge's own user only. `isthmus tap` needs it to show the content of messages.",
+    v.optional(filePath),
+  ),
+});
+
+const pool = map({
+  name: about(
+    `Bridges with the same name form one pool. Give each pool its own name if several pools serve one cluster. Default: \`${DEFAULT_POOL_NAME}\`.`,
+    v.optional(name("a name for the pool")),
+  ),
+});
+
+const limits = map(
+  limitsOf(DEFAULT_BRIDGE_LIMITS, 1, {
+    maxMessageBytes: "The largest message, in bytes. The sender of a larger one gets `system_limit`.",
+    maxIdentities: "How many incarnations of other clusters' nodes a cluster may know about.",
+    maxRelations:
+      "How many links, monitors and function calls in flight a cluster may have. Each needs 1 KB of memory.",
+    maxWaitingBytes: "How many bytes may be queued for nodes that the bridge is still connecting to.",
+  }),
+);
+
+/** The schema of isthmus.yaml. It checks each value by itself, not how the values fit together. */
 export const wholeSchema = map({
   clusters: about(
-    "The clusters, by names of your choice: at least two, one of them at this site.",
+    "The clusters to link, under names of your choice. There must be at least two, and at least one must be at this site.",
     mapOf(clusterSchema, "must be a map of names to clusters.", CLUSTER),
   ),
   routes: about(
-    "Processes of one cluster that another one can use by their registered names.",
+    "The processes and functions that one cluster may use in another.",
     listOf(routeSchema, "routes"),
   ),
-  mirrors: about("Nodes that stand for the nodes of another cluster.", listOf(mirrorSchema, "mirrors")),
+  mirrors: about(
+    "Nodes that the bridge runs in one cluster to stand in for the nodes of another.",
+    listOf(mirrorSchema, "mirrors"),
+  ),
   groups: about(
-    "Process groups (`pg`) of one cluster that another one can see.",
+    "The process groups (`pg`) that one cluster can see in another.",
     listOf(groupSchema, "groups"),
   ),
-  pairs: about("Clusters that trust each other fully.", listOf(pairSchema, "pairs of clusters")),
+  pairs: about("Pairs of clusters that trust each other fully.", listOf(pairSchema, "pairs of clusters")),
   policy: about(
-    "Rules: the first one that matches a signal decides. If none matches, the routes decide.",
+    "Rules that allow or deny signals. The first rule that matches decides. If none matches, the routes decide.",
     listOf(ruleSchema, "rules"),
   ),
   policy_mode: about(
-    "`enforce`, or `log`: forward also what the rules deny, and log it.",
-    v.optional(oneOf("enforce", "log"), "enforce"),
+    "`enforce` applies the rules. `log` forwards the signals that they deny, and logs them.",
+    v.optional(oneOf(["enforce", "log"]), "enforce"),
   ),
-  trunk: about("The connections with bridges of other sites.", v.optional(trunkSchema)),
+  silent_after_ms: about(
+    `A node that has not responded at all for this long gets no new calls while another node can take them. A slow call does not make a node silent. \`0\` turns the check off. Default: \`${DEFAULT_SILENT_AFTER_MS}\`.`,
+    v.optional(milliseconds(0)),
+  ),
+  trunk: about("The connections to the bridges of other sites.", v.optional(trunkSchema)),
+  pool: about(
+    "Makes this bridge one of several active bridges with the same routes. `pool: {}` is enough. It cannot be combined with `high_availability`. Default: no pool.",
+    v.optional(pool),
+  ),
   high_availability: about(
-    "Several bridges with the same configuration, of which the one that holds the lease is active.",
+    "Runs several bridges with the same configuration, of which only the one that holds a lease is active. Use it when you need something that a `pool` cannot do.",
     v.optional(leaseSchema),
   ),
   admin: about(
-    "An HTTP server with the console, health, metrics and status. Default: none.",
-    v.optional(
-      map({
-        listen: about(
-          "Where the server listens.",
-          v.optional(
-            map({
-              host: about("Address of the server.", v.optional(text("an address"), "127.0.0.1")),
-              port: about(
-                "Port of the server; `0` is any free port, which the log shows.",
-                v.optional(port(0), 4390),
-              ),
-            }),
-            {},
-          ),
-        ),
-        hosts: about(
-          "Host names that clients use for it, such as `bridge.internal`. Addresses and `localhost` need no entry. A request with another name gets the status 421, so that web pages cannot read it.",
-          v.optional(oneOrMany(text("the name of a host"))),
-        ),
-        socket: about(
-          "Path of a Unix socket with the same pages, which only the user of the bridge can open. There `isthmus tap` shows the content of messages.",
-          v.optional(text("the path of a Unix socket")),
-        ),
-      }),
-    ),
+    "An HTTP server for the console, health checks, metrics and status. `admin: {}` is enough. Default: no server.",
+    v.optional(admin),
   ),
   tracing: about(
-    "Makes spans of calls, for OpenTelemetry and the console. What is missing here is taken from the `OTEL_*` variables. Default: none.",
+    "Records calls as spans, for OpenTelemetry and the console. Settings that are missing here come from the `OTEL_*` environment variables. Default: no tracing.",
     v.optional(tracingSchema),
   ),
-  limits: about(
-    "Limits for each cluster.",
-    v.optional(
-      map(
-        limitsOf(DEFAULT_BRIDGE_LIMITS, 1, {
-          maxMessageBytes: "Longest message, in bytes. A longer one is answered with `system_limit`.",
-          maxIdentities: "Incarnations of other clusters' nodes that a cluster can know.",
-          maxRelations:
-            "Links, monitors and unanswered function calls of a cluster. Each needs 1 KB of memory.",
-          maxWaitingBytes: "Bytes that wait for nodes of a cluster which are being connected.",
-        }),
-      ),
-    ),
-  ),
+  limits: about("Limits that apply to each cluster separately.", v.optional(limits)),
   watch_config: about(
-    "`true`: reload this file when it changes, not only on SIGHUP.",
+    "If `true`, the bridge reloads when this file, or a certificate or secret that it names, changes. SIGHUP always reloads.",
     v.optional(flag, false),
   ),
   state_file: about(
-    "A file with which pids of other clusters stay valid when the bridge restarts. It contains a key, and only its owner can read it. Each bridge needs its own. A relative path starts from this file's folder. Default: none.",
-    v.optional(text("the path of a file")),
+    "A file that keeps pids from other clusters valid when the bridge restarts. It contains a secret key, so only its owner can read it. Every bridge needs its own file. Default: none.",
+    v.optional(filePath),
   ),
-  log: about("The log, on standard output.", v.optional(log, {})),
-  shutdown: about("What happens on SIGTERM and SIGINT.", v.optional(shutdown, {})),
+  log: about("The log, which is written to standard output.", v.optional(log, {})),
+  shutdown: about("What happens on SIGTERM and SIGINT.", v.optional(map(shutdownEntries), {})),
 });

@@ -1,34 +1,41 @@
 import { loadStrategy, type TopologySpecification } from "@isthmus/strategies";
-import { GUARD_OPTIONS, REMOVAL_OPTIONS, snakeCase } from "@isthmus/strategies/internal";
+import {
+  about,
+  anyMap,
+  GUARD_OPTIONS,
+  REMOVAL_OPTIONS,
+  snakeCase,
+  textOf,
+} from "@isthmus/strategies/internal";
 import { isIsthmusError, type OptionPath } from "@isthmus/wire";
 import * as v from "valibot";
 import type { ConfigReader } from "./reader.ts";
-import { about, anyMap, camelCased, map, text } from "./schema-types.ts";
+import { camelCased, map } from "./schema-types.ts";
+import { strategyOptions } from "./strategy-options.ts";
 
 const guard = Object.fromEntries(Object.entries(GUARD_OPTIONS).map(([key, one]) => [snakeCase(key), one]));
 
-/** The keys of every topology. */
+/** The keys that a topology has in both isthmus.yaml and form.yaml. */
 export const topologyEntries = {
   strategy: about(
-    "The strategy by its name (`dns-poll`), or by libcluster's (`Cluster.Strategy.DNSPoll`).",
-    text("the name of a strategy"),
+    "The strategy, by our name (`dns-poll`) or by libcluster's (`Cluster.Strategy.DNSPoll`).",
+    textOf("the name of a strategy"),
   ),
   config: about(
-    "Options of the strategy, which `isthmus explain strategy.dns-poll` lists. Names of libcluster work, too.",
+    "The strategy's options. `isthmus explain strategy.dns-poll` lists them, and libcluster's names work too.",
     v.optional(anyMap, {}),
   ),
   removal: REMOVAL_OPTIONS.removal,
   guard: about(
-    "Which answers need a confirmation before they close connections. Default: an empty one.",
+    "Which discovery results must be confirmed before nodes are disconnected. Default: only an empty result.",
     v.optional(map(guard)),
   ),
   compat: REMOVAL_OPTIONS.compat,
 };
 
-/** The output of {@link topologyEntries}. */
-export type TopologyEntries = v.InferOutput<ReturnType<typeof map<typeof topologyEntries>>>;
+type TopologyEntries = v.InferOutput<ReturnType<typeof map<typeof topologyEntries>>>;
 
-/** A topology with the name of its strategy, so that two of them can be compared. */
+/** A topology as plain data, so that a reload can tell whether it has changed. */
 export interface TopologyConfig extends Omit<TopologySpecification, "hooks"> {
   readonly strategy: string;
   readonly config: Readonly<Record<string, unknown>>;
@@ -40,33 +47,37 @@ export async function readTopology(
   { strategy, config, removal, guard, compat }: TopologyEntries,
   path: OptionPath,
 ): Promise<TopologyConfig> {
-  await checkStrategy(reader, strategy, config, path);
-  // files of earlier releases count on this
+  // in earlier releases, setting guard or compat made a topology disconnect removed nodes
   const closes = guard !== undefined || compat;
   return {
-    ...{ strategy, config, compat },
+    strategy,
+    config: await readOptions(reader, strategy, config, path),
+    compat,
     removal: removal ?? (closes ? "immediately" : "when_lost"),
     ...(guard && { guard: camelCased(guard) }),
   };
 }
 
-async function checkStrategy(
+async function readOptions(
   reader: ConfigReader,
   name: string,
   config: Readonly<Record<string, unknown>>,
   path: OptionPath,
-): Promise<void> {
+): Promise<TopologyConfig["config"]> {
   try {
     const factory = await loadStrategy(name);
-    factory.from(config);
+    const options = strategyOptions(reader, factory.options ?? {}, config, [...path, "config"]);
+    factory.from(options);
+    return options;
   } catch (error) {
     if (!isIsthmusError(error)) throw error;
     if (error.code === "STRATEGY_UNKNOWN") {
       reader.add([...path, "strategy"], `is unknown. ${error.message}`);
-      return;
+      return config;
     }
     const option = String(error.context["option"] ?? "");
     const place = option in config ? ["config", option] : Object.keys(config).length > 0 ? ["config"] : [];
     reader.add([...path, ...place], `is not valid. ${error.message}`, "key");
+    return config;
   }
 }

@@ -1,5 +1,7 @@
+// The `trunk` section: this site, and how it reaches the bridges of other sites.
 import { isIP } from "node:net";
 import type { SiteOptions, TrunkOptions } from "@isthmus/bridge";
+import { about, filePath, flag, listenPort, textOf, whole } from "@isthmus/strategies/internal";
 import {
   credentials,
   DEFAULT_TRUNK_LIMITS,
@@ -15,128 +17,113 @@ import { isLoopback, type OptionPath } from "@isthmus/wire";
 import * as v from "valibot";
 import type { ConfigReader } from "./reader.ts";
 import {
-  about,
   camelCased,
-  flag,
   limitsOf,
   map,
   mapOf,
   oneOrMany,
-  port,
   secret,
-  text,
-  whole,
+  textOrFalse,
   withoutUndefined,
 } from "./schema-types.ts";
 
-// Each message is the rest of a sentence that starts with the key. valibot's own messages are for programmers.
-
-const path = (what = "the path of a file") => v.optional(text(what));
+const certificate = about("A PEM file with our client certificate.", v.optional(filePath));
+const KEY = "A PEM file with the certificate's private key.";
+const passphrase = about("The key's passphrase: a string or `{ file: PATH }`.", v.optional(secret));
 
 const listenTls = map({
-  certificate: about(
-    "Certificate, and its chain; other sites then connect with `wss://`.",
-    text("the path of a file"),
+  certificate: about("A PEM file with our certificate and its chain.", filePath),
+  key: about(KEY, filePath),
+  passphrase,
+  ca: about(
+    "The certificate authority (CA) of the other sites. If it is set, every site must present a certificate.",
+    v.optional(filePath),
   ),
-  key: about("Its private key.", text("the path of a file")),
-  passphrase: about("Passphrase of the key: a secret.", v.optional(secret)),
-  ca: about("Certificate authority of the other sites; if given, each needs a certificate.", path()),
 });
 const listen = map({
-  host: about(
-    "Address on which other sites can connect, by WebSocket. Default: `0.0.0.0`.",
-    v.optional(text("an address")),
-  ),
-  port: about("Port on which other sites can connect.", port(0)),
+  host: about("The address to listen on. Default: `0.0.0.0`.", v.optional(textOf("an address"))),
+  port: about("The port to listen on.", listenPort),
   path: about(
-    "Path of the address. Default: `/trunk`.",
-    v.optional(v.pipe(text("a path"), v.startsWith("/", "must start with a slash."))),
+    "The path of the WebSocket URL. Default: `/trunk`.",
+    v.optional(v.pipe(textOf("a path"), v.startsWith("/", "must start with a slash."))),
   ),
   max_connections: about(
-    "Limit of connections that are not authenticated yet; one more closes the oldest. Default: `256`.",
-    v.optional(whole("a number of connections", 1, 100_000)),
+    "The maximum number of unauthenticated connections. One more closes the oldest. Default: `256`.",
+    v.optional(whole(1, 100_000)),
   ),
-  tls: about("Certificate for `wss://`.", v.optional(listenTls)),
+  tls: about("With a certificate, other sites connect with `wss://`.", v.optional(listenTls)),
 });
 const natsTls = map({
-  ca: about("The authority of the servers' certificates. Default: the system's.", path()),
-  certificate: about("Our certificate.", path()),
-  key: about("Its private key.", path()),
+  ca: about("The CA of the servers' certificates. Default: the system's CAs.", v.optional(filePath)),
+  certificate,
+  key: about(KEY, v.optional(filePath)),
   handshake_first: about(
-    "`true` for servers with `handshake_first`, which encrypt before they say anything. Default: `false`.",
+    "Set it to `true` if the servers have `handshake_first`, and so start TLS before they send anything. Default: `false`.",
     v.optional(flag),
   ),
 });
 const nats = map({
   servers: about(
-    "One address or several of one NATS system, `nats://host:4222`; `tls://` requires encryption, and `user:password@` or `token@` replace the keys below. Sites without `connect` can connect through it.",
-    oneOrMany(text("the address of a server, nats://host:port")),
+    "One or more servers of one NATS system, such as `nats://host:4222`. `tls://` requires encryption. `user:password@` or `token@` in the URL replaces the keys below. Sites without `connect` can connect through these servers.",
+    oneOrMany(textOf("a server URL, such as nats://host:4222")),
   ),
-  token: about("Token for NATS: a secret.", v.optional(secret)),
-  user: about("User for NATS.", v.optional(text("a text"))),
-  password: about("Password for NATS: a secret.", v.optional(secret)),
+  token: about("The NATS token: a string or `{ file: PATH }`.", v.optional(secret)),
+  user: about("The NATS user.", v.optional(textOf("a user name"))),
+  password: about("The NATS password: a string or `{ file: PATH }`.", v.optional(secret)),
   prefix: about(
-    "First words of all subjects. Default: `isthmus.trunk`.",
+    "The prefix of all subjects. Default: `isthmus.trunk`.",
     v.optional(
-      v.pipe(
-        text("the first words of the subjects"),
-        v.regex(/^[\w-]+(\.[\w-]+)*$/, "must be words with dots between them."),
-      ),
+      v.pipe(textOf("a subject prefix"), v.regex(/^[\w-]+(\.[\w-]+)*$/, "must be words separated by dots.")),
     ),
   ),
-  tls: about("Certificates for the connection with NATS.", v.optional(natsTls)),
+  tls: about("Certificates for the connection to NATS.", v.optional(natsTls)),
 });
 const siteTls = map({
-  ca: about("The authority of the site's certificate. Default: the system's.", path()),
-  certificate: about("Our certificate.", path()),
-  key: about("Its private key.", path()),
-  passphrase: about("Passphrase of the key: a secret.", v.optional(secret)),
+  ca: about("The CA of the site's certificate. Default: the system's CAs.", v.optional(filePath)),
+  certificate,
+  key: about(KEY, v.optional(filePath)),
+  passphrase,
   server_name: about(
-    "Name that the certificate must have. Default: the address's host.",
-    v.optional(text("the name of a host")),
+    "The name that the site's certificate must have. Default: the host in the URL.",
+    v.optional(textOf("a host name")),
   ),
 });
 const limits = map(
   limitsOf(DEFAULT_TRUNK_LIMITS, 0, {
-    windowBytes: "Bytes that may be sent and not acknowledged, in each direction.",
-    keepAliveMs: "Milliseconds between questions for a sign of life.",
-    silenceMs: "Milliseconds of silence after which the connection counts as lost.",
-    graceMs: "Milliseconds that a link outlives its connection.",
-    handshakeMs: "Milliseconds for the handshake.",
+    windowBytes: "How many bytes may be unacknowledged in each direction.",
+    keepAliveMs: "Milliseconds between keep-alive pings.",
+    silenceMs: "The connection is closed after this many milliseconds without any data.",
+    graceMs:
+      "For how many milliseconds the link to the site waits for a new connection before it is given up.",
+    handshakeMs: "The handshake timeout, in milliseconds.",
   }),
 );
 const site = map({
   connect: about(
-    "One address or several, tried in turn: `wss://host:port/path`, `ws://...`, or `nats://host:port` with token, user and certificates from `nats`. Without it that site connects to this one.",
-    v.optional(oneOrMany(text("an address: ws://, wss:// or nats://"))),
+    "One or more URLs, which are tried in turn: `wss://host:port/path`, `ws://...` or `nats://host:port`. A NATS URL uses the credentials and certificates in `trunk.nats`. Default: the other site connects to this one.",
+    v.optional(oneOrMany(textOf("a ws://, wss:// or nats:// URL"))),
   ),
   proxy: about(
-    "HTTP proxy, `http://user:password@host:port`; `false` for none. Default: `HTTPS_PROXY` or `HTTP_PROXY`.",
-    v.optional(
-      v.union(
-        [v.literal(false), text("the address of an HTTP proxy, or false")],
-        "must be an address, or false.",
-      ),
-    ),
+    "An HTTP proxy, `http://user:password@host:port`, or `false` for none. Default: `HTTPS_PROXY` or `HTTP_PROXY`.",
+    v.optional(textOrFalse("the URL of an HTTP proxy")),
   ),
   secret: about(
-    "A secret for these two sites only, 16 bytes or more: `openssl rand -base64 32`.",
+    "A secret of at least 16 bytes that only these two sites share. Create one with `openssl rand -base64 32`.",
     v.optional(secret),
   ),
   certificate: about(
-    "`true`: the site proves who it is by a certificate with its name. One of `secret` and `certificate` is required. Default: `false`.",
+    "If `true`, the site authenticates with a certificate that has its name. A site needs `secret`, `certificate` or both. Default: `false`.",
     v.optional(flag),
   ),
-  limits: about("Limits of the link with this site.", v.optional(limits)),
-  tls: about("Certificates for the connection with this site.", v.optional(siteTls)),
+  limits: about("Limits for the link to this site.", v.optional(limits)),
+  tls: about("Certificates for the connection to this site.", v.optional(siteTls)),
 });
 
-/** Our site, and how to connect to others. */
 export const trunkSchema = map({
-  site: about("This site's name.", text("the name of this site")),
-  listen: about("Where other sites can connect, by WebSocket.", v.optional(listen)),
+  site: about("This site's name.", textOf("the name of this site")),
+  listen: about("Where other sites can connect over WebSocket.", v.optional(listen)),
   nats: about("A NATS system through which sites can connect.", v.optional(nats)),
-  sites: about("The other sites, by their names.", mapOf(site, "must be a map of names to sites.")),
+  sites: about("The other sites, by name.", mapOf(site, "must be a map of names to sites.")),
 });
 
 type TrunkInput = v.InferOutput<typeof trunkSchema>;
@@ -151,10 +138,9 @@ export interface ReadTrunk {
   readonly addresses: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Stands for an address that cannot be used. */
+/** Replaces an invalid address, so that the rest of the file can still be checked. */
 const NO_WIRE: OpenWire = () => Promise.reject(new TypeError("The address is not valid."));
 
-/** Reads the trunk. */
 export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
   const listen = trunk.listen && readListen(reader, trunk.listen);
   const nats = trunk.nats && readNats(reader, trunk.nats);
@@ -213,7 +199,9 @@ function readNats(reader: ConfigReader, given: NonNullable<TrunkInput["nats"]>):
     tls:
       tls &&
       withoutUndefined({
-        ...{ ca: pem("ca"), cert: pem("certificate"), key: pem("key") },
+        ca: pem("ca"),
+        cert: pem("certificate"),
+        key: pem("key"),
         handshakeFirst: tls.handshake_first,
       }),
   });
@@ -225,7 +213,6 @@ function readNats(reader: ConfigReader, given: NonNullable<TrunkInput["nats"]>):
   return options;
 }
 
-/** Reads one site. */
 function readSite(
   reader: ConfigReader,
   { site: ours }: TrunkInput,

@@ -18,9 +18,9 @@ import { exitStatus } from "../../src/cli/exit-status.ts";
 import { parseConfig } from "../../src/config/config.ts";
 import type { ConfigProblem } from "../../src/config/problem.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
-import { keysAt } from "../../src/config/schema-types.ts";
+import { keysAt } from "../../src/config/shapes.ts";
 import { wholeSchema as formSchema, parseFormConfig } from "../../src/form/config.ts";
-import { DH_PARAMETERS, FORM, LEASES, RUN } from "./complete-files.ts";
+import { DH_PARAMETERS, FORM, LEASES, POOL, RUN } from "./complete-files.ts";
 
 let made: Certificates;
 beforeAll(() => {
@@ -151,7 +151,7 @@ const files = [
 ] as const;
 
 describe("a complete file", () => {
-  it.each([...LEASES.map((lease) => ["run", complete(lease)] as const), files[1]])(
+  it.each([...LEASES.map((lease) => ["run", complete(lease)] as const), ["run", POOL] as const, files[1]])(
     "is taken: %s",
     async (command, text) => {
       await read[command](text);
@@ -159,7 +159,7 @@ describe("a complete file", () => {
   );
 
   it.each([
-    ["run", wholeSchema, LEASES.map(complete)],
+    ["run", wholeSchema, [...LEASES.map(complete), POOL]],
     ["form", formSchema, [FORM, FORM.replace("port: 9100", "epmd: { port: 4369 }")]],
   ] as const)("has every key: %s", (_command, schema, texts) => {
     const unused = new Map<string, Set<string>>();

@@ -59,6 +59,7 @@ export const RUN = `clusters:
           guard: { minimum_nodes: 1, maximum_removal_fraction: 0.5, confirmations: 2, confirm_ms: 100 }
           compat: false
       hosts: [shop3@10.0.0.13]
+      port: 9001
       ports: { shop4@10.0.0.14: 9000 }
       addresses: { shop.example: 10.0.0.15 }
     tick_time: 60
@@ -68,6 +69,7 @@ routes:
   - { from: shop, to: billing, name: orders, as: billing_orders, node: billing1@10.1.0.11 }
   - { from: shop, to: billing, name: "ledger_*", nodes: [billing1@10.1.0.11], balance: round_robin }
   - { from: shop, to: ledger, name: books }
+  - { from: shop, to: billing, function: "invoices:create/2", node: billing1@10.1.0.11, ready: endpoint, priority: 1, weight: 9 }
 mirrors:
   - { from: shop, to: billing, nodes: "billing1@*", as: "{name}@10.0.0.5", ports: { from: 9200, to: 9299 }, max: 10 }
 groups:
@@ -82,6 +84,7 @@ policy:
   - { action: allow, to: billing, rpc: "orders:lookup/1", nodes: billing1@10.1.0.11, balance: first_up }
   - { action: deny, groups: "{room,7}" }
 policy_mode: enforce
+silent_after_ms: 500
 trunk:
   site: north
   listen:
@@ -124,6 +127,13 @@ export const LEASES = [
   "{ lease: kubernetes, name: bridge, namespace: apps, token_file: /run/token, url: https://127.0.0.1:6443, ca: ca.pem }",
   "{ lease: postgres, name: bridge, database: { url: postgres://db.example/isthmus, host: db.example, port: 5432, user: bridge, password: a-long-password, database: isthmus, ca: ca.pem } }",
 ] as const;
+
+/** A pool cannot be combined with a lease, so it has a file of its own. */
+export const POOL = `clusters:
+  shop: { node: to_billing@10.0.0.5, cookie: a-long-cookie-of-20 }
+  billing: { node: to_shop@10.0.0.5, cookie: another-cookie-of-20 }
+pool: { name: edge }
+`;
 
 export const FORM = `node:
   name: app@10.0.0.11

@@ -76,8 +76,8 @@ describe("discovery", () => {
       "{ strategy: dns-poll, config: { nodebasename: x } }",
       "clusters.shop.discovery.config.nodebasename is not valid",
     ],
-    ["{ config: { query: x } }", "clusters.shop.discovery.config is an option of a strategy"],
-    ["{ removal: never }", "clusters.shop.discovery.removal is an option of a strategy"],
+    ["{ config: { query: x } }", "clusters.shop.discovery.config applies only to a strategy"],
+    ["{ removal: never }", "clusters.shop.discovery.removal applies only to a strategy"],
     ["{ topologies: { a: { config: {} } } }", "clusters.shop.discovery.topologies.a lacks the key strategy"],
     ["{ topologies: { hosts: { strategy: gossip } } }", "is the name of another topology"],
     [

@@ -10,7 +10,7 @@ import { describeConfig } from "../../src/cli/describe.ts";
 import { parseConfig } from "../../src/config/config.ts";
 import { jsonSchema } from "../../src/config/json-schema.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
-import { keysAt } from "../../src/config/schema-types.ts";
+import { keysAt } from "../../src/config/shapes.ts";
 import { wholeSchema as formSchema, parseFormConfig } from "../../src/form/config.ts";
 
 /** What an example needs that shows only some keys: the clusters that it names. */

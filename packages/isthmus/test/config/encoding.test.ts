@@ -43,10 +43,10 @@ describe("a configuration file", () => {
 
   it("is refused with invisible characters, except in comments", async () => {
     for (const [from, to, place] of [
-      ["cookie: a", "cookie:\u00a0a", "3:45: this is a no-break space (U+00A0)."],
-      ["  shop:", "\u00a0 shop:", "3:1: this is a no-break space"],
-      ["cookie: a", "cookie: “a”", "3:46: this is a typographic quote, “"],
-      ["name: café", 'name: "café\u200b"', "6:43: this is an invisible character (U+200B)."],
+      ["cookie: a", "cookie:\u00a0a", "3:45: This is a no-break space (U+00A0)."],
+      ["  shop:", "\u00a0 shop:", "3:1: This is a no-break space"],
+      ["cookie: a", "cookie: “a”", "3:46: This is a typographic quote, “"],
+      ["name: café", 'name: "café\u200b"', "6:43: This is an invisible character (U+200B)."],
     ] as const)
       expect(await refusalOf(parse(TEXT.replace(from, to)))).toContain(`isthmus.yaml:${place}`);
     await parse(TEXT.replace("# a café", "# a\u00a0café"));

@@ -66,7 +66,7 @@ describe("the JSON schema for editors", () => {
     ["routes: []", "required property 'clusters'"],
     [`${clusters}admin: { listen: { port: 70000 } }`, "must be <= 65535"],
     [`${clusters}log: { level: loud }`, "allowed values"],
-    [`${clusters}routes: [{ from: shop, to: billing }]`, "required property 'name'"],
+    [`${clusters}routes: [{ from: shop, name: x }]`, "required property 'to'"],
     [discovery("nomad", "{ service: shop, polling_interval: 0 }"), "polling_interval must be >= 1"],
     [discovery("Cluster.Strategy.Kubernetes", "{ kubernetes_ip_lookup_mode: pod }"), "allowed values"],
   ])("refuses %j", (text, problem) => expect(problems(text).join("\n")).toContain(problem));

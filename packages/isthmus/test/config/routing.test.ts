@@ -1,6 +1,5 @@
-import { systemClock } from "@isthmus/wire";
+import { explain } from "@isthmus/bridge/policy";
 import { describe, expect, it } from "vitest";
-import { Policy } from "../../../bridge/src/policy/policy.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { type BridgeConfig, parseConfig } from "../../src/config/config.ts";
 import { refusalOf } from "./support.ts";
@@ -79,7 +78,7 @@ describe("mirrors", () => {
     ["{ from: shop, to: billng }", 'Did you mean "billing"?'],
     ["{ from: shop, to: billing, as: x@10.0.0.5 }", "mirrors[0].as must have {name} in it"],
     ['{ from: shop, to: billing, as: "{name}" }', "mirrors[0].as must be a node name"],
-    ["{ from: shop, to: billing, max: 0 }", "mirrors[0].max must be a number of mirrors"],
+    ["{ from: shop, to: billing, max: 0 }", "mirrors[0].max must be a whole number from 1"],
   ])("report the problem of %s", async (mirror, message) => {
     expect(await problems(`mirrors:\n  - ${mirror}\n`)).toContain(message);
   });
@@ -120,12 +119,9 @@ describe("groups", () => {
         named: false,
       },
     ]);
-    const rules = new Policy({ rules: policy, routes, groups, clock: systemClock });
+    const all = { groups, policy, policyMode, routes, ...config };
     const seen = (target: string) =>
-      rules.explain(
-        { from: "billing", to: "shop", fromNode: undefined, toNode: undefined, subject: "group", target },
-        "group",
-      ).decides.allows;
+      (explain(all, `billing -> shop group ${target}`) as { allowed: boolean }).allowed;
     expect(["'Elixir.Shop.PubSub.Adapter'", "'Elixir.Shop.PubSub.Adapter_2'"].map(seen)).toEqual([
       true,
       true,
@@ -138,14 +134,17 @@ describe("groups", () => {
 
   it.each([
     ["{ from: shop, to: billing }", "groups[0] lacks the key groups: which groups they are"],
-    ["{ from: shop, to: billing, groups: [] }", "groups[0].groups must name at least one"],
+    ["{ from: shop, to: billing, groups: [] }", "groups[0].groups must not be an empty list"],
     [
       "{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, groups: a }",
       "groups[0].phoenix_pubsub and groups have the same meaning. Remove one of them.",
     ],
     ["{ from: shop, to: billing, phoenix_pubsub: shop }", "groups[0].phoenix_pubsub must be the name of"],
-    ["{ from: shop, to: billing, groups: a, mode: fanout }", "groups[0].mode must be members or fan_out"],
-    ["{ from: shop, to: billing, groups: a, form: fan_out }", "groups[0].form is called mode now"],
+    [
+      "{ from: shop, to: billing, groups: a, mode: fanout }",
+      "groups[0].mode must be one of members, fan_out",
+    ],
+    ["{ from: shop, to: billing, groups: a, form: fan_out }", "groups[0].form is now called mode"],
     ["{ from: shop, to: missing, groups: a }", "groups[0].to names no cluster."],
   ])("report the problem of %s", async (group, message) => {
     expect(await problems(`groups:\n  - ${group}\n`)).toContain(message);
@@ -202,11 +201,13 @@ trunk: { site: north, sites: { south: { connect: "wss://south.example", secret: 
 
 it("removed keys are reported", async () => {
   expect(await problems("limits: { long_message_bytes: 65536 }\n")).toContain(
-    "limits.long_message_bytes was removed: messages are gathered up to max_message_bytes.",
+    "limits.long_message_bytes was removed.",
   );
   expect(await problems("limits: { max_narrowed: 5 }\n")).toContain("limits.max_narrowed was removed");
   const narrow = "  old: { node: old_bridge@10.0.0.5, cookie: c, narrow: true }\n";
-  expect(await problems(narrow)).toContain("clusters.old.narrow was removed with the support for OTP 23.");
+  expect(await problems(narrow)).toContain(
+    "clusters.old.narrow was removed together with the support for OTP 23.",
+  );
 });
 
 it("the limits of the bridge are numbers", async () => {

@@ -52,14 +52,14 @@ describe("TLS of a cluster", () => {
 
   it.each([
     ["{ certificate: node.pem, key: node.key }", "clusters.shop.tls cannot be used. Invalid TLS options"],
-    ["{ ca: ca.pem }", "cert and key are required to accept connections"],
+    ["{ ca: ca.pem }", "clusters.shop.tls lacks the key certificate"],
     [
       "{ certificate: none.pem, key: node.key, ca: ca.pem }",
       "clusters.shop.tls.certificate cannot be used. The file",
     ],
     ["{ certificate: text, key: node.key, ca: ca.pem }", "clusters.shop.tls.certificate cannot be used."],
     ["{ certificate: node.pem, key: node.key, ca: text }", "text is not PEM"],
-    [`{ ${ALL}, min_version: TLSv1 }`, "clusters.shop.tls.min_version must be TLSv1.2 or TLSv1.3."],
+    [`{ ${ALL}, min_version: TLSv1 }`, "clusters.shop.tls.min_version must be one of TLSv1.2, TLSv1.3."],
     [`{ ${ALL}, cipher: x }`, 'clusters.shop.tls.cipher is not a key here. Did you mean "ciphers"?'],
     [
       `{ ${ALL}, dial: { passphrase: { file: text } } }`,
@@ -94,12 +94,12 @@ describe("the dates of a certificate", () => {
     try {
       vi.setSystemTime(to.getTime() - 3_600_000);
       expect(await warningsOf(`{ ${ALL} }`)).toContain(
-        `clusters.shop.tls.certificate expires on ${dayOf(to)}: then others refuse the bridge. Renew it.`,
+        `clusters.shop.tls.certificate expires on ${dayOf(to)}: then peers refuse the bridge. Renew it.`,
       );
       vi.setSystemTime(to.getTime() + 60_000);
       expect(await warningsOf(`{ ${ALL} }`)).toEqual([
-        `clusters.shop.tls.certificate expired on ${dayOf(to)}: others refuse the bridge. Renew it.`,
-        `clusters.shop.tls.ca expired on ${dayOf(to)}: the bridge refuses all others. Renew it.`,
+        `clusters.shop.tls.certificate expired on ${dayOf(to)}: peers refuse the bridge. Renew it.`,
+        `clusters.shop.tls.ca expired on ${dayOf(to)}: the bridge refuses all peers. Renew it.`,
       ]);
       vi.setSystemTime(from.getTime() - 60_000);
       expect((await warningsOf(`{ ${ALL} }`)).join()).toContain("tls.certificate is not valid before");
@@ -118,10 +118,10 @@ describe("the dates of a certificate", () => {
     vi.useFakeTimers({ toFake: ["Date"], now: to.getTime() + 60_000 });
     try {
       expect(await warningsOf(chain)).toEqual([
-        `clusters.shop.tls.certificate has an authority in its chain that expired on ${day}: others refuse the bridge. Renew it.`,
+        `clusters.shop.tls.certificate has a CA in its chain that expired on ${day}: peers refuse the bridge. Renew it.`,
       ]);
       expect(await warningsOf("{ certificate: node.pem, key: node.key, ca: [short.pem, ca.pem] }")).toEqual([
-        `clusters.shop.tls.ca[0] expired on ${day}: the bridge refuses those whom it has signed. Renew it.`,
+        `clusters.shop.tls.ca[0] expired on ${day}: the bridge refuses the peers that it has signed. Renew it.`,
       ]);
       vi.setSystemTime(to.getTime() + 2 * 86_400_000);
       expect((await warningsOf(chain)).join()).toContain("tls.ca expired on");

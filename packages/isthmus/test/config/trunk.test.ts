@@ -246,7 +246,7 @@ high_availability: ${lease}
   });
 
   it.each([
-    ["{ lease: etcd, name: a }", "high_availability.lease must be consul, postgres or kubernetes."],
+    ["{ lease: etcd, name: a }", "high_availability.lease must be one of consul, postgres, kubernetes."],
     ["{ lease: consul }", "high_availability lacks the key name."],
     ["{ lease: consul, name: a, secret: short }", "secret must have at least 16 characters"],
     ["{ lease: consul, name: a, url: 's3cret' }", "The address of Consul is not an HTTP URL"],

@@ -1,39 +1,94 @@
 import { explain } from "@isthmus/bridge/policy";
-import { loadConfig } from "../../config/config.ts";
+import { type BridgeConfig, isFormFile, parseConfig } from "../../config/config.ts";
+import { type LoadedFile, loadFile } from "../../config/load.ts";
+import { describeWarnings } from "../../config/problem.ts";
+import type { ReadConfigOptions } from "../../config/reader.ts";
+import type { FormConfig } from "../../form/config.ts";
+import { printable } from "../../log.ts";
 import { describeConfig } from "../describe.ts";
 import { EXIT } from "../exit-status.ts";
 
-/** Options of the command line. */
 export interface CheckOptions {
   /** A question about one signal; see {@link explain}. */
   readonly explain?: string;
   /** Whether to connect to the nodes. */
   readonly connect?: boolean;
   readonly withoutSecrets?: boolean;
+  /** Whether warnings make the command fail. */
+  readonly strict?: boolean;
 }
 
 /**
- * `isthmus check`: describes what a configuration does. With `--explain` it shows which rule decides about a signal, and exits
- * with status 1 when the signal is denied; with `--connect`, when a node cannot be reached or a process is missing.
+ * `isthmus check`: describes what an isthmus.yaml or a form.yaml does. The exit status is 1 if the signal of `--explain` is denied, or if
+ * `--connect` finds something missing. With `--strict`, it is 3 if there are warnings.
  */
 export async function check(file: string, options: CheckOptions = {}): Promise<number> {
-  const config = await loadConfig(file, { withoutSecrets: options.withoutSecrets ?? false });
-  if (options.explain === undefined) {
-    const count = config.warnings.length;
-    const verdict =
-      count === 0 ? "is in order" : `has no errors, and ${count} warning${count > 1 ? "s" : ""}`;
-    console.log(`${file} ${verdict}.\n\n${describeConfig(config)}`);
-    if (!options.connect) return EXIT.OK;
-    const { checkConnections } = await import("../check-connections.ts");
-    const { text, complete } = await checkConnections(config);
-    console.log(`\n${text}`);
-    return complete ? EXIT.OK : EXIT.FAILED;
+  const config = await loadFile(file, { withoutSecrets: options.withoutSecrets ?? false }, parseEitherKind);
+  const status = await ("clusters" in config
+    ? checkBridge(file, config, options)
+    : checkForm(file, config, options));
+  if (!options.strict || config.warnings.length === 0) return status;
+  if (options.explain !== undefined) console.error(safe(describeWarnings(config).join("")));
+  console.error("isthmus: with --strict, warnings count as errors.");
+  return EXIT.CONFIG;
+}
+
+async function parseEitherKind(text: string, options: ReadConfigOptions) {
+  try {
+    return await parseConfig(text, options);
+  } catch (error) {
+    if (!isFormFile(error)) throw error;
+    const { parseFormConfig } = await import("../../form/config.ts");
+    return (await parseFormConfig(text, options)) as FormConfig & LoadedFile;
   }
-  const answer = explain(config, options.explain);
-  if ("problem" in answer) {
-    console.error(`isthmus: ${answer.problem}`);
+}
+
+async function checkBridge(file: string, config: BridgeConfig, options: CheckOptions): Promise<number> {
+  if (options.explain !== undefined) {
+    const answer = explain(config, options.explain);
+    if ("problem" in answer) {
+      console.error(safe(`isthmus: ${answer.problem}`));
+      return EXIT.USAGE;
+    }
+    console.log(safe(answer.text));
+    return answer.allowed ? EXIT.OK : EXIT.FAILED;
+  }
+  console.log(safe(`${verdict(file, config)}\n\n${describeConfig(config)}`));
+  if (!options.connect) return EXIT.OK;
+  const { checkConnections } = await import("../check-connections.ts");
+  const { text, complete } = await checkConnections(config);
+  console.log(safe(`\n${text}`));
+  return complete ? EXIT.OK : EXIT.FAILED;
+}
+
+async function checkForm(
+  file: string,
+  config: FormConfig & LoadedFile,
+  options: CheckOptions,
+): Promise<number> {
+  if (options.explain !== undefined) {
+    console.error(
+      `isthmus: ${file} is a file for isthmus form, which has no rules for --explain to explain.`,
+    );
     return EXIT.USAGE;
   }
-  console.log(answer.text);
-  return answer.allowed ? EXIT.OK : EXIT.FAILED;
+  const { describeFormConfig } = await import("../../form/describe.ts");
+  console.log(
+    safe([verdict(file, config), describeFormConfig(config), ...describeWarnings(config)].join("\n\n")),
+  );
+  if (!options.connect) return EXIT.OK;
+  const { form } = await import("./form.ts");
+  console.log();
+  return form(file, { dryRun: true });
+}
+
+function verdict(file: string, { warnings: { length } }: LoadedFile): string {
+  return length === 0
+    ? `${file} is in order.`
+    : `${file} has no errors, and ${length} warning${length > 1 ? "s" : ""}.`;
+}
+
+/** The output quotes the file, which must not be able to control the terminal. */
+function safe(text: string): string {
+  return text.split("\n").map(printable).join("\n");
 }

@@ -7,13 +7,11 @@ import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
 
 /**
  * `isthmus run`: runs the bridge until a signal shuts it down, and resolves with the exit status.
- * @throws IsthmusError when the configuration is not valid, or the bridge cannot start
+ * @throws IsthmusError if the configuration is invalid, or the bridge cannot start
  */
 export async function run(file: string, options: LogChoice): Promise<number> {
   const config = await loadConfig(file);
   const logger = serviceLogger(options, config.log);
-  for (const { line, key, message } of config.warnings)
-    logger.warn({ file: config.file, line, key, reason: `${key} ${message}` }, "configuration warning");
   let daemon: Daemon | undefined;
   const stopped = waitForShutdownSignal(logger, () => daemon?.stop());
   const endSharing = shareLookups();

@@ -1,0 +1,29 @@
+import { dateProblem, dayOf, type Validity } from "@isthmus/dist-handshake/internal";
+
+/** A certificate that the bridge presents to others, and when it is valid. */
+export interface OwnCertificate extends Validity {
+  /** Its path in the file, such as `clusters.shop.tls.certificate`. */
+  readonly key: string;
+}
+
+/** We warn two weeks before a certificate expires. For a short-lived one, we wait until the last fifth of its lifetime. */
+const SOON_MS = 14 * 86_400_000;
+
+/** The certificate of a PEM file that decides when the file stops working. A chain needs all of its links, but one valid CA is enough. */
+export function decidingCertificate(all: readonly Validity[], isChain: boolean): Validity {
+  const byEnd = all.toSorted((a, b) => a.to.getTime() - b.to.getTime());
+  const isUsable = (one: Validity): boolean => dateProblem(one, Date.now()) === undefined;
+  return isChain
+    ? (all.find((one) => !isUsable(one)) ?? byEnd[0]!)
+    : (byEnd.findLast(isUsable) ?? byEnd.at(-1)!);
+}
+
+/** A warning if the certificate is not valid now, or expires soon. @param effect what happens while it is not valid */
+export function expiryWarning(certificate: Validity, effect: string): string | undefined {
+  const { from, to } = certificate;
+  const problem = dateProblem(certificate, Date.now());
+  if (problem !== undefined) return `${problem}: ${effect}. Renew it.`;
+  const left = to.getTime() - Date.now();
+  const isSoon = left < SOON_MS && left < (to.getTime() - from.getTime()) / 5;
+  return isSoon ? `expires on ${dayOf(to)}: then ${effect}. Renew it.` : undefined;
+}

@@ -1,0 +1,139 @@
+// Recognises strings that are valid, but almost certainly not what their author meant: a list that YAML read as one name, or a
+// placeholder that no tool replaced. A deny rule with such a name denies nothing, and such a secret can be guessed.
+//
+// These are warnings, because a name or secret may really look like that. Each continues a sentence that starts with the key, and none
+// quotes a secret.
+import type { OptionPath } from "@isthmus/wire";
+import type * as v from "valibot";
+import { holdsSecret } from "./secrets.ts";
+import { shapesAt } from "./shapes.ts";
+
+const USE_VARIABLE = "To use an environment variable, write ${NAME}.";
+
+export const FOREIGN_TAG = `has a YAML tag (a word that starts with !), which Isthmus ignores. ${USE_VARIABLE} A secret can also be { file: PATH }. If the ! is part of the value, put the value in quotes.`;
+export const TEMPLATE =
+  "looks like a template that was not rendered. Render the file before Isthmus reads it, or use an environment variable: ${NAME}.";
+
+type Signs = readonly (readonly [sign: RegExp, message: string])[];
+
+/** What a shell, Kubernetes, Helm, Jinja, EEx or Elixir should have replaced. */
+const PLACEHOLDERS: Signs = [
+  [
+    /(?:^|[\s:@/=_.-])\$[A-Z_][A-Z0-9_]+(?:$|[\s:@/.-])|(?:^|[\s:@/])%[A-Z][A-Z0-9_]{2,}%(?:$|[\s:@/])/,
+    `is read literally, because only variables in braces are replaced. ${USE_VARIABLE}`,
+  ],
+  [
+    /\$\([\w./][^()]*\)|^`[^`]+`$/,
+    `is read literally, because no shell evaluates this file. ${USE_VARIABLE}`,
+  ],
+  [/\{\{[^{},]+\}\}|\{%[^{}]+%\}|<%[^<>]+%>|#\{[^{}]+\}|\bSystem\.(?:get|fetch)_env\b/, TEMPLATE],
+];
+
+const FROM_FILE = "To read it from a file, write { file: PATH }.";
+
+/** What people leave in the place of a secret. A random secret does not look like any of these. */
+const STAND_INS: Signs = [
+  [
+    /^(?:Bearer |Basic )?(?:\$[a-z_]+|\$\{[^{}]+\}|<[\w -]+>|__\w+__|@\w+@|x{4,}|\*{3,}|\.{3}|(?:change|replace)[ _-]?(?:me|this)[\w -]*|todo|your[ _-][\w -]+)$/i,
+    "looks like a placeholder, but is used as the secret itself. Replace it with the real secret.",
+  ],
+  [
+    /^(?:ENC\[|\$ANSIBLE_VAULT|op:\/\/|ref\+\w+:\/\/|vault:|arn:aws:|<path:)/,
+    "looks like an encrypted value or a reference to a secret store, but is used as the secret itself. Resolve it before Isthmus reads it.",
+  ],
+  [
+    /^(?:\/(?:run|etc|var|mnt|opt|home|root|srv|secrets?|vault)\/|~\/|\.\.?\/|file:)/,
+    `looks like a path, but is used as the secret itself. ${FROM_FILE}`,
+  ],
+  [
+    /^(?:export )?[A-Z][A-Z0-9]*_[A-Z0-9_]+=[^=]/,
+    "looks like a line of an env file, and the NAME= at its start is part of the secret. Keep only the value.",
+  ],
+  [
+    /[^\n]\n$/,
+    "ends in a newline, which is part of the secret. That is right only if the other side's secret has it too.",
+  ],
+];
+
+/** Characters that end up in a secret by accident. */
+const WRAPPINGS: Signs = [
+  [
+    /^(?:".*"|'.*')$/s,
+    "is enclosed in quotes that are part of the secret. Remove them, unless the other side has them too.",
+  ],
+  [
+    /^\s|\s$/,
+    "starts or ends with whitespace, which is part of the secret. Remove it, unless the other side has it too.",
+  ],
+];
+
+const firstOf = (signs: Signs, text: string): string | undefined =>
+  signs.find(([sign]) => sign.test(text))?.[1];
+
+/** Why a secret, from the configuration or from a file that it names, is probably not the real one. */
+export function doubtAboutSecret(text: string): string | undefined {
+  return firstOf([...PLACEHOLDERS, ...STAND_INS, ...WRAPPINGS], text);
+}
+
+/** Why the string at `path` is probably not what was meant. */
+export function doubtAbout(text: string, path: OptionPath, schema: v.GenericSchema): string | undefined {
+  const key = path.findLast((one) => typeof one === "string");
+  // the syntax of a shell belongs in a command, and we do not know what a custom module expects
+  if (key === "command" || path.includes("options")) return undefined;
+  if (key === "cookie" && /^:["\w]/.test(text))
+    return "starts with a colon, which is part of the cookie here. Write the cookie without Elixir's atom syntax.";
+  // the bridge warns about wrappings in its cookies itself, because it also sees those that come from files
+  if (key === "cookie" && path[0] === "clusters") return firstOf([...PLACEHOLDERS, ...STAND_INS], text);
+  if (holdsSecret(path)) return doubtAboutSecret(text);
+  const placeholder = firstOf(PLACEHOLDERS, text);
+  if (placeholder !== undefined || ORDINARY_NAME.test(text)) return placeholder;
+  const shapes = shapesAt(schema, path);
+  if (!shapes.some(({ isName }) => isName)) return undefined;
+  const takesList = typeof path.at(-1) === "number" || shapes.some(({ item }) => item !== undefined);
+  return doubtAboutName(text, String(key), takesList);
+}
+
+/** Nearly every value matches this, which saves looking it up in the schema. */
+const ORDINARY_NAME = /^(?![-.])(?:[\w@:/*-]|\.(?!\*))*$/;
+
+/** Regular expressions and shell globs. `Billing.*` and `shop@10.0.0.*` are fine, but `billing.*` and `Billing_.*` are suspect. */
+const OTHER_PATTERN = /^\^|\$$|[?[\\(#]|.\{[^{}]*,|\.\+|(?:^[a-z]\w*|^|[_@-])\.\*/;
+
+function doubtAboutName(text: string, key: string, takesList: boolean): string | undefined {
+  const parts = listItems(key === "groups" ? text : text.replace(/^(?:~w)?[[(](.*)[\])]a?$/s, "$1"));
+  if (parts.length !== 1 || parts[0] !== text) {
+    const advice =
+      parts.length < 2
+        ? `Did you mean ${JSON.stringify(parts[0] ?? "")}?`
+        : takesList || key === "node"
+          ? `For several, write ${key === "node" ? "nodes" : key}: [${parts.slice(0, 5).map(asYaml).join(", ")}${parts.length > 5 ? ", ..." : ""}].`
+          : "For several, write a separate entry for each.";
+    return `is read as the single name ${JSON.stringify(text.slice(0, 100))}. ${advice}`;
+  }
+  if (key === "names" && text.startsWith("{"))
+    return "is a tuple, but rules match plain names. For a global or via name, use the route's as.";
+  const isPlain = /^[:'"{]/.test(text) || ["groups", "rpc", "function"].includes(key);
+  if (!isPlain && OTHER_PATTERN.test(text))
+    return "is read literally, except that * matches any characters. Regular expressions and other wildcards are not supported.";
+  return undefined;
+}
+
+/** Splits text at the separators that people put into lists, except inside quoted atoms, tuples and binaries. */
+export function listItems(text: string): string[] {
+  const items = [""];
+  let depth = 0;
+  let quote: string | undefined;
+  for (const character of text) {
+    if (quote !== undefined) quote = character === quote ? undefined : quote;
+    else if ("\"'".includes(character)) quote = character;
+    else if ("{[<".includes(character)) depth++;
+    else if ("}]>".includes(character)) depth--;
+    if (quote === undefined && depth <= 0 && /[\s,;|]/.test(character)) items.push("");
+    else items[items.length - 1] += character;
+  }
+  return items.map((item) => item.replace(/^[-•]/, "")).filter((item) => item !== "");
+}
+
+function asYaml(item: string): string {
+  return /^(?:\w[\w@.*/-]*|".*")$/.test(item) ? item : JSON.stringify(item);
+}

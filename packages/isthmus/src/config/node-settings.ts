@@ -1,0 +1,19 @@
+// Settings that a file passes unchanged to one of our own nodes. `clusters.NAME` in isthmus.yaml and `node` in form.yaml both have them.
+// To offer another option of `NodeOptions`, add it here and to the bridge's `OwnClusterOptions`.
+import type { NodeOptions } from "@isthmus/core";
+import { about, seconds } from "@isthmus/strategies/internal";
+import * as v from "valibot";
+import { withoutUndefined } from "./schema-types.ts";
+
+export const nodeSettingEntries = {
+  tick_time: about(
+    "The cluster's `net_ticktime`: a node that sends nothing for this many seconds is disconnected. Default: `60`.",
+    v.optional(seconds(1, 86_400)),
+  ),
+};
+
+export function nodeSettings(given: v.InferOutput<v.ObjectSchema<typeof nodeSettingEntries, undefined>>) {
+  return withoutUndefined({ tickTimeSeconds: given.tick_time }) satisfies Partial<NodeOptions>;
+}
+
+export type NodeSettings = ReturnType<typeof nodeSettings>;

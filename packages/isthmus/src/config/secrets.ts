@@ -1,0 +1,51 @@
+// Decides which values of a configuration file may be secrets, so that no message shows one.
+import { createHash } from "node:crypto";
+import { nearest, type OptionPath } from "@isthmus/wire";
+import type * as v from "valibot";
+import { likelyKeys } from "./schema-types.ts";
+import { keysAt, shapesAt } from "./shapes.ts";
+
+/** Keys whose value is a secret of any form. */
+const SECRET_KEYS: readonly string[] = ["cookie", "secret", "token", "password", "passphrase", "headers"];
+/** Keys whose value is a secret, or a URL that may contain one. */
+const HIDDEN_KEYS = [...SECRET_KEYS, "connect", "proxy", "servers", "url", "otlp"];
+/** Names of strategy options that hold secrets. */
+const SECRET_OPTION = /cookie|secret|token|pass(word|phrase)|credential|(access|api|private)_?key/i;
+
+/** A stand-in for a secret that is not available, so that the rest of the file can be checked. Equal references get equal stand-ins. */
+export function absent(reference: unknown): string {
+  return `a-secret-that-is-not-on-this-machine: ${createHash("sha256").update(JSON.stringify(reference)).digest("hex")}`;
+}
+
+/** Whether the value at `path` is a secret of any form, or the path of its file. */
+export function isSecret(path: OptionPath): boolean {
+  return path.slice(-2).some((key) => SECRET_KEYS.includes(String(key)));
+}
+
+/** Whether the value at `path` is the secret itself, in our own keys or in a strategy's options. */
+export function holdsSecret(path: OptionPath): boolean {
+  const key = String(path.findLast((one) => typeof one === "string"));
+  return path.at(-2) === "headers" || (SECRET_OPTION.test(key) && !/_?(file|path)$/i.test(key));
+}
+
+/** Whether a URL contains a password that is not an environment variable. */
+export function hasPassword(text: string): boolean {
+  return /:\/\/[^/\s@:]*:(?!\$\{\w+\}@)[^/\s@]*@/.test(text);
+}
+
+/** Whether a message may show the value at `path`. */
+export function isShown(schema: v.GenericSchema, path: OptionPath): boolean {
+  const key = path.findLast((one) => typeof one === "string") ?? "";
+  if (HIDDEN_KEYS.includes(key) || path.at(-2) === "headers") return false;
+  const shapes = shapesAt(schema, path);
+  if (shapes.length > 0)
+    return shapes.some(({ entries, value, type }) => !entries && !value && type !== "custom");
+  // the value of an unknown key is shown unless it could be a secret under a mistyped key, or at the wrong indentation
+  if (SECRET_OPTION.test(key) || nearest(key, HIDDEN_KEYS) !== undefined) return false;
+  const at = path.lastIndexOf(key);
+  const parent = path.slice(0, at);
+  const known = keysAt(schema, parent);
+  const meant = likelyKeys(key, known);
+  if (meant.length > 0) return meant.every((one) => isShown(schema, [...parent, one]));
+  return at > 0 && known.length > 0 && !known.some((one) => HIDDEN_KEYS.includes(one));
+}

@@ -1,0 +1,91 @@
+// A strategy checks its own options, but does not know the file that they come from. This applies what only the file can tell: the
+// folder that relative paths start from, and how numbers were spelled.
+import { existsSync } from "node:fs";
+import { isAbsolute, resolve } from "node:path";
+import type { OptionSchemas } from "@isthmus/strategies";
+import { accepted, flag, optionNames, type Schema, schemaOf } from "@isthmus/strategies/internal";
+import type { OptionPath } from "@isthmus/wire";
+import { listItems } from "./misreadings.ts";
+import type { ConfigReader } from "./reader.ts";
+import { isRecord } from "./schema-types.ts";
+import type { Shape } from "./shapes.ts";
+
+/** Returns the options as the strategy should get them. Invalid ones are passed on unchanged, for the strategy to refuse. */
+export function strategyOptions(
+  reader: ConfigReader,
+  specs: OptionSchemas,
+  given: Readonly<Record<string, unknown>>,
+  path: OptionPath,
+): Record<string, unknown> {
+  const names = optionNames(specs);
+  const read = (key: string, value: unknown): unknown => {
+    const name = names.get(key);
+    if (name === undefined) return value;
+    const schema = schemaOf(specs[name]!);
+    const { holds } = (schema as Shape).wrapped ?? schema;
+    const at = [...path, key];
+    if (holds === "path") return typeof value === "string" ? resolved(reader, value, at) : value;
+    if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
+    if (holds === "command")
+      return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
+    if (!schema.secret) warnAboutList(reader, accepted(schema as Schema<unknown>, value), at);
+    return value;
+  };
+  return Object.fromEntries(Object.entries(given).map(([key, value]) => [key, read(key, value)]));
+}
+
+/** Earlier versions resolved these paths from the working directory, so a file that exists only there is still used. */
+function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
+  if (name === "" || name.startsWith("file:")) return name;
+  const path = reader.path(name);
+  const old = resolve(name);
+  reader.dependsOn(path);
+  if (isAbsolute(name) || old === path || !existsSync(old)) return path;
+  const rule = "Relative paths start from the configuration's folder.";
+  if (existsSync(path)) {
+    reader.warn(
+      at,
+      `means ${path}, and not ${old}, which also exists. ${rule} Write the full path of the one you mean.`,
+    );
+    return path;
+  }
+  reader.warn(at, `was found only in the working directory. ${rule} Write ${old}, or move it to ${path}.`);
+  return old;
+}
+
+/** A program without a slash is looked up in PATH. Arguments and shell commands are left alone, because we cannot tell what is a path. */
+function withProgramResolved(
+  reader: ConfigReader,
+  command: unknown,
+  at: OptionPath,
+  isShell: boolean,
+): unknown {
+  const [program, ...args] = Array.isArray(command) ? command : [command];
+  if (isShell || typeof program !== "string" || !program.includes("/")) return command;
+  return [resolved(reader, program, at), ...args];
+}
+
+/** YAML reads `012345678901` and `1.10` as numbers, which would lose their zeros. */
+function asWritten(
+  reader: ConfigReader,
+  map: Record<string, unknown>,
+  at: OptionPath,
+): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(map).map(([key, value]) => [
+      key,
+      typeof value === "number" || typeof value === "boolean" ? reader.yaml.written([...at, key]) : value,
+    ]),
+  );
+}
+
+/** @param value the option as the strategy reads it, so an option that splits its own text causes no warning */
+function warnAboutList(reader: ConfigReader, value: unknown, at: OptionPath): void {
+  const joined =
+    Array.isArray(value) && value.find((one) => typeof one === "string" && listItems(one).length > 1);
+  if (joined)
+    reader.warn(
+      at,
+      `has the single entry ${JSON.stringify(joined)}. For several, write [${listItems(joined).join(", ")}].`,
+    );
+}

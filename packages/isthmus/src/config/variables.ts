@@ -1,0 +1,52 @@
+/** The most defaults that may be nested in each other, as in `${A:-${B:-c}}`. */
+const MAX_NESTING = 16;
+const NAME_AND_DEFAULT = /^([A-Za-z_][A-Za-z0-9_]*)(?::-(.*))?$/s;
+
+const MALFORMED = `has a "\${" without a valid variable name. Write \${NAME} or \${NAME:-default}, or $\${ for a literal "\${".`;
+
+/**
+ * Replaces `${NAME}` and `${NAME:-default}` with environment variables. `$${` is a literal `${`. A default may contain variables, but a
+ * variable's value is not expanded again. An empty variable counts as unset, as it does for `:-` in a shell.
+ * @param fail is called for a reference that cannot be replaced, with the rest of a sentence that starts with the key
+ */
+export function expandVariables(
+  text: string,
+  env: Readonly<Record<string, string | undefined>>,
+  fail: (message: string) => void,
+  nesting = 0,
+): string {
+  let expanded = "";
+  let done = 0;
+  for (let at = text.indexOf("${"); at >= 0; at = text.indexOf("${", done)) {
+    if (at > done && text[at - 1] === "$") {
+      expanded += `${text.slice(done, at)}{`;
+      done = at + 2;
+      continue;
+    }
+    const end = closingBrace(text, at);
+    const [, name, otherwise] = (end > at && NAME_AND_DEFAULT.exec(text.slice(at + 2, end))) || [];
+    if (name === undefined || nesting > MAX_NESTING) {
+      fail(MALFORMED);
+      return text;
+    }
+    const value = env[name] || (otherwise && expandVariables(otherwise, env, fail, nesting + 1));
+    if (value === undefined)
+      fail(
+        `needs the environment variable ${name}, which is not set. Set it, or write \${${name}:-default}.`,
+      );
+    expanded += text.slice(done, at) + (value ?? text.slice(at, end + 1));
+    done = end + 1;
+  }
+  return expanded + text.slice(done);
+}
+
+/** The position of the `}` that closes the reference at `start`, or -1. */
+function closingBrace(text: string, start: number): number {
+  let open = 0;
+  for (let i = start; i < text.length; i++) {
+    if (text[i] === "$" && text[i + 1] === "{") open++;
+    else if (text[i] === "}" && --open === 0) return i;
+  }
+  // `${A:-${B}` has always been accepted without its last brace
+  return text.endsWith("}") ? text.length : -1;
+}

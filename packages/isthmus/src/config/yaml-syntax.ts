@@ -1,0 +1,120 @@
+// Parses YAML text into the library's document, within limits, and describes syntax errors in our own words. The library's messages
+// are not used because they quote the file, which may contain secrets.
+import { setImmediate } from "node:timers/promises";
+import { invisibleCharacter } from "@isthmus/wire/internal";
+import { Composer, type CST, type ErrorCode, Lexer, type LineCounter, Parser, type YAMLError } from "yaml";
+
+/** How deeply maps and lists may be nested. */
+export const MAX_DEPTH = 100;
+/** Every key, value, punctuation mark, space and line break counts. A route has about 30. */
+const MAX_TOKENS = 3_000_000;
+/** A reload runs inside the bridge, which should keep forwarding messages. This many tokens take a few milliseconds. */
+const TOKENS_PER_TURN = 2000;
+
+/** A problem that makes the whole file unreadable. */
+export class YamlSyntaxError extends Error {
+  /** The offset in the text. */
+  readonly at: number;
+
+  constructor(at: number, message: string) {
+    super(message);
+    this.at = at;
+  }
+}
+
+export const TOO_DEEP = `Maps and lists are nested more than ${MAX_DEPTH} levels deep here.`;
+export const UNKNOWN_ALIAS =
+  "This refers to an anchor (&name) that is not defined above. If the value starts with a *, put it in quotes.";
+const MISSING = 'Something is missing: the ":" after a key, or a closing quote, bracket or brace.';
+
+const MESSAGES: Partial<Record<ErrorCode, string>> = {
+  TAB_AS_INDENT: "YAML cannot be indented with tabs. Use spaces.",
+  BAD_INDENT: "This line is not indented like the lines around it.",
+  MULTILINE_IMPLICIT_KEY: 'This line is not a key with a value. Is a ":" or a quote missing?',
+  MISSING_CHAR: MISSING,
+  BAD_ALIAS: UNKNOWN_ALIAS,
+  BAD_SCALAR_START: "A value that starts with this character must be in quotes.",
+  BAD_DQ_ESCAPE: "This is not a valid escape in double quotes. Use single quotes, or \\\\ for a backslash.",
+  BLOCK_AS_IMPLICIT_KEY:
+    'This line has a second ":", or the next line is indented too far. A value that contains ": " must be in quotes.',
+  BLOCK_IN_FLOW: 'A "," is missing inside { } or [ ], or a list in there is written with "-".',
+  TAG_RESOLVE_FAILED: "This tag is unknown. If the value starts with a !, put it in quotes.",
+  UNEXPECTED_TOKEN: "This is not allowed here.",
+};
+
+/** `cookie:secret`, where the value has become part of the key. */
+export const KEY_WITH_VALUE = /^([\w-]+:)(?=[^\s/])/;
+
+/**
+ * Returns the contents of the text's only document, and records the line starts in `lines`.
+ * @throws YamlSyntaxError for the first error only, because later ones are mostly its consequences
+ */
+export async function parseYaml(text: string, lines: LineCounter): Promise<unknown> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  const tokens: CST.Token[] = [];
+  for (const [i, lexeme] of (await lexemesOf(text)).entries()) {
+    tokens.push(...parser.next(lexeme));
+    if (parser.stack.length > MAX_DEPTH + 2) throw new YamlSyntaxError(parser.offset - 1, TOO_DEEP);
+    if (i % TOKENS_PER_TURN === 0) await setImmediate();
+  }
+  tokens.push(...parser.end());
+  refuseLookalikes(text);
+  // the library's check for duplicate keys takes quadratic time, so yaml-tree.ts has its own
+  const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);
+  const [error] = document!.errors;
+  if (error !== undefined) throw new YamlSyntaxError(error.pos[0], describe(error, text));
+  if (second !== undefined)
+    throw new YamlSyntaxError(
+      second.range[0],
+      'The file has several documents, separated by "---". Keep one.',
+    );
+  await setImmediate();
+  return document!.contents;
+}
+
+/** Lexing is cheap compared to parsing, so an oversized file is refused before the parser sees it. */
+async function lexemesOf(text: string): Promise<string[]> {
+  const lexemes: string[] = [];
+  for (const lexeme of new Lexer().lex(text)) {
+    if (lexemes.push(lexeme) > MAX_TOKENS)
+      throw new YamlSyntaxError(0, `The file has more than ${MAX_TOKENS} YAML tokens, which is the limit.`);
+    if (lexemes.length % TOKENS_PER_TURN === 0) await setImmediate();
+  }
+  return lexemes;
+}
+
+function describe({ code, pos: [at], message }: YAMLError, text: string): string {
+  const before = text
+    .slice(Math.max(0, at - 200), at + 1)
+    .split("\n")
+    .at(-1)!;
+  const line = before + text.slice(at + 1, at + 200).split("\n")[0];
+  if (/(?:^|[\s@])(?:\{\{|\{%|<%)/.test(line))
+    return "This looks like a template that was not rendered. Render the file before Isthmus reads it.";
+  if (KEY_WITH_VALUE.test(text.slice(at))) return 'A space is missing after the ":" of this key.';
+  if (code === "UNEXPECTED_TOKEN" && /[[{,:][^[{,]*\$\{[^}]*$/.test(before))
+    return `Inside { } or [ ], a value with an environment variable must be in quotes: "\${NAME}".`;
+  if (code === "BAD_INDENT" && message.includes("end with a")) return MISSING;
+  return MESSAGES[code] ?? `This is not valid YAML (${code}).`;
+}
+
+/** A word processor's quote at the start of a value. YAML treats it as an ordinary letter. */
+const TYPOGRAPHIC_QUOTE = /[“”„«‘’](?<=[:\-[{,][ \t]*.)/u;
+
+/** Refuses characters that look like other ones, except in comments. No process is called "orders\u00a0". */
+function refuseLookalikes(text: string): void {
+  const values = text.replace(/(?<=^|[ \t])#.*/gm, (comment) => " ".repeat(comment.length));
+  const found = invisibleCharacter(values);
+  if (found !== undefined) {
+    const escaped = `\\u${text.charCodeAt(found.at).toString(16).padStart(4, "0")}`;
+    const advice = `Replace it with a space, or remove it. If you need it, write "${escaped}" in double quotes.`;
+    throw new YamlSyntaxError(found.at, `This is ${found.shown}. ${advice}`);
+  }
+  const at = values.search(TYPOGRAPHIC_QUOTE);
+  if (at >= 0)
+    throw new YamlSyntaxError(
+      at,
+      `This is a typographic quote, ${values[at]}, which YAML reads as part of the value. Replace it with ".`,
+    );
+}
