@@ -1,5 +1,4 @@
 import { existsSync } from "node:fs";
-import { hostname } from "node:os";
 import { resolve } from "node:path";
 import type { NodeTls } from "@isthmus/core";
 import type { Cookie } from "@isthmus/dist-handshake";
@@ -10,7 +9,7 @@ import {
   type MfaHooksOptions,
   type TopologySpecification,
 } from "@isthmus/strategies";
-import { isNodeName, parseNodeName } from "@isthmus/wire";
+import { parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
 import { readTls, tlsSideSchema } from "../config/cluster.ts";
 import { cookieSchema } from "../config/cookie.ts";
@@ -18,6 +17,7 @@ import { readConfigFile } from "../config/named-file.ts";
 import { type ConfigReader, type ReadConfigOptions, readConfig } from "../config/reader.ts";
 import {
   about,
+  either,
   flag,
   log,
   map,
@@ -32,19 +32,23 @@ import {
 import { readTopology, type TopologyConfig, topologyEntries } from "../config/topology.ts";
 import { isthmusError } from "../errors.ts";
 import type { LogOptions } from "../log.ts";
+import { releaseHost, withReleaseDefaults } from "./release.ts";
 
 // Each message continues a sentence that starts with the key, as in config/schema.ts.
 
 const epmd = { port: about("Port of its epmd. Default: `ERL_EPMD_PORT`, or 4369.", v.optional(port(1))) };
 const node = {
-  name: about("Full name of the local BEAM node, long or short as you started it.", nodeName),
+  name: about(
+    "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and it has no host, this machine's is added, as the release does.",
+    either((raw) => typeof raw === "string" && /^[\w-]+$/.test(raw), v.string(), nodeName),
+  ),
   cookie: about("Its cookie: text, `{ file: PATH }`, or `{ home: true }`.", cookieSchema),
   host: about(
     "Address of the node and its epmd, such as `127.0.0.1`. Default: the host of its name.",
     v.optional(text("an address")),
   ),
   port: about(
-    "Its distribution port, for releases without epmd (`ERL_DIST_PORT`, `inet_dist_listen_min`). Default: epmd is asked.",
+    "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: `ERL_DIST_PORT` unless `epmd` is given; otherwise epmd is asked.",
     v.optional(port(1)),
   ),
   epmd: about("The node's epmd.", v.optional(map(epmd))),
@@ -89,6 +93,7 @@ const topologySchema = map(topology);
 
 /** The local BEAM node. */
 const nodeSchema = map(node);
+type NodeInput = v.InferOutput<typeof nodeSchema>;
 
 const formShutdown = map({
   ...shutdownEntries,
@@ -164,31 +169,20 @@ export async function loadFormConfig(file?: string, env: Environment = process.e
 }
 
 function environmentConfig(topology: TopologySpecification, env: Environment): Promise<FormConfig> {
-  const {
-    RELEASE_NODE,
-    RELEASE_NAME,
-    RELEASE_COOKIE,
-    RELEASE_ROOT,
-    RELEASE_DISTRIBUTION: kind = "sname",
-  } = env;
-  // as a release names its node
-  const given = RELEASE_NODE || RELEASE_NAME || "";
-  const name = given.includes("@") || kind !== "sname" ? given : `${given}@${hostname().split(".")[0]}`;
-  const problem = !isNodeName(name)
+  const { RELEASE_NODE, RELEASE_COOKIE, RELEASE_ROOT } = withReleaseDefaults(env);
+  const problem = !RELEASE_NODE
     ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
-    : !(RELEASE_COOKIE || RELEASE_ROOT) &&
-      "RELEASE_COOKIE must be the cookie of the local node, which a release has in releases/COOKIE.";
+    : !RELEASE_COOKIE &&
+      `RELEASE_COOKIE must be the cookie of the local node, which a release has in ${RELEASE_ROOT ? `${RELEASE_ROOT}/` : ""}releases/COOKIE.`;
   if (problem) {
     const message = `Without ${DEFAULT_FILE}, the environment variable ${problem}`;
     throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
   }
-  // a release sets RELEASE_COOKIE only after its env.sh
-  const cookie = RELEASE_COOKIE ? "${RELEASE_COOKIE}" : { file: "${RELEASE_ROOT}/releases/COOKIE" };
-  const node = { name: "${RELEASE_NODE}", cookie };
+  const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
   // all JSON is YAML, and variables in it are expanded; those of the topology are not
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
   const text = `{ "node": ${JSON.stringify(node)}, "topologies": ${literal} }`;
-  return parseFormConfig(text, { file: "the environment", env: { ...env, RELEASE_NODE: name } });
+  return parseFormConfig(text, { file: "the environment", env });
 }
 
 /**
@@ -196,14 +190,44 @@ function environmentConfig(topology: TopologySpecification, env: Environment): P
  * @throws IsthmusError `CONFIG_INVALID` with every problem of the file
  */
 export async function parseFormConfig(text: string, options: ReadConfigOptions): Promise<FormConfig> {
-  return readConfig(text, options, {
-    schema: wholeSchema,
-    misplaced: (raw) =>
-      "clusters" in raw && !("node" in raw)
-        ? `This is a file for \`isthmus run\`. To check it, run: isthmus check ${options.file}`
-        : undefined,
-    read: (reader, given) => readForm(reader, given, options.file),
-  });
+  const env = withReleaseDefaults(options.env ?? process.env);
+  return readConfig(
+    text,
+    { ...options, env },
+    {
+      schema: wholeSchema,
+      misplaced: (raw) =>
+        "clusters" in raw && !("node" in raw)
+          ? `This is a file for \`isthmus run\`. To check it, run: isthmus check ${options.file}`
+          : undefined,
+      read: (reader, given) =>
+        readForm(reader, { ...given, node: completeNode(reader, given.node, env) }, options.file),
+    },
+  );
+}
+
+/** Fills in what a release takes from its environment: the host of its name, and its port. */
+function completeNode(reader: ConfigReader, node: NodeInput, env: Environment): NodeInput {
+  const { ERL_DIST_PORT } = env;
+  const usesVariable =
+    node.port === undefined && node.epmd === undefined && ERL_DIST_PORT && ERL_DIST_PORT !== "0";
+  const fixed = usesVariable ? v.safeParse(port(1), Number(ERL_DIST_PORT)) : undefined;
+  if (fixed?.success === false)
+    reader.add([], "The environment variable ERL_DIST_PORT must be a port number from 1 to 65535.");
+  return { ...node, name: fullName(reader, node.name, env), port: fixed?.success ? fixed.output : node.port };
+}
+
+function fullName(reader: ConfigReader, name: string, env: Environment): string {
+  if (name.includes("@")) return name;
+  const isRelease = name === env["RELEASE_NODE"];
+  const host = isRelease ? releaseHost(env) : undefined;
+  if (host === undefined) {
+    const advice = isRelease
+      ? `With RELEASE_DISTRIBUTION=${env["RELEASE_DISTRIBUTION"]}, RELEASE_NODE must be the full name of the local node, such as ${name}@10.0.0.5.`
+      : "Write it as name@host.";
+    reader.add(["node", "name"], `is not a node name: it has no '@'. ${advice}`);
+  }
+  return `${name}@${host ?? "localhost"}`;
 }
 
 async function readForm(
@@ -221,7 +245,7 @@ async function readForm(
   return { node: local, topologies: read, watched, log, shutdown: { drainSeconds, leave } };
 }
 
-function localNode(reader: ConfigReader, node: v.InferOutput<typeof nodeSchema>): LocalNodeConfig {
+function localNode(reader: ConfigReader, node: NodeInput): LocalNodeConfig {
   const cookie = reader.cookie(node.cookie, ["node", "cookie"]);
   const { name, host } = parseNodeName(node.name);
   // Swarm and libring leave names with this start out of their rings
@@ -236,10 +260,7 @@ function localNode(reader: ConfigReader, node: v.InferOutput<typeof nodeSchema>)
   return { name: node.name, cookie, as, resolver, epmdPort, tls, tickTimeSeconds: node.tick_time };
 }
 
-function resolverOf(
-  reader: ConfigReader,
-  { name, host, port, epmd }: v.InferOutput<typeof nodeSchema>,
-): NodeResolver {
+function resolverOf(reader: ConfigReader, { name, host, port, epmd }: NodeInput): NodeResolver {
   const at = host === undefined ? {} : { host };
   if (port !== undefined) return staticResolver({ [name]: { ...at, port } });
   return epmdResolver({ ...at, port: epmd?.port ?? reader.epmdPort() });

@@ -107,6 +107,13 @@ export class Formation implements AsyncDisposable {
     });
   }
 
+  /** Calls `listener` when it turns out that another process with our name is connected to the local node. */
+  onDuplicate(listener: () => void): void {
+    this.#link.on((event) => {
+      if (event.type === "connect_failed" && event.error.code === "NODE_NAME_TAKEN") listener();
+    });
+  }
+
   /** The present state. */
   status(): FormationStatus {
     const { facts, connected } = this.#local;

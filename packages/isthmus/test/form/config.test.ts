@@ -1,6 +1,9 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
+import { join } from "node:path";
 import { Cookie } from "@isthmus/dist-handshake";
 import { parseNodeName } from "@isthmus/wire";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { type FormConfig, loadFormConfig, parseFormConfig } from "../../src/form/config.ts";
 import { refusalOf } from "../config/support.ts";
 
@@ -45,7 +48,7 @@ describe("the configuration of isthmus form", () => {
       },
     });
     await expect(loadFormConfig(undefined, { ...env, RELEASE_COOKIE: "" })).rejects.toThrow(/RELEASE_COOKIE/);
-    await expect(loadFormConfig(undefined, { ...env, RELEASE_DISTRIBUTION: "name" })).rejects.toThrow(
+    await expect(loadFormConfig(undefined, { ...env, RELEASE_DISTRIBUTION: "none" })).rejects.toThrow(
       /RELEASE_NODE must be the full name/,
     );
     await expect(
@@ -57,6 +60,25 @@ describe("the configuration of isthmus form", () => {
       code: "CONFIG_UNREADABLE",
       message: expect.stringContaining("DNS_CLUSTER_QUERY is not set"),
     });
+  });
+
+  it("completes a file from the environment as a release's script does", async () => {
+    const root = mkdtempSync(join(tmpdir(), "release-"));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    mkdirSync(join(root, "releases"));
+    writeFileSync(join(root, "releases/COOKIE"), "release_biscuit\n", { mode: 0o644 });
+    const env = { RELEASE_NAME: "app", RELEASE_ROOT: root, ERL_DIST_PORT: "6789" };
+    const read = (name: string, more = {}) =>
+      parseFormConfig(
+        `{ node: { name: "${name}", cookie: "\${RELEASE_COOKIE}" }, topologies: { t: { strategy: gossip } } }`,
+        { file: "form.yaml", env: { ...env, ...more } },
+      );
+    const { node } = await read("${RELEASE_NODE}");
+    expect(node.name).toBe(`app@${hostname().split(".")[0]}`);
+    expect(node.cookie.redact("release_biscuit")).toBe("[cookie]");
+    expect(await node.resolver(parseNodeName(node.name), {})).toMatchObject({ port: 6789 });
+    expect((await read("${RELEASE_NODE}@10.0.0.5")).node.name).toBe("app@10.0.0.5");
+    await expect(read("app@h", { ERL_DIST_PORT: "none" })).rejects.toThrow("ERL_DIST_PORT must be a port");
   });
 
   it("accepts every key of a topology", async () => {

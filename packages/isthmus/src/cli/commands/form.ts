@@ -2,6 +2,7 @@ import { type Logger, systemClock } from "@isthmus/wire";
 import { type FormConfig, loadFormConfig } from "../../form/config.ts";
 import { type Formation, type FormationStatus, startFormation } from "../../form/formation.ts";
 import { makePlan, type Plan } from "../../form/plan.ts";
+import { releaseCommand } from "../../form/release.ts";
 import { createLogger, printable } from "../../log.ts";
 import { Reloads } from "../../reloads.ts";
 import { EXIT } from "../exit-status.ts";
@@ -27,6 +28,9 @@ const DEFAULT_TIMEOUT_SECONDS = 30;
  * @throws IsthmusError when the configuration is not valid; with `--dry-run` also when the local node does not answer
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
+  const runsOnce = options.dryRun || options.once || options.waitFor !== undefined;
+  // started from env.sh, every `bin/shop rpc` would leave one more process behind
+  if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
   const { as } = config.node;
   // beside a running `isthmus form`: two nodes with one name would disconnect each other
@@ -38,7 +42,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   try {
     const status = options.dryRun
       ? await dryRun(beside, timeoutMs, options)
-      : options.once || options.waitFor !== undefined
+      : runsOnce
         ? await once(beside, timeoutMs, options)
         : await run(file, config, options);
     exitSoon(status);
@@ -79,8 +83,11 @@ async function run(file: string | undefined, config: FormConfig, options: FormOp
   const logger = serviceLogger(options, config.log);
   let current = config;
   let formation: Formation | undefined;
+  const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
+    // the process that the release's previous start left behind is still doing the job
+    if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);
     reloads.watch(next.watched);
@@ -101,9 +108,12 @@ async function run(file: string | undefined, config: FormConfig, options: FormOp
   const stopped = waitForShutdownSignal(logger, () =>
     formation === undefined ? undefined : reloads.stop(() => shutDown(formation!, current)),
   );
+  const superfluous = new Promise((resolve) => duplicate.signal.addEventListener("abort", resolve))
+    .then(() => reloads.stop(() => formation!.stop()))
+    .then(() => EXIT.OK);
   await start(config);
   logger.info(summaryOf(config), "isthmus form started");
-  const status = await stopped;
+  const status = await Promise.race([stopped, superfluous]);
   logger.info({}, "isthmus form stopped");
   return status;
 }

@@ -1,0 +1,43 @@
+// What the start script of a Mix release does with its environment variables. `isthmus form` must come to the same node name and
+// cookie, also when it is started from env.sh, where the script has not filled in its defaults yet.
+import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { ownLongHost } from "@isthmus/epmd-client/internal";
+import type { Environment } from "@isthmus/strategies";
+
+/** Adds the script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release, nothing changes. */
+export function withReleaseDefaults(env: Environment): Environment {
+  const { RELEASE_NODE, RELEASE_NAME, RELEASE_COOKIE, RELEASE_ROOT } = env;
+  const cookie = RELEASE_COOKIE || !RELEASE_ROOT ? undefined : readReleaseCookie(RELEASE_ROOT);
+  return {
+    ...env,
+    ...(!RELEASE_NODE && RELEASE_NAME ? { RELEASE_NODE: RELEASE_NAME } : {}),
+    ...(cookie ? { RELEASE_COOKIE: cookie } : {}),
+  };
+}
+
+/** `mix release` makes this file readable for everyone, so its permissions are not checked. */
+function readReleaseCookie(root: string): string | undefined {
+  try {
+    return readFileSync(join(root, "releases", "COOKIE"), "utf8").replace(/\n+$/, "");
+  } catch {
+    // whoever needs the cookie reports that it is missing
+    return undefined;
+  }
+}
+
+/** The host that a release on this machine adds to a `RELEASE_NODE` without one; undefined if we cannot tell. */
+export function releaseHost({ RELEASE_DISTRIBUTION: kind }: Environment): string | undefined {
+  if (kind === "name") return ownLongHost();
+  return kind === "none" ? undefined : hostname().split(".")[0];
+}
+
+/**
+ * Whether we were started by a release's script, and if so whether that command starts the node. The script runs env.sh for every
+ * command, including `rpc`, `remote` and `stop`.
+ */
+export function releaseCommand({ RELEASE_COMMAND: command }: Environment): "start" | "other" | undefined {
+  if (!command) return undefined;
+  return /^(start|daemon)/.test(command) ? "start" : "other";
+}
