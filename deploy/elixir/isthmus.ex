@@ -1,33 +1,51 @@
 defmodule Isthmus do
-  @moduledoc "Runs the program `isthmus` while this process runs: `{Isthmus, [\"run\", \"/etc/isthmus/isthmus.yaml\"]}`."
+  @moduledoc """
+  Runs the `isthmus` binary under your supervisor, and forwards its log to `Logger`.
+
+      {Isthmus, ["run", "/etc/isthmus/isthmus.yaml"]}
+      {Isthmus, ["form", "/etc/isthmus/form.yaml"]}
+  """
   use GenServer
   require Logger
 
   @levels %{"debug" => :debug, "info" => :info, "warn" => :warning, "error" => :error}
   @max_delay 60
 
-  # The shell ends the program when its standard input is closed, however this VM ends.
+  # The shell stops the binary when its standard input closes, which also happens when this VM is killed.
   @script """
+  PATH="${RELEASE_ROOT:+$RELEASE_ROOT/bin:}$PATH"
   exec 3<&0
   isthmus "$@" 3<&- & program=$!
   { cat; kill $program; } <&3 >/dev/null 2>&1 & exec 3<&-
   wait $program
   """
 
-  def start_link(arguments), do: GenServer.start_link(__MODULE__, arguments, name: __MODULE__)
+  def child_spec(["form" | _] = arguments), do: %{id: Isthmus.Form, start: {__MODULE__, :start_link, [arguments]}}
+  def child_spec(arguments), do: super(arguments)
+
+  def start_link([command | _] = arguments) do
+    # The first child is registered as Isthmus, and a second one as Isthmus.Form or Isthmus.Run.
+    name = if Process.whereis(__MODULE__), do: Module.concat(__MODULE__, String.capitalize(command)), else: __MODULE__
+    GenServer.start_link(__MODULE__, {name, arguments}, name: name)
+  end
 
   @impl true
-  def init([command | arguments]) do
-    {:ok, start(%{arguments: [command, "--log-format", "pretty" | arguments], delay: 1})}
+  def init({name, [command | arguments]}) do
+    # A task under `bin/shop eval` may start the application too, next to the release that is running.
+    if System.get_env("RELEASE_COMMAND") == "eval" do
+      :ignore
+    else
+      {:ok, start(%{name: name, arguments: [command, "--log-format", "pretty" | arguments], delay: 1})}
+    end
   end
 
   @impl true
   def handle_info({_port, {:data, {_, line}}}, state) do
-    # a line without a level belongs to the one before
+    # A line without a level continues the previous one.
     {level, text} =
       case Regex.run(~r/^[\d:.]{12} (\w+) +(.*)/, line) do
         [_, name, text] -> {@levels[name], text}
-        # the reason why it ends
+        # The binary prints its last error with this prefix.
         nil -> {if(String.starts_with?(line, "isthmus: "), do: :error, else: state.level), line}
       end
 
@@ -35,13 +53,13 @@ defmodule Isthmus do
     {:noreply, %{state | level: level}}
   end
 
-  # Its arguments or its configuration are not valid, and stay so.
+  # The arguments or the configuration are invalid, so a restart would not help.
   def handle_info({_port, {:exit_status, status}}, state) when status in [2, 3] do
-    Logger.error("isthmus stays stopped (status #{status}). Correct its configuration, then run: GenServer.stop(Isthmus)")
+    Logger.error("isthmus stays stopped (status #{status}). Correct its configuration, then run: GenServer.stop(#{inspect(state.name)})")
     {:noreply, state}
   end
 
-  # A failure of the program must not use up the restarts of your supervisor.
+  # A crash of the binary must not use up the restarts of your supervisor.
   def handle_info({_port, {:exit_status, status}}, state) do
     delay = if now() - state.started > @max_delay, do: 1, else: state.delay
     Logger.error("isthmus stopped (status #{status}), and starts again in #{delay} s")
@@ -53,8 +71,21 @@ defmodule Isthmus do
 
   defp start(state) do
     options = [:binary, :exit_status, :stderr_to_stdout, line: 4096, args: ["-c", @script, "sh" | state.arguments]]
-    Port.open({:spawn_executable, "/bin/sh"}, options)
+    Port.open({:spawn_executable, "/bin/sh"}, [{:env, environment()} | options])
     Map.merge(state, %{started: now(), level: :error})
+  end
+
+  defp environment do
+    [_, host] = node() |> Atom.to_string() |> String.split("@")
+
+    port =
+      case :init.get_argument(:erl_epmd_port) do
+        {:ok, [[port] | _]} -> [{~c"ERL_DIST_PORT", port}]
+        _ -> []
+      end
+
+    # Without RELEASE_COMMAND, `isthmus form` knows that it was not started from env.sh.
+    [{~c"NODE_HOST", String.to_charlist(host)}, {~c"RELEASE_COMMAND", false} | port]
   end
 
   defp now, do: System.monotonic_time(:second)
