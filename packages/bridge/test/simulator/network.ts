@@ -160,7 +160,7 @@ export async function register({ name, port }: { name: string; port: number }) {
 
 /** One end of the connection that carries a trunk. */
 export class Wire {
-  readonly description = "wire 10.9.0.1:1";
+  readonly description = "wire 127.9.0.1:1";
   other: Wire;
   events;
   stalledUntil = 0;

@@ -4,6 +4,7 @@
 //   node packages/bridge/test/simulator/run.mjs 417 --digest  a hash of its trace, which is the same in every run
 // It has a process of its own, because it replaces the timers. Bundling lets it replace the network without hooks in the product.
 import { mkdtempSync, rmSync } from "node:fs";
+import { Server, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -13,7 +14,7 @@ const here = fileURLToPath(new URL(".", import.meta.url));
 
 /** For imports in these files, the names that come from network.ts instead. */
 const REPLACED = [
-  { importer: "core/src/net/socket.ts", module: "node:net", names: "connect, createServer" },
+  { importer: "/src/", module: "node:net", names: "connect, createServer" },
   { importer: "core/src/node/node.ts", module: "@isthmus/epmd-client", names: "register" },
   { importer: "bridge/src/sites/sites.ts", module: "@isthmus/trunk", names: "startWebSocketListener" },
 ];
@@ -24,7 +25,7 @@ const simulatedWorld = {
     onResolve({ filter: /^(node:|@isthmus\/)/ }, ({ path, importer }) => {
       if (path === "node:crypto" && importer.includes("/src/"))
         return { path: join(here, "seeded-crypto.ts") };
-      const replaced = REPLACED.find((one) => one.module === path && importer.endsWith(one.importer));
+      const replaced = REPLACED.find((one) => one.module === path && importer.includes(one.importer));
       return replaced && { path, namespace: "simulated", pluginData: replaced };
     });
     onLoad({ filter: /./, namespace: "simulated" }, ({ pluginData: { module, names } }) => ({
@@ -33,6 +34,18 @@ const simulatedWorld = {
     }));
   },
 };
+
+// If the product ever finds a way around the replacements, the run must stop instead of reaching the real network.
+for (const [prototype, method] of [
+  [Socket.prototype, "connect"],
+  [Server.prototype, "listen"],
+])
+  prototype[method] = () => {
+    process.stderr.write(
+      `${new Error(`The simulated bridge called the real ${method}(). Update REPLACED.`).stack}\n`,
+    );
+    process.exit(2);
+  };
 
 const folder = mkdtempSync(join(tmpdir(), "isthmus-simulator-"));
 try {

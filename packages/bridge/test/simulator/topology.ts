@@ -3,7 +3,7 @@ import { COOKIES } from "./beam.ts";
 import { network, openWire } from "./network.ts";
 import { random } from "./random.ts";
 
-const SUBNETS = { shop: "10.1.0", billing: "10.2.0" };
+const SUBNETS = { shop: "127.1.0", billing: "127.2.0" };
 export const CLUSTERS = ["shop", "billing"] as const;
 export const MAX_MESSAGE_BYTES = 70_000;
 
