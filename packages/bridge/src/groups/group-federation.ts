@@ -1,17 +1,22 @@
 import { type PgScope, startPg } from "@isthmus/core";
-import type { Atom } from "@isthmus/etf";
+import type { Atom, Pid } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
 import type { GroupOptions } from "../plan/options.ts";
+import type { ClusterList } from "../pool/cluster-list.ts";
+import type { Pool } from "../pool/pool.ts";
+import type { Seats } from "../pool/seats.ts";
 import type { RouterContext } from "../router/context.ts";
 import type { Router } from "../router/router.ts";
+import { DuplicateWatch } from "./duplicate-watch.ts";
 import { GroupEntry, type GroupStatus } from "./group-entry.ts";
 import { ScopeShare } from "./scope-share.ts";
 
-/** What {@link GroupFederation} needs. */
+/** The parts of the bridge that exporting groups depends on. */
 export interface GroupFederationOptions {
   readonly router: (cluster: string) => Router;
   readonly context: Pick<RouterContext, "policy" | "audit">;
-  /** Whether a cluster is of another site. */
+  readonly pool?: Pick<Pool, "in">;
+  /** Whether a cluster belongs to another site. */
   readonly isRemote: (cluster: string) => boolean;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -25,6 +30,9 @@ interface Shared {
   readonly here: PgScope;
   readonly there: PgScope;
   readonly share: ScopeShare;
+  /** The pool in `from` when the export started, and the seats that decide which nodes see the groups. */
+  readonly list: ClusterList | undefined;
+  readonly seats: Seats | undefined;
 }
 
 /** Exports process groups between clusters, by the entries of `groups`. */
@@ -33,10 +41,12 @@ export class GroupFederation {
   /** The bridge's scopes by cluster and name. */
   readonly #scopes = new Map<string, PgScope>();
   readonly #shares = new Map<string, Shared>();
+  readonly #duplicates: DuplicateWatch;
   #entries: readonly GroupEntry[] = [];
 
   constructor(options: GroupFederationOptions) {
     this.#options = options;
+    this.#duplicates = new DuplicateWatch(options.logger, options.clock);
   }
 
   /**
@@ -44,6 +54,9 @@ export class GroupFederation {
    * @throws IsthmusError `NAME_TAKEN` when a process of a bridge's node has the name of a scope
    */
   prepare(groups: readonly GroupOptions[]): void {
+    // what a scope shows to a node depends on the pool, so the scopes start again when a reload joins or leaves one
+    if ([...this.#shares.values()].some(({ from, list }) => list !== this.#options.pool?.in(from)))
+      this.close();
     const started: [string, Shared][] = [];
     try {
       for (const options of groups) {
@@ -76,11 +89,26 @@ export class GroupFederation {
     }
     for (const [key, shared] of this.#shares) if (!byShare.has(key)) this.#stop(key, shared);
     for (const [key, entries] of byShare) this.#shares.get(key)?.share.configure(entries);
+    this.#duplicates.configure(
+      [...this.#shares.values()]
+        .filter(({ from }) => !from.isRemote)
+        .map(({ from, to, here, share, list }) => ({
+          from,
+          to: to.id,
+          scope: here.scope,
+          share,
+          pool: list?.pool,
+        })),
+    );
   }
 
-  /** Must be called when a node has other connections with other clusters past the bridge. */
+  /** Must be called when a node's direct connections to other clusters have changed. */
   refresh(cluster: Router, node: Atom): void {
-    for (const { from, here } of this.#shares.values()) if (from === cluster) here.refresh(node);
+    for (const { from, here, seats } of this.#shares.values()) {
+      if (from !== cluster) continue;
+      here.refresh(node);
+      seats?.refresh(node);
+    }
   }
 
   /** The state of each entry. */
@@ -100,6 +128,7 @@ export class GroupFederation {
   close(): void {
     for (const [key, shared] of this.#shares) this.#stop(key, shared);
     this.#entries = [];
+    this.#duplicates.configure([]);
   }
 
   #start(key: string, { from: fromId, to: toId, scope = "pg" }: GroupOptions): Shared {
@@ -109,15 +138,18 @@ export class GroupFederation {
     const here = this.#scope(from, scope);
     const there = this.#scope(to, scope);
     const fromFar = isRemote(toId) && !isRemote(fromId);
-    const share = new ScopeShare({ from, here, to, there, fromFar, context, logger });
-    const shared = { from, to, here, there, share };
+    const list = this.#options.pool?.in(from);
+    const seats = list?.addSeats({ to, there, here, hides: (peer, member) => isDirect(from, peer, member) });
+    const share = new ScopeShare({ from, here: seats?.scope ?? here, to, there, fromFar, context, logger });
+    const shared = { from, to, here, there, share, list, seats };
     this.#shares.set(key, shared);
     return shared;
   }
 
-  #stop(key: string, { share }: Shared): void {
+  #stop(key: string, { share, seats }: Shared): void {
     this.#shares.delete(key);
     share.close();
+    seats?.close();
     this.#stopScopes();
   }
 
@@ -125,15 +157,16 @@ export class GroupFederation {
   #scope(router: Router, name: string): PgScope {
     const { logger, clock } = this.#options;
     const key = JSON.stringify([router.id, name]);
+    const list = this.#options.pool?.in(router);
     const scope =
       this.#scopes.get(key) ??
       startPg(router.node, {
-        ...{ scope: name, plainNames: true, logger, clock },
-        hides(peer, { node, creation }) {
-          const remote = router.map.get(node, creation);
-          const cluster = remote?.cluster as Router;
-          return remote !== undefined && router.isDirect(peer, cluster, cluster.nodeOf(remote));
-        },
+        scope: name,
+        plainNames: true,
+        logger,
+        clock,
+        // in a pool, OTP nodes get the groups from the scope of the seats instead
+        hides: (peer, member) => list?.isSeatless(peer) === false || isDirect(router, peer, member),
       });
     this.#scopes.set(key, scope);
     return scope;
@@ -148,6 +181,13 @@ export class GroupFederation {
       scope.close();
     }
   }
+}
+
+/** Whether `peer` is connected directly to the node behind a proxy pid, and so already sees that member itself. */
+function isDirect(router: Router, peer: Atom, { node, creation }: Pid): boolean {
+  const remote = router.map.get(node, creation);
+  const cluster = remote?.cluster as Router;
+  return remote !== undefined && router.isDirect(peer, cluster, cluster.nodeOf(remote));
 }
 
 function shareKey({ from, to, scope = "pg" }: GroupOptions): string {

@@ -70,6 +70,11 @@ export class ScopeShare {
     }
   }
 
+  /** The exported groups that have at most `maxMembers` members. */
+  groups(maxMembers: number): Term[] {
+    return [...this.#groups].filter(([, { size }]) => size <= maxMembers).map(([group]) => group);
+  }
+
   close(): void {
     this.#monitor.close();
     this.#unsubscribe();

@@ -1,0 +1,112 @@
+// Two bridges that export the same groups deliver every broadcast twice, unless they are in one pool. Neither can tell from its own
+// connections, so each looks at the members that a node sees in an exported group. A member on another hidden node may be a
+// bridge, or a program that subscribed. We ask that node once, by way of the node that sees it, whether it exports the same scope
+// from the same cluster.
+
+import type { Process } from "@isthmus/core";
+import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
+import type { Clock, Logger, Timer } from "@isthmus/wire";
+import type { Router } from "../router/router.ts";
+import type { ScopeShare } from "./scope-share.ts";
+
+/** The registered name that answers the question. */
+const SERVER = atom("isthmus_groups");
+const TURN_MS = 2000;
+/** The members of larger groups are not fetched. */
+const MAX_MEMBERS = 200;
+/** Limits of the hidden nodes that are asked in one turn, and that are remembered. */
+const MAX_ASKED = 8;
+const MAX_REMEMBERED = 1000;
+
+/** The groups of one scope that are exported to one cluster of this site. */
+export interface WatchedExport {
+  readonly from: Router;
+  readonly to: string;
+  readonly scope: string;
+  readonly share: ScopeShare;
+  readonly pool: string | undefined;
+}
+
+/** Warns when another bridge outside our pool exports the same groups. */
+export class DuplicateWatch {
+  readonly #logger: Logger;
+  readonly #clock: Clock;
+  readonly #servers = new Map<Router, Process>();
+  readonly #asked = new Set<string>();
+  #exports: readonly WatchedExport[] = [];
+  #timer: Timer | undefined;
+  #turn = 0;
+
+  constructor(logger: Logger, clock: Clock) {
+    this.#logger = logger;
+    this.#clock = clock;
+  }
+
+  configure(exports: readonly WatchedExport[]): void {
+    this.#exports = exports;
+    this.#asked.clear();
+    for (const [router, server] of this.#servers) {
+      if (server.alive && exports.some(({ from }) => from === router)) continue;
+      this.#servers.delete(router);
+      if (server.alive) server.exit();
+    }
+    for (const { from } of exports) {
+      if (from.node.processes.whereis(SERVER) !== undefined) continue;
+      const call = (question: Term): boolean => this.#isDuplicate(from, question);
+      this.#servers.set(from, from.node.serve(SERVER, { call }, { trapExit: true }));
+    }
+    this.#timer?.cancel();
+    if (exports.length > 0) this.#next();
+  }
+
+  /** Answers the question of another bridge. */
+  #isDuplicate(router: Router, question: Term): boolean {
+    const [scope, to, pool] = (question instanceof Tuple ? question.elements : []).map((part) =>
+      part instanceof Uint8Array ? Buffer.from(part).toString() : undefined,
+    );
+    return this.#exports.some(
+      (one) => one.from === router && one.scope === scope && one.to === to && (!pool || one.pool !== pool),
+    );
+  }
+
+  #next(): void {
+    this.#timer = this.#clock.after(TURN_MS, () => {
+      const turn = this.#turn++;
+      // a node that is not an OTP node, or that disconnects, just costs this turn
+      for (const one of this.#exports) this.#look(one, turn).catch(() => undefined);
+      this.#next();
+    });
+  }
+
+  /** Looks at one group on one node. */
+  async #look({ from, to, scope, share, pool = "" }: WatchedExport, turn: number): Promise<void> {
+    const nodes = from.connected.names().filter((name) => from.node.connection(name)?.hidden === false);
+    const groups = share.groups(MAX_MEMBERS);
+    const [node, group] = [nodes[turn % nodes.length], groups[turn % groups.length]];
+    if (node === undefined || group === undefined) return;
+    const call = async (module: string, name: string, ...args: Term[]): Promise<Term | undefined> =>
+      from.node.connection(node) &&
+      from.node.processes.erpc.call(node, module, name, args, { timeoutMs: TURN_MS });
+    const keyOf = ({ text }: Atom): string => JSON.stringify([from.id, to, scope, text]);
+    const members = listOf(await call("pg", "get_members", atom(scope), group));
+    const strangers = [
+      ...new Set(members.flatMap((member) => (member instanceof Pid ? [member.node] : []))),
+    ].filter((name) => name !== from.self && !nodes.includes(name) && !this.#asked.has(keyOf(name)));
+    if (strangers.length === 0) return;
+    const hidden = listOf(await call("erlang", "nodes", atom("hidden")));
+    if (this.#asked.size > MAX_REMEMBERED) this.#asked.clear();
+    for (const other of strangers.filter((name) => hidden.includes(name)).slice(0, MAX_ASKED)) {
+      this.#asked.add(keyOf(other));
+      const question = tuple(...[scope, to, pool].map((text) => Buffer.from(text)));
+      const answer = await call("gen_server", "call", tuple(SERVER, other), question, TURN_MS).catch(
+        () => false,
+      );
+      if (answer === true)
+        this.#logger.warn({ cluster: from.id, to, scope, bridge: other.text }, "groups exported twice");
+    }
+  }
+}
+
+function listOf(term: Term | undefined): readonly Term[] {
+  return Array.isArray(term) ? (term as readonly Term[]) : [];
+}

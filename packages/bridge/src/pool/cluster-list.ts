@@ -1,0 +1,169 @@
+import { type PgScope, type Process, startPg } from "@isthmus/core";
+import type { Atom } from "@isthmus/etf";
+import { internWeakly } from "@isthmus/etf/raw";
+import { type Clock, type Logger, silentLogger } from "@isthmus/wire";
+import type { Router } from "../router/router.ts";
+import { BRIDGES, badge, isSilentMember, LIST_SCOPE, poolGroup } from "./list-terms.ts";
+import { ListedNode, type ListedNodeContext } from "./listed-node.ts";
+import { nodeView } from "./node-view.ts";
+import { type SeatedGroups, Seats } from "./seats.ts";
+import { type ListEntry, ServiceList } from "./service-list.ts";
+
+/** The pool in one cluster of this site. */
+export interface PoolClusterStatus {
+  readonly cluster: string;
+  /** The node names of the pool's other bridges, without those that are stopping. */
+  readonly others: readonly string[];
+  /** The number of nodes that list this bridge. */
+  readonly listedOn: number;
+  /** The number of seats that this bridge holds. A node has one for each scope and cluster whose groups it sees. */
+  readonly seats: number;
+  /** Why a rolling upgrade must not count on this bridge yet; undefined if it may. */
+  readonly unready: string | undefined;
+}
+
+/** What the clusters of a pool share. */
+export interface ClusterListContext {
+  readonly pool: string;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  isStopping(): boolean;
+  /** Asks for a call of {@link ClusterList.update} soon. */
+  onChange(): void;
+  onEvicted(): void;
+}
+
+/** Lists the bridge on every node of one cluster, and keeps its seats there. */
+export class ClusterList {
+  readonly pool: string;
+  readonly seats: Set<Seats> = new Set();
+  readonly #router: Router;
+  readonly #context: ClusterListContext;
+  readonly #nodeContext: ListedNodeContext;
+  readonly #nodes = new Map<Atom, ListedNode>();
+  readonly #process: Process;
+  readonly #scope: PgScope;
+  readonly #list: ServiceList;
+  readonly #unsubscribe: () => void;
+  /** The nodes on which we leave what we only have on silent nodes to a better bridge. */
+  readonly #outdoneOn = new Set<Atom>();
+  /** The nodes that are known not to be OTP nodes. */
+  readonly #others = new Set<Atom>();
+  #score = 0;
+
+  constructor(router: Router, context: ClusterListContext) {
+    const { node } = router;
+    this.pool = context.pool;
+    this.#router = router;
+    this.#context = context;
+    this.#process = node.spawn({ trapExit: true, onMessage: () => undefined });
+    const view = nodeView(node, (peer) => this.#nodes.get(peer)?.kind === "otp");
+    this.#scope = startPg(view, {
+      scope: LIST_SCOPE,
+      hides: (peer, member) => isSilentMember(member) && this.#outdoneOn.has(peer),
+      // whatever the nodes join is of no interest
+      maxMembersPerNode: 0,
+      plainNames: true,
+      logger: silentLogger,
+      clock: context.clock,
+    });
+    this.#list = new ServiceList(node, this.#scope);
+    const onScope = (peer: Atom): void => this.#scope.refresh(peer);
+    this.#nodeContext = { ...context, node, process: this.#process, onScope };
+    this.#unsubscribe = node.onNodeEvent((event) => this.#nodeChanged(event.node));
+    for (const connected of node.nodes()) this.#nodeChanged(connected.node);
+  }
+
+  /** Whether a node gets groups without a seat, because it cannot hold one. */
+  isSeatless(node: Atom): boolean {
+    return this.#others.has(node);
+  }
+
+  addSeats(groups: SeatedGroups): Seats {
+    const isOutdone = (node: ListedNode): boolean => this.#outdoneOn.has(node.name);
+    const seats = new Seats(groups, {
+      ...this.#context,
+      router: this.#router,
+      nodes: this.#nodes,
+      isOutdone,
+    });
+    this.seats.add(seats);
+    this.#context.onChange();
+    return seats;
+  }
+
+  /** @param isComplete whether the bridge is connected to all its clusters */
+  update(served: readonly ListEntry[], isComplete: boolean): void {
+    const isStopping = this.#context.isStopping();
+    const seats = this.#openSeats();
+    this.#score =
+      served.filter(({ silent }) => !silent).length +
+      seats.filter(({ delivery }) => delivery === "possible").length;
+    for (const node of this.#nodes.values()) this.#review(node);
+    const member = badge(this.#router.node, { score: this.#score, isComplete, isStopping });
+    const running = isStopping ? [] : [...served, { group: BRIDGES }];
+    this.#list.publish([...running, { group: poolGroup(this.#context.pool), member }]);
+    for (const one of seats) one.update(false);
+  }
+
+  round(): void {
+    for (const node of this.#nodes.values()) node.round();
+    for (const one of this.#openSeats()) one.update(true);
+  }
+
+  status(): PoolClusterStatus {
+    const nodes = [...this.#nodes.values()].filter(({ kind }) => kind !== "other");
+    const listed = nodes.filter(({ own }) => own !== undefined);
+    const others = nodes.flatMap(({ bridges }) => [...bridges].filter(([, other]) => !other.isStopping));
+    let unready: string | undefined;
+    if (nodes.length > 0 && listed.length === 0) unready = "is not listed on any node yet";
+    else if (others.some(([, other]) => other.isComplete) && !listed.some(({ own }) => own?.isComplete))
+      unready = "is not connected to all of its clusters, although another bridge of the pool is";
+    return {
+      cluster: this.#router.id,
+      others: [...new Set(others.map(([{ text }]) => text))].sort(),
+      listedOn: listed.length,
+      seats: this.#openSeats().reduce((sum, { held }) => sum + held, 0),
+      unready,
+    };
+  }
+
+  close(): void {
+    this.#unsubscribe();
+    for (const node of this.#nodes.values()) node.close();
+    for (const one of this.seats) one.close();
+    this.#list.close();
+    if (this.#process.alive) this.#process.exit();
+  }
+
+  #openSeats(): Seats[] {
+    for (const one of this.seats) if (one.isClosed) this.seats.delete(one);
+    return [...this.seats];
+  }
+
+  /** A scope must be refreshed whenever what it hides from a node changes. */
+  #review(node: ListedNode): void {
+    const { name } = node;
+    if (node.isOutdone(this.#score) !== this.#outdoneOn.has(name)) {
+      if (!this.#outdoneOn.delete(name)) this.#outdoneOn.add(name);
+      this.#scope.refresh(name);
+    }
+    if (node.kind === "other" && !this.#others.has(name)) {
+      this.#others.add(name);
+      for (const { groups } of this.seats) groups.here.refresh(name);
+    }
+  }
+
+  #nodeChanged(text: string): void {
+    const name = internWeakly(text);
+    if (this.#nodes.get(name)?.isOpen) return;
+    for (const known of [this.#nodes, this.#outdoneOn, this.#others]) known.delete(name);
+    const connection = this.#router.node.connection(name);
+    if (connection !== undefined) {
+      const node = new ListedNode(connection, this.#nodeContext);
+      this.#nodes.set(name, node);
+      node.round();
+    }
+    this.#context.onChange();
+  }
+}

@@ -1,0 +1,184 @@
+import { createHash } from "node:crypto";
+import { type PgOptions, type PgScope, type Process, startPg } from "@isthmus/core";
+import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
+import { type Clock, silentLogger } from "@isthmus/wire";
+import type { Router } from "../router/router.ts";
+import { BRIDGES } from "./list-terms.ts";
+import type { ListedNode } from "./listed-node.ts";
+import { nodeView } from "./node-view.ts";
+import { Seat, type SeatContext } from "./seat.ts";
+
+const MAX_ATOM_LENGTH = 255;
+
+/** The groups of one `pg` scope that one cluster exports to another. */
+export interface SeatedGroups {
+  /** The cluster that has the members, and the bridge's scope there. */
+  readonly to: Router;
+  readonly there: PgScope;
+  /** The bridge's registered scope in the cluster that sees the groups. It must hide its members from OTP nodes. */
+  readonly here: PgScope;
+  /** Members that a node must not see even while we hold its seat. */
+  readonly hides: NonNullable<PgOptions["hides"]>;
+}
+
+/** The pool in the cluster that sees the groups. */
+export interface SeatsContext {
+  readonly pool: string;
+  readonly router: Router;
+  readonly nodes: ReadonlyMap<Atom, ListedNode>;
+  readonly clock: Clock;
+  isStopping(): boolean;
+  isOutdone(node: ListedNode): boolean;
+  onChange(): void;
+}
+
+/** Announces one set of groups to the nodes on which this bridge holds the seat for them. */
+export class Seats {
+  /**
+   * The groups must be announced here. Each set of groups has a scope process of its own, because a successor removes everything
+   * that its predecessor's process has announced.
+   */
+  readonly scope: PgScope;
+  readonly groups: SeatedGroups;
+  readonly #context: SeatsContext;
+  readonly #process: Process;
+  readonly #seatContext: SeatContext;
+  readonly #seats = new Map<ListedNode, Seat>();
+  /** Stops showing the groups to nodes that cannot hold seats. */
+  #stopCopying: (() => void) | undefined;
+
+  constructor(groups: SeatedGroups, context: SeatsContext) {
+    const { pool, router, nodes, clock, onChange } = context;
+    const { node } = router;
+    this.groups = groups;
+    this.#context = context;
+    const process = node.spawn({ trapExit: true, onMessage: () => undefined });
+    this.#process = process;
+    const view = nodeView(node, (peer) => nodes.get(peer)?.kind === "otp");
+    this.scope = startPg(view, {
+      scope: groups.here.scope,
+      hides: (peer, member) => !this.#holds(nodes.get(peer)) || groups.hides(peer, member),
+      // the registered scope keeps the members of the nodes
+      maxMembersPerNode: 0,
+      plainNames: true,
+      logger: silentLogger,
+      clock,
+    });
+    this.#seatContext = {
+      name: seatName(pool, groups.to.id, groups.here.scope),
+      process,
+      scope: this.scope,
+      clock,
+      onChange,
+      wants: (listed) => this.#wants(listed),
+      spawnSleeper: async (peer, monitor) => {
+        const options = { as: process, link: true, monitor, timeoutMs: Infinity };
+        return (await node.processes.spawnOn(peer, "timer", "sleep", [atom("infinity")], options)).pid;
+      },
+    };
+  }
+
+  /** The number of nodes on which we hold the seat. */
+  get held(): number {
+    return [...this.#seats.values()].filter(({ isHeld }) => isHeld).length;
+  }
+
+  /** Whether any node may still send broadcasts to this bridge. */
+  get isInUse(): boolean {
+    return [...this.#seats.values()].some(({ isInUse }) => isInUse);
+  }
+
+  get isClosed(): boolean {
+    return !this.#process.alive;
+  }
+
+  /** Whether a broadcast would reach the members' cluster. The bridge of another site leaves its list when it stops. */
+  get delivery(): "possible" | "silent" | "impossible" {
+    const { to, there } = this.groups;
+    const peers = there.nodes();
+    if (peers.length === 0 || to.health.farList.has(BRIDGES) === false) return "impossible";
+    return peers.every((peer) => to.health.silent.has(atom(peer))) ? "silent" : "possible";
+  }
+
+  /** @param isRound whether this is the periodic update, which retries failed claims */
+  update(isRound: boolean): void {
+    const { nodes } = this.#context;
+    for (const node of this.#seats.keys()) if (!node.isOpen) this.#seats.delete(node);
+    for (const node of nodes.values()) {
+      if (node.kind !== "otp" || this.#seats.has(node)) continue;
+      this.#seats.set(node, new Seat(node, this.#seatContext));
+      this.scope.refresh(node.name);
+    }
+    for (const seat of this.#seats.values()) {
+      if (isRound) seat.round();
+      else seat.update();
+    }
+    this.#serveOtherNodes();
+  }
+
+  /** Must be called when {@link SeatedGroups.hides} has changed for a node. A hand-over in progress is left alone. */
+  refresh(node: Atom): void {
+    if (this.#holds(this.#context.nodes.get(node))) this.scope.refresh(node);
+  }
+
+  /** Ends the sleepers and withdraws the members, without a hand-over. */
+  close(): void {
+    this.scope.close();
+    this.#stopCopying?.();
+    this.#stopCopying = undefined;
+    if (this.#process.alive) this.#process.exit(atom("shutdown"));
+  }
+
+  #holds(node: ListedNode | undefined): boolean {
+    return node !== undefined && this.#seats.get(node)?.isHeld === true;
+  }
+
+  #wants(node: ListedNode): boolean {
+    const { isStopping, isOutdone } = this.#context;
+    // to take over from another bridge we must have read the list, which names the bridges
+    if (isStopping() || (node.own === undefined && !this.#holds(node))) return false;
+    const { delivery } = this;
+    return delivery === "possible" || (delivery === "silent" && !isOutdone(node));
+  }
+
+  /**
+   * A node that is not an OTP node cannot hold a seat. It gets the groups from the bridge that holds the seat on the cluster's first
+   * OTP node, by way of the registered scope.
+   */
+  #serveOtherNodes(): void {
+    const nodes = [...this.#context.nodes.values()];
+    const first = nodes
+      .filter(({ kind }) => kind !== "other")
+      .sort((one, other) => (one.name.text < other.name.text ? -1 : 1))[0];
+    const serves = nodes.some(({ kind }) => kind === "other") && (first === undefined || this.#holds(first));
+    if (serves) this.#stopCopying ??= copyMembers(this.scope, this.groups.here);
+    else {
+      this.#stopCopying?.();
+      this.#stopCopying = undefined;
+    }
+  }
+}
+
+/** Announces the members of `source` in `target` too. @returns a function that withdraws them again */
+function copyMembers(source: PgScope, target: PgScope): () => void {
+  const { creation } = target.process.pid;
+  const copy = (type: "join" | "leave", group: Term, pids: readonly Pid[]): void => {
+    if (!target.process.alive) return;
+    const local = pids.filter((pid) => pid.creation === creation);
+    const proxies = pids.filter((pid) => pid.creation !== creation);
+    target[type](group, local);
+    target[type === "join" ? "announce" : "withdraw"](group, proxies);
+  };
+  const monitor = source.monitorScope({ onEvent: ({ type, group, pids }) => copy(type, group, pids) });
+  for (const [group, pids] of monitor.members) copy("join", group, pids);
+  return () => {
+    monitor.close();
+    for (const group of source.groups()) copy("leave", group, source.members(group));
+  };
+}
+
+function seatName(...parts: readonly string[]): Atom {
+  const name = `isthmus_seat ${parts.map((part) => JSON.stringify(part)).join(" ")}`;
+  if (name.length <= MAX_ATOM_LENGTH) return atom(name);
+  return atom(`isthmus_seat ${createHash("sha256").update(name).digest("hex")}`);
+}
