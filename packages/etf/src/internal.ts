@@ -3,3 +3,4 @@
  * @module @isthmus/etf/internal
  */
 export { ETF_ERRORS } from "./errors.ts";
+export { adoptTerm, adoptTermDeeply, clientValues } from "./other-copies.ts";

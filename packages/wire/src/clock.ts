@@ -21,11 +21,14 @@ export interface TimerOptions {
   readonly keepAlive?: boolean;
 }
 
+/** About 25 days. Node.js fires a timer with a longer delay at once. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
 /** The real clock. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   after(ms, run, { keepAlive = false } = {}) {
-    const handle = setTimeout(run, ms);
+    const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
     if (!keepAlive) handle.unref();
     return { cancel: () => clearTimeout(handle) };
   },

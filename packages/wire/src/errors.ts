@@ -24,6 +24,14 @@ export class IsthmusError extends Error {
     this.context = options.context ?? {};
     Object.defineProperty(this, BRAND, { value: true });
   }
+
+  /** Makes `instanceof IsthmusError` true for errors from another copy of this package, too. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: a subclass must keep the ordinary check
+    const { prototype } = this;
+    if (prototype === IsthmusError.prototype) return isIsthmusError(value);
+    return Object.prototype.isPrototypeOf.call(prototype, value as object);
+  }
 }
 
 /** True for an {@link IsthmusError}, also one made by another copy of this package. */

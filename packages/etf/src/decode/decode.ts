@@ -1,6 +1,7 @@
 // the global Buffer is a getter, which costs as much as decoding an atom
 import { Buffer } from "node:buffer";
-import { errorAt } from "../errors.ts";
+import { isAnyArrayBuffer } from "node:util/types";
+import { errorAt, etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
 import { LocalTerm } from "../terms/scalars.ts";
@@ -25,7 +26,8 @@ let shared = new TermReader();
  * Decodes one term in the format of `term_to_binary`: version byte 131 and the term, compressed or not.
  * @throws IsthmusError `ETF_VERSION`, `ETF_TRAILING_BYTES`, and the codes of {@link TermReader.term}
  */
-export function decode(bytes: Uint8Array, options?: DecodeOptions): Term {
+export function decode(input: Uint8Array | ArrayBufferLike, options?: DecodeOptions): Term {
+  const bytes = bufferOf(input);
   const { term, used } = decodePrefix(bytes, options);
   if (used < bytes.length) {
     throw errorAt(
@@ -42,8 +44,11 @@ export function decode(bytes: Uint8Array, options?: DecodeOptions): Term {
  * (`binary_to_term(Bytes, [used])`).
  * @throws IsthmusError as {@link decode}
  */
-export function decodePrefix(bytes: Uint8Array, options?: DecodeOptions): { term: Term; used: number } {
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+export function decodePrefix(
+  input: Uint8Array | ArrayBufferLike,
+  options?: DecodeOptions,
+): { term: Term; used: number } {
+  const buffer = bufferOf(input);
   if (buffer.length === 0) throw errorAt("ETF_TRUNCATED", "The input is empty. Pass a complete term.", 0);
   if (buffer[0] !== VERSION) {
     throw errorAt(
@@ -66,6 +71,14 @@ export function decodePrefix(bytes: Uint8Array, options?: DecodeOptions): { term
   } finally {
     decoder.reset(NONE, 0, 0);
   }
+}
+
+function bufferOf(input: Uint8Array | ArrayBufferLike): Buffer {
+  if (Buffer.isBuffer(input)) return input;
+  if (ArrayBuffer.isView(input)) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+  if (isAnyArrayBuffer(input)) return Buffer.from(input);
+  const advice = typeof input === "string" ? ' For Base64, use Buffer.from(text, "base64").' : "";
+  throw etfError("ETF_MALFORMED", `The input must be a Buffer, a Uint8Array or an ArrayBuffer.${advice}`);
 }
 
 const NONE = Buffer.alloc(0);

@@ -1,6 +1,7 @@
 // This file is long, because the encoder and its output are one class: a function call for each byte would cost more
 // than writing it.
 import { etfError } from "../errors.ts";
+import { adoptTerm, clientValues } from "../other-copies.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom, atomWire } from "../terms/atom.ts";
 import { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
@@ -431,7 +432,8 @@ export class TermWriter {
         let openedTail: Term = NOTHING;
         const at = this.#room(16, this.position);
         if (Array.isArray(container)) {
-          const end = this.#byteList(container, at);
+          opened = ofClient(container);
+          const end = opened === undefined ? this.#byteList(container, at) : at;
           if (end >= 0) {
             this.position = end;
           } else {
@@ -456,8 +458,11 @@ export class TermWriter {
           openedTail = container.tail;
           this.position = this.#head(108, opened.length, at);
         } else if (container instanceof Map) {
-          opened = flattened(container);
-          this.position = this.#head(116, opened.length >>> 1, at);
+          opened = ofClient(container);
+          if (opened === undefined) {
+            opened = flattened(container);
+            this.position = this.#head(116, opened.length >>> 1, at);
+          }
         } else if (container instanceof Fun) {
           opened = container.free;
           openedTail = FUN_SIZE;
@@ -466,7 +471,8 @@ export class TermWriter {
           opened = container.values;
           this.#recordHead(container);
         } else {
-          this.#rare(container);
+          opened = converted(container);
+          if (opened === undefined) this.#rare(container);
         }
         if (opened === undefined) continue;
         if (depth >= this.#maxDepth) {
@@ -573,7 +579,7 @@ export class TermWriter {
     if (!Number.isSafeInteger(n)) {
       throw etfError(
         "ETF_NUMBER_UNSAFE",
-        `${n} is beyond 2^53 and may be rounded. Use a bigint for an integer, or new Float(value) for a float.`,
+        "A whole number is beyond 2^53 and may be rounded. Use a bigint for an integer, or new Float(value) for a float.",
       );
     }
     const magnitude = Math.abs(n);
@@ -797,6 +803,19 @@ export class TermWriter {
     this.#start = 0;
     this.position = used;
   }
+}
+
+/** The term that a value of `@isthmus/client` stands for, as the only item to write. Undefined for other objects. */
+function ofClient(value: object): Term[] | undefined {
+  const term = clientValues.toTerm?.(value);
+  return term === undefined ? undefined : [term];
+}
+
+/** Like {@link ofClient}, but also for a term from another copy of this package. */
+function converted(value: Term): Term[] | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  const own = adoptTerm(value);
+  return own === value ? ofClient(value) : [own];
 }
 
 function isLatin1(text: string): boolean {

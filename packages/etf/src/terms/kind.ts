@@ -28,7 +28,7 @@ export type TermKind =
   | "local";
 
 /** Terms that are objects of this package's classes. */
-type TermObject =
+export type TermObject =
   | Atom
   | BitString
   | ExportFun
@@ -62,9 +62,16 @@ export function kindOf(value: unknown): TermKind | undefined {
       if (Array.isArray(value)) return "list";
       if (value instanceof Uint8Array) return "binary";
       if (value instanceof Map) return "map";
-      return TERM in value ? (value as unknown as TermObject).kind : undefined;
+      return TERM in value || isOfOtherCopy(value) ? (value as unknown as TermObject).kind : undefined;
     }
     default:
       return undefined;
   }
+}
+
+/** Whether `value` is a term that another copy of this package has made. Every release marks its classes like this one. */
+export function isOfOtherCopy(value: unknown): value is TermObject {
+  if (typeof value !== "object" || value === null || TERM in value || !("kind" in value)) return false;
+  const marks = Object.getOwnPropertySymbols(Object.getPrototypeOf(value) ?? {});
+  return marks.some(({ description }) => description === TERM.description);
 }

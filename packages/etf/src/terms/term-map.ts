@@ -100,11 +100,11 @@ function flatten(entries: Iterable<readonly [Term, Term]>): Term[] {
 }
 
 /**
- * Finds atoms by identity and other keys by binary search, so that a peer cannot cause slow lookups by its choice of
+ * Finds atoms by their text and other keys by binary search, so that a peer cannot cause slow lookups by its choice of
  * keys.
  */
 class Index {
-  readonly #atoms = new Map<Atom | boolean, number>();
+  readonly #atoms = new Map<string, number>();
   readonly #sorted: number[] = [];
 
   constructor(flat: readonly Term[]) {
@@ -136,8 +136,7 @@ function isAtomKey(key: Term): key is Atom | boolean {
   return typeof key === "boolean" || (typeof key === "object" && "kind" in key && key.kind === "atom");
 }
 
-/** `true` and the atom with that text are the same key. */
-function atomKey(key: Atom | boolean): Atom | boolean {
-  if (typeof key === "boolean") return key;
-  return key.text === "true" ? true : key.text === "false" ? false : key;
+/** `true` and the atom with that text are the same key, and so are atoms from different copies of this package. */
+function atomKey(key: Atom | boolean): string {
+  return typeof key === "boolean" ? `${key}` : key.text;
 }

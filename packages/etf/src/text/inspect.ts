@@ -32,6 +32,8 @@ export interface InspectOptions {
   readonly numeric?: boolean;
   /** Lists of any printable characters as text, as with `erl +pc unicode`; otherwise only of Latin-1. Default false. */
   readonly unicode?: boolean;
+  /** Called for the term and each of its parts. If it returns a string, that string is printed instead. Use it to hide secrets. */
+  readonly replace?: (term: Term) => string | undefined;
 }
 
 /** Options with their defaults. */
@@ -67,7 +69,7 @@ export function inspectTerm(term: Term, options: InspectOptions = {}): string {
   let out = "";
   let current: Term = term;
   for (;;) {
-    const shown = show(current, style, limit - out.length);
+    const shown: Shown = options.replace?.(current) ?? show(current, style, limit - out.length);
     if (typeof shown === "string") {
       out += shown;
     } else {

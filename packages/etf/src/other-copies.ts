@@ -1,0 +1,103 @@
+/**
+ * Values that other code in the same program has made.
+ *
+ * A program can contain several copies of this package: two versions, or one that a bundler has included twice. Each copy has
+ * its own classes and its own atom table, so `instanceof` and `===` fail between them. `adoptTerm` rebuilds a term of another
+ * copy from its public fields, which are the same in all releases.
+ */
+import { Branch, rebuild } from "./rebuild.ts";
+import type { Term } from "./term.ts";
+import { type Atom, internWeakly } from "./terms/atom.ts";
+import { ImproperList, NativeRecord, Tuple } from "./terms/containers.ts";
+import { ExportFun, Fun } from "./terms/funs.ts";
+import { Pid, Port, Reference } from "./terms/identifiers.ts";
+import { isOfOtherCopy, type TermObject } from "./terms/kind.ts";
+import { BitString, Float, LocalTerm } from "./terms/scalars.ts";
+import { TermMap } from "./terms/term-map.ts";
+
+/** How the encoder recognizes the values of `@isthmus/client`, whose tuples are arrays and whose structs are plain objects. */
+interface ClientValues {
+  /** Returns the term for such a value, and undefined for any other object. It is set when the client is loaded. */
+  toTerm: ((value: object) => Term | undefined) | undefined;
+}
+
+const shared = globalThis as Record<symbol, ClientValues | undefined>;
+const KEY = Symbol.for("@isthmus/etf client values");
+shared[KEY] ??= { toTerm: undefined };
+
+/** All copies of this package share this object. */
+export const clientValues: ClientValues = shared[KEY];
+
+const ownAtom = ({ text }: Atom): Atom => internWeakly(text);
+
+/** Converts a term of another copy to this copy's class, but not its elements. Returns any other value as it is. */
+export function adoptTerm<T>(value: T): T {
+  return isOfOtherCopy(value) ? (rebuilt(value) as T) : value;
+}
+
+function rebuilt(term: TermObject): Term {
+  switch (term.kind) {
+    case "atom":
+      return ownAtom(term);
+    case "float":
+      return new Float(term.value);
+    case "bitstring":
+      return new BitString(term.bytes, term.bits);
+    case "tuple":
+      return new Tuple(term.elements);
+    case "improper":
+      return new ImproperList(term.elements, term.tail);
+    case "map":
+      return new TermMap(undefined, [...term].flat());
+    case "pid":
+      return new Pid(ownAtom(term.node), term.id, term.serial, term.creation);
+    case "port":
+      return new Port(ownAtom(term.node), term.id, term.creation);
+    case "reference":
+      return new Reference(ownAtom(term.node), term.creation, term.words);
+    case "fun":
+      return new Fun({ ...term, module: ownAtom(term.module), creator: adoptTerm(term.creator) });
+    case "export":
+      return new ExportFun(ownAtom(term.module), ownAtom(term.function), term.arity);
+    case "record":
+      return new NativeRecord(
+        ownAtom(term.module),
+        ownAtom(term.name),
+        term.fields.map(ownAtom),
+        term.values,
+        term,
+      );
+    case "local":
+      return new LocalTerm(term.bytes);
+    default:
+      // a kind that a newer release has added: the encoder refuses it
+      return term;
+  }
+}
+
+/**
+ * Like {@link adoptTerm}, but also converts the elements of lists, tuples and maps at any depth.
+ * @param known earlier results, so that the same object is always converted to the same object
+ */
+export function adoptTermDeeply(root: Term, known = new WeakMap<object, Term>()): Term {
+  return rebuild<Term, Term>(root, 1_000_000, (value) => {
+    if (typeof value !== "object" || value === null) return value;
+    const before = known.get(value);
+    if (before !== undefined) return before;
+    const own = adoptTerm(value);
+    const parts: readonly Term[] =
+      own instanceof Tuple ? own.elements : own instanceof TermMap ? own.flat : Array.isArray(own) ? own : [];
+    return new Branch<Term, Term>(parts, (built: Term[]) => {
+      let result: Term = own;
+      if (built.some((part, index) => part !== parts[index]))
+        result =
+          own instanceof Tuple
+            ? new Tuple(built)
+            : own instanceof TermMap
+              ? new TermMap(undefined, built)
+              : built;
+      known.set(value, result);
+      return result;
+    });
+  });
+}
