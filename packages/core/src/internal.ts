@@ -6,4 +6,6 @@ export { logRemoteEvent } from "./calls/remote-log.ts";
 export { SIZES } from "./channel/sizes.ts";
 export { CORE_ERRORS } from "./errors.ts";
 export { CORE_LOG } from "./log-messages.ts";
+export { elixirText } from "./process/error-text.ts";
 export { withActiveSpan } from "./process/spans.ts";
+export { contextWith } from "./process/term-shape.ts";

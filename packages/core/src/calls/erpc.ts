@@ -3,11 +3,12 @@ import { referenceKey } from "@isthmus/etf/raw";
 import { coreError } from "../errors.ts";
 import { nameAtom, toAtom } from "../process/address.ts";
 import { ERROR, EXIT, NOCONNECTION } from "../process/atoms.ts";
-import { describe, functionText } from "../process/error-text.ts";
+import { describeSafely, type ErrorSettings, functionText } from "../process/error-text.ts";
 import type { RaiseClass } from "../process/exit-reason.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 import type { SpawnRequest } from "../process/outbound.ts";
 import type { Runtime } from "../process/runtime.ts";
+import { contextWith } from "../process/term-shape.ts";
 import { type CallOptions, downError, genCall, genCast, PendingCall } from "./gen-call.ts";
 import { ERPC, EXECUTE_CALL, EXECUTE_CAST, MONITOR } from "./incoming-spawn.ts";
 
@@ -57,7 +58,7 @@ export class RemoteCalls {
     options: CallOptions = {},
   ): Promise<Term> {
     return this.#call(toAtom(node), nameAtom(module), toAtom(name), args, options, (reject, what) =>
-      reject(failed(what, "error", tuple(ERPC, NOTSUP))),
+      reject(failed(this.#runtime.context, what, "error", tuple(ERPC, NOTSUP))),
     );
   }
 
@@ -81,7 +82,7 @@ export class RemoteCalls {
     checkArguments(m, f, args);
     const caller = this.#caller();
     const { outbound } = this.#runtime;
-    outbound.spawnRequest(on, this.#request(EXECUTE_CAST, [m, f, args], []), () => {
+    outbound.spawnRequest(on, this.#request(EXECUTE_CAST, [m, f, [...args]], []), () => {
       genCast(caller, { name: REX, node: on }, tuple(CAST, m, f, args, caller.groupLeader));
     });
     outbound.unanswered(on);
@@ -118,7 +119,7 @@ export class RemoteCalls {
       const runtime = this.#runtime;
       const what = `${functionText(module, name, args.length)} on ${node.text}`;
       const result = runtime.registry.references.next();
-      const request = this.#request(EXECUTE_CALL, [result, module, name, args], [MONITOR]);
+      const request = this.#request(EXECUTE_CALL, [result, module, name, [...args]], [MONITOR]);
       let spawned: Pid | undefined;
       const demonitor = (pid: Pid): void => runtime.outbound.demonitor(caller.pid, pid, node, request.ref);
       let abandoned = false;
@@ -131,7 +132,8 @@ export class RemoteCalls {
         if (call.settle()) run();
       };
       const replied = (_flags: number, pid: Pid | Atom): void => {
-        if (!(pid instanceof Pid)) settle(() => reject(failed(what, "error", tuple(ERPC, pid))));
+        if (!(pid instanceof Pid))
+          settle(() => reject(failed(this.#runtime.context, what, "error", tuple(ERPC, pid))));
         else if (abandoned) demonitor(pid);
         else {
           spawned = pid;
@@ -139,7 +141,7 @@ export class RemoteCalls {
             settle(() => {
               try {
                 if (error !== undefined) throw error;
-                resolve(resultOf(what, result, reason));
+                resolve(resultOf(runtime.context, what, result, reason));
               } catch (failure) {
                 reject(failure);
               }
@@ -172,7 +174,7 @@ export class RemoteCalls {
     if (!(answer instanceof Tuple) || answer.size !== 2 || answer.elements[0] !== BADRPC) return answer;
     const reason = answer.elements[1] as Term;
     const exit = reason instanceof Tuple && reason.size === 2 && reason.elements[0] === EXIT;
-    throw failed(what, "exit", exit ? (reason.elements[1] as Term) : reason);
+    throw failed(this.#runtime.context, what, "exit", exit ? (reason.elements[1] as Term) : reason);
   }
 
   #request(name: Atom, args: readonly Term[], options: readonly Term[]): SpawnRequest {
@@ -194,20 +196,22 @@ export class RemoteCalls {
  * @param result the reference that marks it
  * @throws IsthmusError as {@link RemoteCalls}
  */
-function resultOf(what: string, result: Reference, reason: Term): Term {
+function resultOf(settings: ErrorSettings, what: string, result: Reference, reason: Term): Term {
   const parts = reason instanceof Tuple ? reason.elements : [];
   const [ref, kind, value, stack] = parts;
   const ours = ref instanceof Reference && referenceKey(ref) === referenceKey(result) && value !== undefined;
   if (!ours)
-    throw reason === NOCONNECTION ? downError(what, reason) : failed(what, "exit", tuple(SIGNAL, reason));
+    throw reason === NOCONNECTION
+      ? downError(what, reason, settings)
+      : failed(settings, what, "exit", tuple(SIGNAL, reason));
   if (kind === RETURN && parts.length === 3) return value;
   if ((kind === THROW || kind === EXIT_CLASS) && parts.length === 3)
-    throw failed(what, kind.text as RaiseClass, value);
-  if (kind === ERROR && parts.length <= 4) throw failed(what, "error", value, stack);
+    throw failed(settings, what, kind.text as RaiseClass, value);
+  if (kind === ERROR && parts.length <= 4) throw failed(settings, what, "error", value, stack);
   throw coreError(
     "REPLY_MALFORMED",
     `${what} returned an invalid result. Check the erpc module of that node.`,
-    { context: { reason } },
+    { context: contextWith({ reason }) },
   );
 }
 
@@ -220,10 +224,16 @@ function checkArguments(module: Atom, name: Atom, args: unknown): void {
     );
 }
 
-function failed(what: string, raiseClass: RaiseClass, reason: Term, stack?: Term): Error {
+function failed(
+  settings: ErrorSettings,
+  what: string,
+  raiseClass: RaiseClass,
+  reason: Term,
+  stack?: Term,
+): Error {
   return coreError(
     "RPC_FAILED",
-    `${what} failed with ${raiseClass}: ${describe(reason, stack)}. Correct the call or the function.`,
-    { context: { class: raiseClass, reason, ...(stack === undefined ? {} : { stack }) } },
+    `${what} failed with ${raiseClass}: ${describeSafely(reason, settings, stack)}. Correct the call or the function.`,
+    { context: contextWith({ reason, stack }, { class: raiseClass }) },
   );
 }

@@ -3,9 +3,10 @@ import type { Timer } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 import { addressText, type ProcessAddress, resolveProcess } from "../process/address.ts";
 import { ALIAS, NOCONNECTION, NOPROC, SHUTDOWN } from "../process/atoms.ts";
-import { describe } from "../process/error-text.ts";
+import { describeSafely, type ErrorSettings } from "../process/error-text.ts";
 import type { ProcessHost } from "../process/host.ts";
 import type { LocalProcess } from "../process/local-process.ts";
+import { contextWith } from "../process/term-shape.ts";
 import { GEN_CALL, GEN_CAST } from "./gen-messages.ts";
 
 /** Options of calls. */
@@ -73,7 +74,7 @@ export class PendingCall {
           : coreError(
               "PROCESS_DEAD",
               `${what} failed: the calling process exited. Call from a living process.`,
-              { context: { reason } },
+              { context: contextWith({ reason }) },
             ),
       ),
     );
@@ -134,7 +135,9 @@ export function genCall(
       },
       onDown: ({ reason, error }) => {
         end();
-        reject(reason === NOCONNECTION && error !== undefined ? error : downError(what, reason));
+        reject(
+          reason === NOCONNECTION && error !== undefined ? error : downError(what, reason, host.context),
+        );
       },
     });
     // a foreign node without aliases answers to the pid
@@ -162,7 +165,7 @@ export function genCast(process: LocalProcess, to: ProcessAddress, message: Term
 }
 
 /** The error for a process that exited before it answered. */
-export function downError(what: string, reason: Term): Error {
+export function downError(what: string, reason: Term, settings: ErrorSettings): Error {
   if (reason === NOPROC) {
     return coreError(
       "NO_PROCESS",
@@ -177,7 +180,7 @@ export function downError(what: string, reason: Term): Error {
   }
   return coreError(
     "CALL_EXIT",
-    `${what} failed: the process exited: ${describe(reason)}. Look for the cause in that node's log.`,
-    { context: { reason } },
+    `${what} failed: the process exited: ${describeSafely(reason, settings)}. Look for the cause in that node's log.`,
+    { context: contextWith({ reason }) },
   );
 }

@@ -24,11 +24,11 @@ export type EventHandler = string | Atom | Tuple;
  */
 export class EventManagers {
   readonly #table: Pick<ProcessTable, "spawn" | "send" | "outbound">;
-  readonly #context: Pick<ProcessContext, "self">;
+  readonly #context: Pick<ProcessContext, "self" | "showValuesInErrors">;
 
   /** @param self the name of the node, or where its present name is found @param table its processes */
   constructor(
-    self: string | Atom | Pick<ProcessContext, "self">,
+    self: string | Atom | Pick<ProcessContext, "self" | "showValuesInErrors">,
     table: Pick<ProcessTable, "spawn" | "send" | "outbound">,
   ) {
     this.#context = typeof self === "string" || self instanceof Atom ? { self: toAtom(self) } : self;
@@ -80,7 +80,7 @@ export class EventManagers {
         fail = reject;
       });
       const ref = caller.monitor(target, {
-        onDown: ({ reason, error }) => fail(error ?? downError(what, reason)),
+        onDown: ({ reason, error }) => fail(error ?? downError(what, reason, this.#context)),
       });
       caller.send(target, tuple(caller.pid, tuple(caller.pid, ref), request));
       this.#table.outbound.countAsCall(target.node);

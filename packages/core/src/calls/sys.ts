@@ -2,9 +2,10 @@ import { atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { coreError } from "../errors.ts";
 import type { ProcessAddress } from "../process/address.ts";
 import { ERROR, OK } from "../process/atoms.ts";
-import { describe } from "../process/error-text.ts";
+import { describeSafely, type ErrorSettings } from "../process/error-text.ts";
 import type { LocalProcess } from "../process/local-process.ts";
 import type { Runtime } from "../process/runtime.ts";
+import { contextWith } from "../process/term-shape.ts";
 import { type CallOptions, genCall } from "./gen-call.ts";
 import type { CallFrom } from "./gen-messages.ts";
 
@@ -45,7 +46,7 @@ export class SystemCalls {
     const [what, value] = answer.elements;
     if (what === OK) return value as Term;
     if (what === ERROR && value instanceof Tuple && value.elements[0] === CALLBACK_FAILED)
-      throw refused("get_state", answer);
+      throw refused(this.#runtime.context, "get_state", answer);
     return answer;
   }
 
@@ -53,7 +54,7 @@ export class SystemCalls {
   async getStatus(of: ProcessAddress, options?: CallOptions): Promise<Term> {
     const answer = await this.#request(of, GET_STATUS, options);
     if (answer instanceof Tuple && answer.elements[0] === STATUS) return answer;
-    throw refused("get_status", answer);
+    throw refused(this.#runtime.context, "get_status", answer);
   }
 
   /** `sys:suspend/2`: the process handles only system messages until it is resumed. */
@@ -73,7 +74,8 @@ export class SystemCalls {
 
   async #expectOk(of: ProcessAddress, request: Term, options: CallOptions | undefined): Promise<void> {
     const answer = await this.#request(of, request, options);
-    if (answer !== OK) throw refused(describe(request), answer);
+    const { context } = this.#runtime;
+    if (answer !== OK) throw refused(context, describeSafely(request, context), answer);
   }
 
   #request(of: ProcessAddress, request: Term, options: CallOptions | undefined): Promise<Term> {
@@ -147,10 +149,10 @@ function charlist(text: string): number[] {
   return [...Buffer.from(text)];
 }
 
-function refused(request: string, answer: Term): Error {
+function refused(settings: ErrorSettings, request: string, answer: Term): Error {
   return coreError(
     "SYS_REFUSED",
-    `The process refused ${request}: ${describe(answer)}. Check its callbacks.`,
-    { context: { reason: answer } },
+    `The process refused ${request}: ${describeSafely(answer, settings)}. Check its callbacks.`,
+    { context: contextWith({ reason: answer }) },
   );
 }

@@ -67,6 +67,8 @@ export class FrameWriter {
   readonly #ready: Buffer[] = [];
   #readyBytes = 0;
   #queues = new SenderQueues<Frame>();
+  /** The frame that was queued last. */
+  #newest: Frame | undefined;
   #sequence = 0n;
   #pendingBytes = 0;
   #mark = 0;
@@ -95,9 +97,19 @@ export class FrameWriter {
     return !this.#queues.isEmpty;
   }
 
+  /** The frame that was queued last. Its `bytes` become 0 when all of it is ready to send. */
+  get newest(): { readonly bytes: number } | undefined {
+    return this.#newest;
+  }
+
   /** Bytes that were written and not taken. */
   get bytes(): number {
     return this.out.length + this.#readyBytes + this.#pendingBytes;
+  }
+
+  /** The part of {@link FrameWriter.bytes} that {@link FrameWriter.take} would return. */
+  get readyBytes(): number {
+    return this.out.length + this.#readyBytes;
   }
 
   /** Whether {@link TermWriter.take} of `out` returns all bytes. */
@@ -209,6 +221,7 @@ export class FrameWriter {
   /** Drops everything that was written. */
   drop(): void {
     this.#queues = new SenderQueues();
+    this.#newest = undefined;
     this.#pendingBytes = 0;
     this.take([]);
   }
@@ -228,6 +241,7 @@ export class FrameWriter {
     if (!isLong && !this.#queues.delays(node, process)) return false;
     const frame = this.#detach(references);
     this.#queues.add(frame, node, process);
+    this.#newest = frame;
     this.#pendingBytes += frame.bytes + FRAME_CHARGE;
     return true;
   }

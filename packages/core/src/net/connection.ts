@@ -181,6 +181,15 @@ export class Connection {
     return this.#incoming.isReading;
   }
 
+  /**
+   * Calls `done` when the signal that was written last has been handed to the operating system. If the connection is closed
+   * first, `done` gets the reason.
+   */
+  whenWritten(done: (error?: IsthmusError) => void): void {
+    if (this.closeReason === undefined) this.#outgoing.whenWritten(done);
+    else done(this.closeReason);
+  }
+
   /** Frees the bytes of a long message when they are sent. Nothing else may use them; see {@link Signal.isGathered}. */
   freeWhenSent(bytes: Buffer): void {
     this.#outgoing.freeWhenSent(bytes);

@@ -1,15 +1,17 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { TermWriter } from "@isthmus/etf";
+import type { IsthmusError } from "@isthmus/wire";
 import { copiesWrites } from "@isthmus/wire/internal";
 import { free } from "../channel/free.ts";
 import { SignalWriter } from "../channel/signal-writer.ts";
 import { SIZES } from "../channel/sizes.ts";
 import type { ConnectionParts } from "./connection.ts";
-import { backlogExceeded, stalled } from "./connection-errors.ts";
+import { backlogExceeded, closedByPeer, stalled } from "./connection-errors.ts";
 import { StallWatch } from "./stall-watch.ts";
 
 /** Binaries of this size or more are sent without a copy. */
 const ATTACH_BYTES = 32 * 1024;
+const NOTHING = Buffer.alloc(0);
 const TICK = Buffer.alloc(4);
 /** Steps in one turn of the event loop, as long as the system accepts them at once. */
 const TURN_STEPS = 2;
@@ -17,6 +19,15 @@ const TURN_STEPS = 2;
 const MAX_SENT_PARTS = 1024;
 /** Long messages beyond this are left to garbage collection: a queue may never be empty. */
 const MAX_SPENT_BYTES = 16 * 1024 * 1024;
+
+/** A caller that waits until a signal has been handed to the operating system. */
+interface Receipt {
+  /** The queued frame that must leave the frame writer first, if there is one. */
+  readonly frame: { readonly bytes: number } | undefined;
+  /** How many bytes the stream must have been given. Unknown while that frame is queued. */
+  end: number | undefined;
+  readonly done: (error?: IsthmusError) => void;
+}
 
 /** What a connection sends. Everything that is written in one turn of the event loop leaves in one write. */
 export class Outgoing {
@@ -41,6 +52,7 @@ export class Outgoing {
   /** Long messages, to be freed when they are sent. */
   #spent: Buffer[] = [];
   #spentBytes = 0;
+  #receipts: Receipt[] = [];
 
   /** @param flags the flags that both sides announced */
   constructor(parts: ConnectionParts, flags: bigint) {
@@ -97,6 +109,12 @@ export class Outgoing {
     return this.#handed - this.unsent;
   }
 
+  /** See {@link Connection.whenWritten}. */
+  whenWritten(done: Receipt["done"]): void {
+    this.#receipts.push({ frame: this.signals.frames.newest, end: undefined, done });
+    if (!this.#flushing) this.#confirm();
+  }
+
   /** See {@link Connection.freeWhenSent}. */
   freeWhenSent(bytes: Buffer): void {
     if (!this.#isCopied || this.#spentBytes + bytes.length > MAX_SPENT_BYTES) return;
@@ -138,6 +156,7 @@ export class Outgoing {
     this.#spent = [];
     this.#spentBytes = 0;
     this.#countWaiting();
+    for (const { done } of this.#receipts.splice(0)) done(this.#parts.connection.closeReason);
   }
 
   #flush(): void {
@@ -169,6 +188,30 @@ export class Outgoing {
     if (stream.writableNeedDrain && this.backlog > limits.highWaterBytes) connection.blocked = true;
     if (connection.blocked) this.#countWaiting();
     this.#watch?.start();
+    if (this.#receipts.length > 0) this.#confirm();
+  }
+
+  /** Answers the receipts whose bytes the stream has, as soon as it has passed them to the operating system. */
+  #confirm(): void {
+    const { connection, stream } = this.#parts;
+    const end = this.#handed + this.#queuedBytes + this.signals.frames.readyBytes;
+    const due: Receipt[] = [];
+    this.#receipts = this.#receipts.filter((receipt) => {
+      if ((receipt.frame?.bytes ?? 0) === 0) receipt.end ??= end;
+      if (receipt.end === undefined || receipt.end > this.#handed) return true;
+      due.push(receipt);
+      return false;
+    });
+    if (due.length === 0) return;
+    const answer = (error?: Error | null): void => {
+      // Node.js also reports success for a write that was cancelled because the socket was destroyed
+      const failed = Boolean(error) || stream.destroyed;
+      for (const { done } of due)
+        done(failed ? (connection.closeReason ?? closedByPeer(connection.peer.text)) : undefined);
+    };
+    // a stream calls back in order, so an empty write waits for all earlier ones
+    if (stream.writableLength === 0) answer(stream.errored);
+    else stream.write(NOTHING, answer);
   }
 
   /** Gives the stream about `room` bytes of the waiting data. @returns whether there were that many */

@@ -205,6 +205,7 @@ export class HiddenNode implements AsyncDisposable {
       },
       clock: this.#clock,
       logger: this.#logger,
+      showValuesInErrors: options.showValuesInErrors,
       connection: (node) => this.#peers.get(node),
       whenConnected: (node, run) => {
         const before = this.#self;
@@ -278,6 +279,19 @@ export class HiddenNode implements AsyncDisposable {
         context: { node },
       }),
     );
+  }
+
+  /**
+   * Gives a node that does not listen another name, because a second node has taken this one. Closes all connections. Local
+   * processes live on, with new pids.
+   * @internal
+   */
+  rename(name: string): void {
+    const reason = renamed(this.name, name);
+    const connections = [...this.#peers.connections()];
+    // first, so that a listener which reconnects uses the new name
+    this.#named(name, randomCreation());
+    for (const connection of connections) connection.close(reason);
   }
 
   /** The used part of `maxPendingHandshakes`: incoming connections that have not shown who they are. */
@@ -388,22 +402,27 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the operating system has all sent data, or after `timeoutMs`. Messages for nodes that are being
-   * connected count, too.
-   * @throws IsthmusError why messages were lost since the last call: the error of {@link HiddenNode.connect},
-   * `BACKLOG_EXCEEDED`, or the end of a connection on which data waited
+   * Resolves when all messages have been handed to the operating system, including those for nodes that are still being
+   * connected. Await it before `process.exit()`.
+   * @throws IsthmusError `CALL_TIMEOUT` when data is still waiting after `timeoutMs`. If messages were lost since the last call,
+   * the reason: the error of {@link HiddenNode.connect}, `BACKLOG_EXCEEDED`, or the end of a connection on which data waited
    */
   async flushed(timeoutMs = 5000): Promise<void> {
     const deadline = this.#clock.now() + timeoutMs;
     const { outbound } = this.processes;
-    let closed: IsthmusError | undefined;
+    let failure: IsthmusError | undefined;
     for (;;) {
       const busy = Array.from(this.#peers.connections()).filter(({ backlog }) => backlog > 0);
-      if ((busy.length === 0 && !outbound.waiting) || this.#clock.now() >= deadline) break;
-      await new Promise<void>((resolve) => this.#clock.after(10, resolve));
-      for (const { closeReason } of busy) closed ??= closeReason;
+      if (busy.length === 0 && !outbound.waiting) break;
+      if (this.#clock.now() >= deadline) {
+        const text = `Messages were still waiting to be sent after ${timeoutMs} ms. Check the other node and the network, or wait longer.`;
+        failure ??= coreError("CALL_TIMEOUT", text, { context: { timeoutMs } });
+        break;
+      }
+      await new Promise<void>((resolve) => this.#clock.after(10, resolve, { keepAlive: true }));
+      for (const { closeReason } of busy) failure ??= closeReason;
     }
-    const loss = outbound.takeLoss() ?? closed;
+    const loss = outbound.takeLoss() ?? failure;
     if (loss !== undefined) throw loss;
   }
 

@@ -106,6 +106,12 @@ export interface NodeOptions {
   readonly maxQueuedPerNode?: number;
   /** Limits of local processes, and the output of remote functions. */
   readonly processes?: ProcessTableOptions;
+  /**
+   * Whether error messages contain the strings and numbers in a term, such as the exit reason of a failed call. By default they
+   * show only its shape, because messages end up in logs and HTTP responses. `error.context.reason` always has the whole term.
+   * @default false
+   */
+  readonly showValuesInErrors?: boolean;
   readonly router?: SignalRouter;
   /** @default warnings and errors go to stderr */
   readonly logger?: Logger;

@@ -1,10 +1,11 @@
 import { Atom, atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { boundedLogger, type Logger, stderrLogger, systemClock } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
-import { nameAtom, toAtom } from "../process/address.ts";
+import { nameAtom } from "../process/address.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
 import type { Process } from "../process/process.ts";
 import type { PgOptions } from "./options.ts";
+import type { PgMonitor } from "./pg-monitor.ts";
 import { type PgScope, startPg } from "./pg-scope.ts";
 import type { PgNode } from "./scope-peers.ts";
 
@@ -13,8 +14,8 @@ export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
   /** Name of the PubSub server as in Elixir, `MyApp.PubSub`. */
   readonly name: string | Atom;
   /**
-   * The server's `pool_size`, 1 to 1024. Use the largest of all nodes; otherwise messages of nodes with a larger one
-   * are lost.
+   * How many groups of the server's pool to join at once, 1 to 1024. You rarely need it, because this node also joins every
+   * further group of the pool that another node announces.
    * @default 1
    */
   readonly poolSize?: number;
@@ -70,6 +71,9 @@ export class PhoenixPubSub implements Disposable {
   readonly #process: Process;
   /** The first group of the pool, which exists on all nodes. */
   readonly #group: Atom;
+  /** The groups of the pool that this node has joined. */
+  readonly #joined = new Set<Atom>();
+  readonly #monitor: PgMonitor;
   readonly #node: PgNode;
   readonly #logger: Logger;
   readonly #subscribers = new Map<string, Set<Subscriber>>();
@@ -77,7 +81,7 @@ export class PhoenixPubSub implements Disposable {
   /** Use {@link startPhoenixPubSub}. */
   constructor(node: PgNode, options: PhoenixPubSubOptions) {
     const { name, poolSize = 1, pg, ...scope } = options;
-    const groups = poolGroups(toAtom(name), poolSize);
+    const groups = poolGroups(nameAtom(name), poolSize);
     this.#group = groups[0] as Atom;
     this.#node = node;
     this.#logger = boundedLogger(options.logger ?? stderrLogger, options.clock ?? systemClock);
@@ -88,11 +92,25 @@ export class PhoenixPubSub implements Disposable {
       // direct_broadcast sends to this name
       for (const group of groups) node.processes.register(group, process);
       this.#pg = pg ?? startPg(node, { ...scope, scope: PHOENIX_PUBSUB_SCOPE });
-      for (const group of groups) this.#pg.join(group, process);
+      for (const group of groups) this.#join(group);
+      this.#monitor = this.#pg.monitorScope({
+        onEvent: ({ type, group }) => type === "join" && this.#follow(group),
+      });
+      for (const [group] of this.#monitor.members) this.#follow(group);
     } catch (error) {
       process.exit(SHUTDOWN);
       throw error;
     }
+  }
+
+  /** The pid with which this node is a member of the pool's groups. @internal */
+  get pid(): Pid {
+    return this.#process.pid;
+  }
+
+  /** The groups of the pool that this node has joined, in the order of joining. @internal */
+  get groups(): Atom[] {
+    return [...this.#joined];
   }
 
   /** The other nodes with this server. */
@@ -144,12 +162,28 @@ export class PhoenixPubSub implements Disposable {
   /** Closes the server: listeners are not called any more. May be called repeatedly. */
   close(): void {
     this.#subscribers.clear();
+    this.#monitor.close();
     if (this.#process.alive) this.#process.exit(SHUTDOWN);
     if (this.#ownsPg) this.#pg.close();
   }
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  #join(group: Atom): void {
+    this.#joined.add(group);
+    this.#pg.join(group, this.#process);
+  }
+
+  /** Joins a group if it belongs to the pool. A broadcast goes to only one of its groups, which the sender's pid selects. */
+  #follow(group: Term): void {
+    if (!(group instanceof Atom) || this.#joined.has(group) || !this.#process.alive) return;
+    const prefix = `${this.#group.text}_`;
+    if (!group.text.startsWith(prefix) || !/^\d{1,5}$/.test(group.text.slice(prefix.length))) return;
+    const { processes } = this.#node;
+    if (processes.whereis(group) === undefined) processes.register(group, this.#process);
+    this.#join(group);
   }
 
   #others(): Pid[] {

@@ -1,4 +1,5 @@
 import { Atom, atom, Pid, Reference } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
 import { registeredName, writtenName } from "@isthmus/wire";
 import type { Process } from "./process.ts";
 
@@ -25,19 +26,21 @@ export interface ResolvedName {
 }
 
 export function toAtom(text: string | Atom): Atom {
-  return typeof text === "string" ? atom(text) : text;
+  return typeof text === "string" ? atom(text) : adoptTerm(text);
 }
 
 /** The atom of a registered name or module; see {@link registeredName}. */
 export function nameAtom(name: string | Atom): Atom {
-  return typeof name === "string" ? atom(registeredName(name)) : name;
+  return typeof name === "string" ? atom(registeredName(name)) : adoptTerm(name);
 }
 
 /** Resolves an address to a pid, an alias, or a name with its node. */
 export function resolveAddress(address: Address, self: Atom): Pid | Reference | ResolvedName {
   if (address instanceof Pid || address instanceof Reference) return address;
   if (typeof address === "string" || address instanceof Atom) return { name: nameAtom(address), node: self };
-  if ("pid" in address) return address.pid;
+  if ("pid" in address) return adoptTerm(address.pid);
+  const own = adoptTerm(address);
+  if (own !== address) return resolveAddress(own, self);
   return { name: nameAtom(address.name), node: address.node === undefined ? self : toAtom(address.node) };
 }
 

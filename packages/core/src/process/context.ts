@@ -10,6 +10,8 @@ export interface ProcessContext {
   readonly creation: number;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** See `NodeOptions.showValuesInErrors`. */
+  readonly showValuesInErrors?: boolean | undefined;
   /** The open connection to `node`. */
   connection(node: Atom): Connection | undefined;
   /**

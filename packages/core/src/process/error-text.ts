@@ -1,5 +1,6 @@
-/** Terms in error texts. A crash of Elixir code reads as Elixir prints it, so that you find it in that node's log. */
+/** Prints terms for errors and logs. A crash of Elixir code reads as Elixir prints it, so that you can find it in that node's log. */
 import { Atom, atom, ExportFun, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { changesetErrors, isChangeset, isJsError, placeholder, textOf } from "./term-shape.ts";
 
 const MAX_LENGTH = 200;
 const EXCEPTION = atom("__exception__");
@@ -23,21 +24,88 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   with_clause: "(WithClauseError) no with clause matching: ?",
 };
 
+/** Decides whether errors contain the strings and numbers in a term. */
+export interface ErrorSettings {
+  readonly showValuesInErrors?: boolean | undefined;
+}
+
+/** Prints a term with its values, for the log of its own node. At most 200 characters, and the place in the source. */
+export function describe(term: Term): string {
+  return describeSafely(term, { showValuesInErrors: true });
+}
+
 /**
- * A term for error texts, at most 200 characters and the place in the source.
- * @param stack of an error; by default that in `{Reason, Stack}`, the exit reason of a process that crashed
+ * Prints a reason for an error message. Strings and numbers are hidden unless the settings ask for them.
+ * @param stack the error's stack trace. By default it is taken from `{Reason, Stack}`, the exit reason of a crashed process
  */
-export function describe(term: Term, stack?: Term): string {
+export function describeSafely(term: Term, settings: ErrorSettings, stack?: Term): string {
   try {
     if (stack === undefined && term instanceof Tuple && term.size === 2) {
       const [reason, trace] = term.elements as [Term, Term];
-      if (isException(reason) || callsIn(trace).length > 0) return describe(reason, trace);
+      if (isException(reason) || callsIn(trace).length > 0) return describeSafely(reason, settings, trace);
     }
     const calls = callsIn(stack);
-    const text = exceptionText(term) ?? errorText(term, calls) ?? sourceText(term);
-    return (text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}...` : text) + placeOf(calls);
+    const printer = new Printer(settings.showValuesInErrors === true);
+    const text = exceptionText(term, printer) ?? errorText(term, calls, printer) ?? printer.source(term);
+    return (
+      (text.length > MAX_LENGTH ? `${text.slice(0, MAX_LENGTH)}...` : text) + printer.errors + placeOf(calls)
+    );
   } catch {
     return "a term";
+  }
+}
+
+/** Prints a request or a reply in Elixir's syntax, for an error message. */
+export function elixirText(term: Term, showsValues: boolean): string {
+  const printer = new Printer(showsValues, true);
+  return printer.elixir(term) + printer.errors;
+}
+
+/** Prints the terms of one message, and collects the errors of the changesets in them. */
+class Printer {
+  readonly #showsValues: boolean;
+  /** Whether a list of integers is never printed as a charlist. */
+  readonly #isNumeric: boolean;
+  #errors: string[] = [];
+
+  constructor(showsValues: boolean, isNumeric = false) {
+    this.#showsValues = showsValues;
+    this.#isNumeric = isNumeric;
+  }
+
+  /** ` (email can't be blank; age is invalid)`, or nothing. */
+  get errors(): string {
+    return this.#errors.length === 0 ? "" : ` (${this.#errors.join("; ")})`;
+  }
+
+  /** In Erlang's syntax, unless the term has something of Elixir's in it. */
+  source(term: Term): string {
+    const text = this.#print(term, "erlang");
+    return text.includes("'Elixir.") || text.includes("%Ecto.") ? this.elixir(term) : text;
+  }
+
+  elixir(term: Term): string {
+    return this.#print(term, "elixir");
+  }
+
+  #print(term: Term, syntax: "erlang" | "elixir"): string {
+    this.#errors = [];
+    const replace = (part: Term): string | undefined => {
+      if (isChangeset(part)) {
+        // its fields would fill the whole message, and its errors are what the reader needs
+        changesetErrors(part, "", this.#errors);
+        return "%Ecto.Changeset{...}";
+      }
+      if (this.#showsValues) {
+        const isNumbers = this.#isNumeric && Array.isArray(part) && part.every(Number.isInteger);
+        return isNumbers ? `[${part.slice(0, MAX_LENGTH).join(", ")}]` : undefined;
+      }
+      if (isJsError(part)) return inspectTerm(part, { syntax, maxLength: MAX_LENGTH });
+      // the text of an exception is its author's, also deep inside an exit reason
+      const message = isException(part) ? textOf(part.get(MESSAGE)) : "";
+      return message === "" ? placeholder(part) : exceptionText(part, this);
+    };
+    return inspectTerm(term, { syntax, maxLength: MAX_LENGTH, replace });
   }
 }
 
@@ -46,39 +114,27 @@ function callsIn(stack: Term | undefined): Tuple[] {
   return Array.isArray(stack) ? stack.filter((call) => call instanceof Tuple && call.size === 4) : [];
 }
 
-function sourceText(term: Term): string {
-  const text = inspectTerm(term, { maxLength: MAX_LENGTH });
-  return text.includes("'Elixir.") ? elixir(term) : text;
-}
-
-function elixir(term: Term): string {
-  return inspectTerm(term, { syntax: "elixir", maxLength: MAX_LENGTH });
-}
-
 function isException(term: Term): term is TermMap {
   return term instanceof TermMap && term.get(EXCEPTION) === true;
 }
 
-/** The message of an exception, or its fields when only its module can make one. */
-function exceptionText(term: Term): string | undefined {
+/** The message of an exception. If only its module can compute the message, its fields are printed instead. */
+function exceptionText(term: Term, printer: Printer): string | undefined {
   if (!isException(term)) return undefined;
-  const message = term.get(MESSAGE);
   const fields = [...term].filter(([key]) => key !== EXCEPTION && key !== STRUCT && key !== MESSAGE);
-  const text =
-    typeof message === "string" || message instanceof Uint8Array
-      ? Buffer.from(message as Uint8Array).toString()
-      : elixir(new TermMap(fields)).slice(2, -1);
-  return `** (${elixir(term.get(STRUCT) ?? "")}) ${text}`;
+  const text = textOf(term.get(MESSAGE)) || printer.elixir(new TermMap(fields)).slice(2, -1);
+  const name = term.get(STRUCT);
+  return `** (${name instanceof Atom ? inspectTerm(name, { syntax: "elixir" }) : ""}) ${text}`;
 }
 
-/** What Elixir makes of an error of Erlang in its code. */
-function errorText(term: Term, calls: readonly Tuple[]): string | undefined {
+/** The exception that Elixir shows for an Erlang error in Elixir code. */
+function errorText(term: Term, calls: readonly Tuple[], printer: Printer): string | undefined {
   if (!calls.some(({ elements }) => isElixir(elements[0]))) return undefined;
   const [reason, value] = term instanceof Tuple ? term.elements : [term];
   const text = reason instanceof Atom ? EXCEPTIONS[reason.text] : undefined;
   return (
     text &&
-    `** ${text.replace("?", () => (value === undefined ? functionOf(calls[0] as Tuple) : elixir(value)))}`
+    `** ${text.replace("?", () => (value === undefined ? functionOf(calls[0] as Tuple) : printer.elixir(value)))}`
   );
 }
 

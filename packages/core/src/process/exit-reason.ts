@@ -3,7 +3,8 @@ import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { BodySource } from "../channel/frame-writer.ts";
 import { coreError } from "../errors.ts";
 import { JS_ERROR, NOCATCH } from "./atoms.ts";
-import { describe } from "./error-text.ts";
+import { describeSafely } from "./error-text.ts";
+import { contextWith } from "./term-shape.ts";
 
 /** The exit reason of a process, encoded once for all remote links and monitors. */
 export class ExitReason implements BodySource {
@@ -38,7 +39,9 @@ export type RaiseClass = "throw" | "error" | "exit";
  * @throws IsthmusError `RAISED`, always
  */
 export function raise(raiseClass: RaiseClass, reason: Term): never {
-  throw coreError("RAISED", `${raiseClass}: ${describe(reason)}`, { context: { class: raiseClass, reason } });
+  throw coreError("RAISED", `${raiseClass}: ${describeSafely(reason, {})}`, {
+    context: contextWith({ reason }, { class: raiseClass }),
+  });
 }
 
 /** Class and reason of a thrown value: those of {@link raise}, otherwise the error `{js_error, Message}`. */

@@ -1,4 +1,5 @@
 import { type Atom, Pid, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
 import { referenceKey } from "@isthmus/etf/raw";
 import { type IsthmusError, promiseOf } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
@@ -23,7 +24,7 @@ import {
   PROCESS,
   SYSTEM_LIMIT,
 } from "./atoms.ts";
-import { describe } from "./error-text.ts";
+import { describe, describeSafely } from "./error-text.ts";
 import { ExitListeners } from "./exit-listeners.ts";
 import { crashReason, ExitReason } from "./exit-reason.ts";
 import type { ProcessHost } from "./host.ts";
@@ -36,6 +37,7 @@ import type { Alias } from "./registry.ts";
 import { Link, Monitor, NodeMonitor, type Relation, Watcher } from "./relations.ts";
 import { type PendingReply, Replies } from "./replies.ts";
 import { hasSpans, spanToken, withSpanOf } from "./spans.ts";
+import { contextWith } from "./term-shape.ts";
 import { TraceToken } from "./trace-token.ts";
 
 /** A local process, with the methods that deliver signals to it. Programs use it as {@link Process}. */
@@ -174,13 +176,15 @@ export class LocalProcess implements Process {
     };
   }
 
-  link(to: Pid): void {
+  link(target: Pid): void {
+    const to = adoptTerm(target);
     this.#checkAlive();
     if (samePid(to, this.pid)) return;
     if (this.links.link(to)) this.#host.outbound.link(this.pid, to);
   }
 
-  unlink(from: Pid): void {
+  unlink(target: Pid): void {
+    const from = adoptTerm(target);
     this.#checkAlive();
     const id = this.links.unlink(from);
     if (id === 0) return;
@@ -488,10 +492,8 @@ export class LocalProcess implements Process {
 
   #deadError(): Error {
     const reason = this.exitReason as Term;
-    const text = `The process ${describe(this.pid)} has exited with reason ${describe(reason)}. Spawn a new one.`;
-    return coreError("PROCESS_DEAD", text, {
-      context: { reason },
-    });
+    const text = `The process ${describe(this.pid)} has exited with reason ${describeSafely(reason, this.#host.context)}. Spawn a new one.`;
+    return coreError("PROCESS_DEAD", text, { context: contextWith({ reason }) });
   }
 }
 

@@ -1,5 +1,6 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, type Tuple } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
 import type { IsthmusError } from "@isthmus/wire";
 import { TermBody } from "../channel/body.ts";
 import type { BodySource } from "../channel/frame-writer.ts";
@@ -206,7 +207,8 @@ export class Outbound {
   }
 
   /** @throws IsthmusError a code of `@isthmus/etf` */
-  exit2(from: Pid, to: Pid, reason: Term, token?: Tuple): void {
+  exit2(from: Pid, target: Pid, reason: Term, token?: Tuple): void {
+    const to = adoptTerm(target);
     if (to.node === this.#self) {
       this.#loop.push(() => this.#local().exit2(from, to, reason));
       return;
@@ -286,7 +288,8 @@ export class Outbound {
       return;
     }
     const { ref, from, groupLeader, module, function: name, args, options } = request;
-    const body = new EncodedBody(args);
+    // a copy, because an array from @isthmus/client may stand for a tuple
+    const body = new EncodedBody([...args]);
     const mfa = { module, function: name, arity: args.length };
     this.#whenConnected(node, (connection) => {
       const traced = this.#tokenFor(connection, token);

@@ -1,0 +1,89 @@
+/**
+ * Keeps users' data out of errors. Errors end up in logs and HTTP responses, while the terms in them may hold passwords or
+ * personal data. So an error shows only the shape of a term: its atoms, struct names and containers.
+ */
+import { Atom, atom, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { JS_ERROR } from "./atoms.ts";
+
+const STRUCT = atom("__struct__");
+const CHANGESET = atom("Elixir.Ecto.Changeset");
+const ERRORS = atom("errors");
+const CHANGES = atom("changes");
+/** Limits for the errors of a changeset, whose size the other node chooses. */
+const MAX_ERRORS = 20;
+const MAX_NESTING = 5;
+const MAX_ERROR_LENGTH = 120;
+
+/** What an error shows in place of a string or a number. Undefined for terms that are shown as they are. */
+export function placeholder(term: Term): string | undefined {
+  const kind = kindOf(term);
+  if (kind === "binary") return "<string>";
+  if (kind === "integer" || kind === "float" || kind === "bitstring") return `<${kind}>`;
+  // a charlist, whose length would tell something about it
+  return Array.isArray(term) && term.length > 0 && term.every(Number.isInteger)
+    ? "[<integer>, ...]"
+    : undefined;
+}
+
+/** Whether a term is `{js_error, Message}`, which a handler's exception becomes. Its text was written by the handler's author. */
+export function isJsError(term: Term): boolean {
+  return term instanceof Tuple && term.size === 2 && term.elements[0] === JS_ERROR;
+}
+
+/**
+ * The `context` of an error that has terms in it. They can all be read, but only atoms are enumerable, so `JSON.stringify`,
+ * `util.inspect` and loggers leave the others out.
+ */
+export function contextWith(
+  terms: Readonly<Record<string, unknown>>,
+  visible: Record<string, unknown> = {},
+): Readonly<Record<string, unknown>> {
+  for (const [name, value] of Object.entries(terms)) {
+    if (value instanceof Atom) visible[name] = value;
+    // a getter, so that even `showHidden` of util.inspect does not print it
+    else if (value !== undefined)
+      Object.defineProperty(visible, name, { get: () => value, configurable: true });
+  }
+  return visible;
+}
+
+export function isChangeset(term: Term): term is TermMap {
+  return term instanceof TermMap && term.get(STRUCT) === CHANGESET;
+}
+
+/** The errors of an `Ecto.Changeset` and of those nested in it: `email can't be blank`, `lines[1].count is invalid`. */
+export function changesetErrors(changeset: TermMap, path = "", found: string[] = [], depth = 0): string[] {
+  for (const [field, error] of pairsOf(changeset.get(ERRORS))) {
+    if (found.length >= MAX_ERRORS) break;
+    const [message, options] = error instanceof Tuple ? error.elements : [];
+    const values = new Map(pairsOf(options).map(([name, value]) => [name.text, value]));
+    // the validation's own limits, as in "should be at least %{count} character(s)"
+    const text = textOf(message).replaceAll(
+      /%\{(count|number)\}/g,
+      (all, name) => `${values.get(name) ?? all}`,
+    );
+    found.push(`${path}${field.text} ${text}`.slice(0, MAX_ERROR_LENGTH));
+  }
+  const changes = changeset.get(CHANGES);
+  if (!(changes instanceof TermMap) || depth >= MAX_NESTING) return found;
+  for (const [field, change] of changes) {
+    if (!(field instanceof Atom)) continue;
+    if (isChangeset(change)) changesetErrors(change, `${path}${field.text}.`, found, depth + 1);
+    if (!Array.isArray(change)) continue;
+    for (const [index, one] of change.entries())
+      if (isChangeset(one)) changesetErrors(one, `${path}${field.text}[${index}].`, found, depth + 1);
+  }
+  return found;
+}
+
+function pairsOf(keyword: Term | undefined): (readonly [Atom, Term])[] {
+  if (!Array.isArray(keyword)) return [];
+  return keyword
+    .filter((pair) => pair instanceof Tuple && pair.size === 2 && pair.elements[0] instanceof Atom)
+    .map((pair) => pair.elements);
+}
+
+/** The text of a binary, and an empty string for any other term. */
+export function textOf(term: Term | undefined): string {
+  return typeof term === "string" ? term : term instanceof Uint8Array ? Buffer.from(term).toString() : "";
+}
