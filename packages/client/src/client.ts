@@ -8,7 +8,7 @@ import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
 import { type Balance, type ClientEvents, Connections, hasCause, isNameError } from "./connections.ts";
 import { Discovery, isNodeSource, type NodeSource } from "./discovery.ts";
 import { ClientName, elixirName } from "./names.ts";
-import { checkChoice, withLimits } from "./options.ts";
+import { checkChoice, checkSubscription, withLimits } from "./options.ts";
 import { PubSubs } from "./pubsub.ts";
 import { ok, readReply } from "./reply.ts";
 import { type RequestCounts, Requests } from "./requests.ts";
@@ -43,6 +43,16 @@ export interface ConnectOptions {
    * Value}` is its value, and `{error, Reason}` is thrown as `ERROR_REPLY`. @default "elixir"
    */
   readonly profile?: ProfileName | undefined;
+  /**
+   * Whether error messages contain the strings and numbers that were sent and received. By default they show only the shape of
+   * a value, because messages end up in logs and HTTP responses. @default false
+   */
+  readonly showValuesInErrors?: boolean | undefined;
+  /**
+   * A node that stays silent for this long counts as disconnected. The client pings each node, so this need not match the
+   * cluster's `net_ticktime`. @default 60
+   */
+  readonly tickTimeSeconds?: number | undefined;
   /** Aborts `connect`. */
   readonly signal?: AbortSignal | undefined;
   /** TLS options, for nodes with `-proto_dist inet_tls`. */
@@ -109,7 +119,7 @@ export async function connect<Modules extends object = AnyModules>(
       : [nodes].flat();
     const connections = await firstConnection(names, discovered, options, closing.signal, logger);
     connections.keep();
-    return new Client<Modules>(connections, profile, closing, logger);
+    return new Client<Modules>(connections, profile, closing, logger, options.showValuesInErrors);
   } catch (error) {
     closing.abort();
     throw error;
@@ -127,7 +137,7 @@ async function firstConnection(
   const { host } = parseNodeName(`${names[0]}`);
   const { signal, tls, timeoutMs, profile: _, balance = "first", ...rest } = options;
   for (let attempt = 0, rejections = 0; ; attempt++) {
-    const name = options.name === undefined ? await ClientName.take(host, attempt) : undefined;
+    let name = options.name === undefined ? await ClientName.take(host, attempt) : undefined;
     const abandoned = new AbortController();
     const ended = AbortSignal.any([closing, abandoned.signal]);
     setMaxListeners(0, ended);
@@ -141,7 +151,23 @@ async function firstConnection(
       listen: false,
       epmd: false,
     });
-    const connections = new Connections({ node, names, closing: ended, logger, balance, discovered });
+    const nextName = async (): Promise<string> => {
+      const next = await ClientName.take(host, MAX_NAMES / 2);
+      name?.[Symbol.dispose]();
+      name = next;
+      if (ended.aborted) next[Symbol.dispose]();
+      return next.text;
+    };
+    const connections = new Connections({
+      node,
+      names,
+      closing: ended,
+      logger,
+      balance,
+      discovered,
+      tickTimeMs: (options.tickTimeSeconds ?? 60) * 1000,
+      nextName: name && nextName,
+    });
     discovered?.follow((found) => connections.use(found));
     const isLast = name === undefined || attempt >= MAX_NAMES;
     const abandon = (): Promise<void> => {
@@ -178,14 +204,18 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     profile: ProfileName,
     closing: AbortController,
     logger: Logger = stderrLogger,
+    showsValues = false,
   ) {
     this.#connections = connections;
     this.#profile = profile;
     this.#closing = closing;
-    this.#requests = new Requests(connections);
-    this.#pubSubs = new PubSubs(connections.node);
+    this.#requests = new Requests(connections, { profile, showsValues });
+    this.#pubSubs = new PubSubs(connections.node, (signal) =>
+      connections.request({ signal }, () => undefined),
+    );
     this.#logger = logger;
     connections.prepare = (node, since) => this.#pubSubs.returned(node, since);
+    connections.renamed = () => this.#pubSubs.renamed();
     connections.forgotten = (node, since) => this.#pubSubs.forgotten(node, since);
   }
 
@@ -264,7 +294,8 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
       this.node.processes.erpc.call(node, request.to, name, terms, limits),
     );
     const what = `The result of ${module}.${name}/${args.length}`;
-    return validate(options.schema, await readReply(result, this.#profile, options), what);
+    const { settings } = this.#requests;
+    return validate(options.schema, await readReply(result, settings, options), what, settings.showsValues);
   }
 
   /**
@@ -299,13 +330,16 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   ): Subscription<OutputOf<Event>>;
   subscribe<Event = unknown>(pubSub: string, topic: string, options?: SubscribeOptions): Subscription<Event>;
   subscribe(pubSub: string, topic: string, options: SubscribeOptions = {}): Subscription<unknown> {
+    checkSubscription(topic, options);
     const closing = this.#closing.signal;
     const signal = options.signal === undefined ? closing : AbortSignal.any([closing, options.signal]);
     const { onGap = (gap: Gap): void => this.#logger.warn({ ...gap }, "events may be missed") } = options;
     const subscription: Subscription<unknown> = new Subscription(
       (sink) => this.#pubSubs.subscribe(pubSub, topic, { ...sink, gap: (gap) => this.#gap(gap, sink) }),
-      async (event) =>
-        validate(options.schema, fromReceived(event as Term, this.#profile, options), `An event of ${topic}`),
+      async (event) => {
+        const value = await fromReceived(event as Term, this.#profile, options);
+        return validate(options.schema, value, `An event of ${topic}`, this.#requests.settings.showsValues);
+      },
       { ...options, signal, onGap, onClose: (closed) => void this.#subscriptions.delete(closed) },
     );
     if (!signal.aborted) this.#subscriptions.add(subscription);
@@ -346,6 +380,9 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
 
   /** Ends subscriptions, sends what waits, and closes all connections; calls under way fail. May be called repeatedly. */
   async close(): Promise<void> {
+    // requests that wait for the check after a freeze have not been sent yet
+    const checking = this.#requests.counts.running > 0 ? this.#connections.liveness.check() : undefined;
+    if (checking !== undefined) await checking;
     this.#closing.abort();
     await this.node.drain();
   }

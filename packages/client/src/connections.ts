@@ -2,13 +2,15 @@ import { EventEmitter } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
 import { type Atom, atom } from "@isthmus/etf";
-import { backoffDelay, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
+import { IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
+import { backoffDelays } from "@isthmus/wire/internal";
 import type { Discovery } from "./discovery.ts";
 import { clientError } from "./errors.ts";
+import { Liveness } from "./liveness.ts";
 import type { Gap } from "./subscription.ts";
 import { isTemporary } from "./temporary.ts";
 
-const RECONNECT = { firstMs: 100, maxMs: 3000 };
+const DELAYS = backoffDelays({ firstMs: 100, maxMs: 3000 }, Math.random);
 /** Calls wait so long for the subscriptions with a node that has come back. */
 const MAX_PREPARING_MS = 1000;
 
@@ -34,6 +36,9 @@ interface ConnectionsOptions {
   readonly logger: Logger;
   readonly balance: Balance;
   readonly discovered: Discovery | undefined;
+  readonly tickTimeMs: number;
+  /** Chooses another name for our node. Undefined if the program has chosen the name. */
+  readonly nextName: (() => Promise<string>) | undefined;
 }
 
 /**
@@ -48,6 +53,11 @@ export class Connections {
   prepare: (node: string, since: Date | undefined) => Promise<void> | undefined = () => undefined;
   /** A node that is not connected is no longer one of ours. @param since when its events were lost first */
   forgotten: (node: string, since: Date) => void = () => undefined;
+  /** Called when our node has got a new name. */
+  renamed: () => void = () => undefined;
+  readonly liveness: Liveness;
+  readonly #nextName: ConnectionsOptions["nextName"];
+  #renaming: Promise<void> | undefined;
   readonly #logger: Logger;
   readonly #balance: Balance;
   readonly #discovered: Discovery | undefined;
@@ -57,6 +67,8 @@ export class Connections {
   #isKept = false;
   /** Nodes whose connection is being made again. */
   readonly #reconnecting = new Set<string>();
+  /** When each node was last connected, and how many of its connections in a row were lost soon afterwards. */
+  readonly #history = new Map<string, { upAt: number; quickLosses: number }>();
   /** Since when the events of a node are lost. */
   readonly #lostSince = new Map<string, Date>();
   /** Connected nodes that get no calls yet. */
@@ -65,16 +77,24 @@ export class Connections {
   /** Number of connections that were lost. */
   lost = 0;
 
-  constructor({ node, names, closing, logger, balance, discovered }: ConnectionsOptions) {
+  constructor({
+    node,
+    names,
+    closing,
+    logger,
+    balance,
+    discovered,
+    tickTimeMs,
+    nextName,
+  }: ConnectionsOptions) {
     this.node = node;
     this.closing = closing;
     this.#logger = logger;
     this.#balance = balance;
     this.#discovered = discovered;
     this.#names = names.map((name) => atom(name));
-    // an open client is open, also while no node is connected
-    const alive = setInterval(() => undefined, 2 ** 30);
-    closing.addEventListener("abort", () => clearInterval(alive), { once: true });
+    this.#nextName = nextName;
+    this.liveness = new Liveness(node, tickTimeMs, closing);
     node.onNodeEvent((event) => {
       if (this.#has(event.node) && !closing.aborted) {
         if (event.type === "up") this.#up(event.node);
@@ -114,7 +134,7 @@ export class Connections {
         const left = end - performance.now();
         // a wrong cookie stays wrong, however long one waits
         if (left <= 0 || !causesOf(error).some(isTemporary)) throw error;
-        const pause = Math.min(left, backoffDelay(attempt, RECONNECT, Math.random()));
+        const pause = Math.min(left, DELAYS.afterFailure(attempt + 1));
         await setTimeout(pause, undefined, signal && { signal }).catch(() => undefined);
       }
     }
@@ -135,9 +155,30 @@ export class Connections {
     return (await Promise.race([Promise.all(attempts), late])).includes(true);
   }
 
-  #dial(name: string, signal?: AbortSignal): Promise<void> {
+  async #dial(name: string, signal?: AbortSignal): Promise<void> {
     const endpoint = this.#discovered?.endpoints?.[name];
-    return this.node.connect(name, { ...(signal && { signal }), ...(endpoint && { endpoint }) });
+    const options = { ...(signal && { signal }), ...(endpoint && { endpoint }) };
+    const ownName = this.node.name;
+    try {
+      await this.node.connect(name, options);
+    } catch (error) {
+      if (!this.#isKept || this.#nextName === undefined || !hasCause(error, ["NODE_NAME_TAKEN"])) throw error;
+      // another client took our generated name while we were frozen or disconnected
+      if (this.node.name === ownName) this.#renaming ??= this.#rename(this.#nextName);
+      await this.#renaming;
+      await this.node.connect(name, options);
+    }
+  }
+
+  async #rename(nextName: () => Promise<string>): Promise<void> {
+    try {
+      const name = await nextName();
+      this.checkOpen();
+      this.node.rename(name);
+      this.renamed();
+    } finally {
+      this.#renaming = undefined;
+    }
   }
 
   async #connectAny(signal: AbortSignal | undefined): Promise<Atom> {
@@ -169,14 +210,18 @@ export class Connections {
   /**
    * Runs a request on a connected node, and connects before if there is none. A request is never repeated, because it may
    * have been executed when its connection was lost.
+   * @param only the node that must get the request, connected or not
    */
   async request<T>(
     options: CallOptions,
     run: (node: Atom, options: CallOptions) => T | Promise<T>,
+    only?: Atom,
   ): Promise<T> {
     this.checkOpen();
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;
-    const connected = this.#pick();
+    const checking = this.liveness.check();
+    if (checking !== undefined) await checking;
+    const connected = only ?? this.#pick();
     if (connected !== undefined) return run(connected, options);
     if (timeoutMs === Number.POSITIVE_INFINITY) return run(await this.connect(signal), options);
     const started = performance.now();
@@ -217,6 +262,10 @@ export class Connections {
   }
 
   #up(node: string): void {
+    this.#history.set(node, {
+      upAt: performance.now(),
+      quickLosses: this.#history.get(node)?.quickLosses ?? 0,
+    });
     const since = this.#lostSince.get(node);
     this.#lostSince.delete(node);
     const subscribed = this.prepare(node, since);
@@ -240,13 +289,14 @@ export class Connections {
     this.#lostSince.set(node, new Date());
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
-    void this.#reconnect(node);
+    void this.#reconnect(node, true);
     // last, because a listener may throw
     this.events.emit("disconnect", { node, reason });
     this.#forget();
   }
 
   #forget(): void {
+    for (const node of this.#history.keys()) if (!this.#has(node)) this.#history.delete(node);
     for (const [node, since] of this.#lostSince) {
       if (this.#has(node)) continue;
       this.#lostSince.delete(node);
@@ -254,25 +304,36 @@ export class Connections {
     }
   }
 
-  async #reconnect(name: string): Promise<void> {
+  /** @param isLost whether the node's connection has just been lost */
+  async #reconnect(name: string, isLost = false): Promise<void> {
     if (this.#reconnecting.has(name)) return;
     this.#reconnecting.add(name);
-    for (let attempt = 0; !this.closing.aborted && this.#has(name); attempt++) {
+    let pause = isLost ? this.#pauseAfterLoss(name) : 0;
+    for (let failures = 0; ; ) {
+      if (pause > 0) await setTimeout(pause, undefined, { signal: this.closing }).catch(() => undefined);
+      if (this.closing.aborted || !this.#has(name)) break;
       try {
         await this.#dial(name);
-        // it may be lost again already
         if (this.#connected(atom(name))) break;
+        // the node has dropped us right after the handshake
+        pause = this.#pauseAfterLoss(name);
       } catch (error) {
         const { code, message } = error as IsthmusError;
-        if (attempt === 0 && !this.closing.aborted) {
+        if (++failures === 1 && !this.closing.aborted) {
           this.#logger.warn({ node: name, code, reason: message }, "cannot connect");
           if (!this.#lostSince.has(name)) this.#lostSince.set(name, new Date());
         }
-        const pause = backoffDelay(attempt, RECONNECT, Math.random());
-        await setTimeout(pause, undefined, { signal: this.closing }).catch(() => undefined);
+        pause = DELAYS.afterFailure(failures, `${code}`.startsWith("HANDSHAKE_"));
       }
     }
     this.#reconnecting.delete(name);
+  }
+
+  #pauseAfterLoss(name: string): number {
+    const history = this.#history.get(name);
+    if (history === undefined) return 0;
+    history.quickLosses = performance.now() - history.upAt < DELAYS.lastingMs ? history.quickLosses + 1 : 0;
+    return DELAYS.afterLoss(history.quickLosses);
   }
 }
 

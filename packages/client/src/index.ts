@@ -47,6 +47,7 @@ export {
   type StructOf,
   stringKeys,
   struct,
+  type TimeOptions,
   type TupleOf,
   tuple,
 } from "./values/make.ts";

@@ -28,3 +28,14 @@ export function checkChoice(name: string, value: unknown, choices: readonly stri
     `${name} cannot be ${JSON.stringify(value)}. Write one of "${choices.join('", "')}".`,
   );
 }
+
+/** Refuses a subscription that would never get an event, or would buffer without limit. @throws IsthmusError `OPTION_INVALID` */
+export function checkSubscription(
+  topic: unknown,
+  { maxWaiting = 1 }: { readonly maxWaiting?: number | undefined },
+): void {
+  if (typeof topic !== "string")
+    throw new IsthmusError("OPTION_INVALID", `The topic must be a string, but its type is ${typeof topic}.`);
+  if (!(maxWaiting >= 1))
+    throw new IsthmusError("OPTION_INVALID", `maxWaiting is ${maxWaiting}. Write a number of 1 or more.`);
+}

@@ -1,3 +1,10 @@
+/**
+ * Subscriptions to `Phoenix.PubSub`.
+ *
+ * Phoenix sends each broadcast to the members of a `pg` group, one for each node, so the client joins those groups while it has
+ * subscriptions. Joining is not acknowledged. To know that events will arrive, the client asks a node for the group's members
+ * until it finds itself among them. The time between losing a node and that answer is reported as a gap.
+ */
 import { setMaxListeners } from "node:events";
 import { setTimeout as setTimer } from "node:timers";
 import { setTimeout } from "node:timers/promises";
@@ -10,22 +17,21 @@ import {
   startPg,
   startPhoenixPubSub,
 } from "@isthmus/core";
-import { atom, type Pid, type Term, Tuple } from "@isthmus/etf";
-import { isIsthmusError } from "@isthmus/wire";
+import { type Atom, atom, equals, type Pid, type Term, Tuple } from "@isthmus/etf";
+import { isIsthmusError, registeredName } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
-import { elixirName } from "./names.ts";
 import type { EventSink, EventSource } from "./subscription.ts";
 
-/** `pool_size` of PubSub servers is rarely larger, and a node with a smaller one does not notice. */
+/** Groups of the pool that are joined before any node has said how many it has. Joining too many does no harm. */
 const POOL_SIZE = 64;
-/** A node that starts is connected before its PubSub server runs, */
+/** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
 const STARTING_MS = 3000;
-/** also long before: while `mix` compiles its application. */
+/** The same for a node that says it is still starting, as it does while `mix` compiles the application. */
 const COMPILING_MS = 60_000;
 const POLL_MS = 20;
 const MAX_POLL_MS = 1000;
 const POLL_GROWTH = 1.2;
-/** A node that starts again says nothing to hidden nodes, so it is asked often until it answers. */
+/** A restarted `pg` scope does not announce itself to hidden nodes, so we ask this often until it answers. */
 const DISCOVER_MS = 100;
 
 const STARTING = atom("starting");
@@ -35,12 +41,15 @@ interface Topic {
   readonly topic: string;
   readonly sink: EventSink;
   readonly since: Date;
+  /** Removes its listener from the server. */
+  stop: () => void;
 }
 
 /** One server of `Phoenix.PubSub`, and our subscriptions with it. */
 interface Server {
+  /** As the program wrote it. */
   readonly name: string;
-  readonly pubSub: PhoenixPubSub;
+  pubSub: PhoenixPubSub;
   readonly topics: Set<Topic>;
   /** Aborted when the last subscription has ended. */
   readonly left: AbortController;
@@ -52,11 +61,15 @@ interface Server {
 /** The servers of `Phoenix.PubSub` that a node belongs to while it has subscriptions. */
 export class PubSubs {
   readonly #node: HiddenNode;
+  readonly #connected: (signal: AbortSignal) => Promise<unknown>;
+  /** By the text of their atom. */
   readonly #servers = new Map<string, Server>();
   #scope: PgScope | undefined;
 
-  constructor(node: HiddenNode) {
+  /** @param connected resolves when at least one node is connected */
+  constructor(node: HiddenNode, connected: (signal: AbortSignal) => Promise<unknown>) {
     this.#node = node;
+    this.#connected = connected;
   }
 
   /** Number of subscriptions. */
@@ -65,31 +78,51 @@ export class PubSubs {
   }
 
   subscribe(name: string, topic: string, sink: EventSink): EventSource {
-    const server = this.#servers.get(name) ?? this.#join(name);
-    const entry = { topic, sink, since: new Date() };
+    const key = registeredName(name);
+    const server = this.#servers.get(key) ?? this.#join(name);
+    const entry: Topic = { topic, sink, since: new Date(), stop: () => undefined };
     server.topics.add(entry);
-    const stop = server.pubSub.subscribe(topic, ({ message }) => {
-      this.#beforeEvent(server);
-      sink.event(message);
-    });
+    this.#listen(server, entry);
     const stopped = new AbortController();
-    void this.#check(name, sink, stopped.signal);
+    setMaxListeners(0, stopped.signal);
+    void this.#check(server, sink, stopped.signal);
     return {
       stop: () => {
-        stop();
+        entry.stop();
         stopped.abort();
         server.topics.delete(entry);
-        if (server.topics.size > 0 || this.#servers.get(name) !== server) return;
-        // every message of the PubSub server would still be sent to this node
-        this.#servers.delete(name);
+        if (server.topics.size > 0 || this.#servers.get(key) !== server) return;
+        // otherwise every broadcast of the PubSub server would still be sent to this node
+        this.#servers.delete(key);
         server.left.abort();
         if (server.watcher.alive) server.watcher.exit();
         server.pubSub.close();
       },
       ready: async () => {
-        await Promise.all(this.#node.nodes().map(({ node }) => this.#joined(node, name, stopped.signal)));
+        const { signal } = stopped;
+        signal.throwIfAborted();
+        await this.#connected(signal);
+        await Promise.all(this.#node.nodes().map(({ node }) => this.#joined(node, server, signal)));
       },
     };
+  }
+
+  /** Joins all servers again after our node has got a new name, because the groups hold our old pids. */
+  renamed(): void {
+    for (const { pubSub } of this.#servers.values()) pubSub.close();
+    this.#scope?.close();
+    this.#scope = undefined;
+    for (const server of this.#servers.values()) {
+      server.pubSub = this.#start(server.name);
+      for (const entry of server.topics) this.#listen(server, entry);
+    }
+  }
+
+  #listen(server: Server, entry: Topic): void {
+    entry.stop = server.pubSub.subscribe(entry.topic, ({ message }) => {
+      this.#beforeEvent(server);
+      entry.sink.event(message);
+    });
   }
 
   /**
@@ -114,18 +147,22 @@ export class PubSubs {
     }
   }
 
-  #join(name: string): Server {
+  #start(name: string): PhoenixPubSub {
     this.#scope ??= startPg(this.#node, { scope: PHOENIX_PUBSUB_SCOPE, discoverIntervalMs: DISCOVER_MS });
+    return startPhoenixPubSub(this.#node, { name, poolSize: POOL_SIZE, pg: this.#scope });
+  }
+
+  #join(name: string): Server {
     const server = {
       name,
-      pubSub: startPhoenixPubSub(this.#node, { name, poolSize: POOL_SIZE, pg: this.#scope }),
+      pubSub: this.#start(name),
       topics: new Set<Topic>(),
       left: new AbortController(),
       away: new Map<string, Date>(),
       watcher: this.#node.spawn({ onMessage: () => undefined }),
     };
     setMaxListeners(0, server.left.signal);
-    this.#servers.set(name, server);
+    this.#servers.set(registeredName(name), server);
     for (const { node } of this.#node.nodes()) this.#watch(server, node);
     return server;
   }
@@ -156,11 +193,11 @@ export class PubSubs {
     isStarting: boolean,
     connection = this.#node.connection(atom(node)),
   ): Promise<void> {
-    const { name, away, left } = server;
+    const { away, left } = server;
     if (!away.has(node)) away.set(node, since);
     for (let pause = POLL_MS; away.has(node); pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
       if (!this.#isCurrent(server, node, connection)) return;
-      const members = await this.#members(node, name, left.signal).catch(() => undefined);
+      const members = await this.#members(node, server, left.signal).catch(() => undefined);
       if (members?.hasUs === true && (members.hasServer || !isStarting)) reportGap(server, node);
       else await setTimeout(pause, undefined, { ref: false });
     }
@@ -178,27 +215,27 @@ export class PubSubs {
   }
 
   /** Ends a subscription with an error when all connected nodes have no PubSub server of its name. */
-  async #check(name: string, sink: EventSink, signal: AbortSignal): Promise<void> {
+  async #check(server: Server, sink: EventSink, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; !signal.aborted; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
       const nodes = this.#node.nodes().map(({ node }) => node);
-      const answers = await Promise.allSettled(nodes.map((node) => this.#members(node, name, signal)));
+      const answers = await Promise.allSettled(nodes.map((node) => this.#members(node, server, signal)));
       if (answers.some((answer) => answer.status === "fulfilled" && answer.value.hasServer)) return;
       const isMissing = nodes.length > 0 && answers.every(({ status }) => status === "fulfilled");
       if (isMissing && performance.now() - start > STARTING_MS) {
         const starting = await Promise.all(nodes.map((node) => this.#isStarting(node, start, signal)));
-        if (!starting.includes(true)) sink.fail(missing(nodes.join(", "), name));
+        if (!starting.includes(true)) sink.fail(missing(nodes.join(", "), server.name));
       }
       await setTimeout(pause, undefined, { signal, ref: false }).catch(() => undefined);
     }
   }
 
   /** Resolves when a node knows that this one belongs to a PubSub server. */
-  async #joined(node: string, name: string, signal: AbortSignal): Promise<void> {
+  async #joined(node: string, server: Server, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; ; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
-      const { hasServer, hasUs } = await this.#members(node, name, signal);
-      if (!(hasServer || (await this.#isStarting(node, start, signal)))) throw missing(node, name);
+      const { hasServer, hasUs } = await this.#members(node, server, signal);
+      if (!(hasServer || (await this.#isStarting(node, start, signal)))) throw missing(node, server.name);
       if (hasServer && hasUs) return;
       await setTimeout(pause, undefined, { signal });
     }
@@ -216,12 +253,19 @@ export class PubSubs {
     return !Array.isArray(groups) || groups.length === 0;
   }
 
-  /** Whether a node has the PubSub server, and knows that we belong to it. */
-  async #members(node: string, name: string, signal: AbortSignal) {
-    const group = elixirName(`${name}.Adapter`);
-    const members = await this.#membersOn(node, group, signal);
-    const nodes = members.map((pid) => pid.node.text);
-    return { hasServer: nodes.includes(node), hasUs: nodes.includes(this.#node.name) };
+  /** Asks a node whether it has the PubSub server, and whether we are a member of every group in its pool. */
+  async #members(node: string, { pubSub }: Server, signal: AbortSignal) {
+    const first = pubSub.groups[0] as Atom;
+    const isOfNode = (pid: Pid): boolean => pid.node.text === node;
+    // once we have heard of the node's groups we have joined them all, and the node sees our joins in order
+    const knowsPool = this.#scope?.members(first).some(isOfNode) === true;
+    const [members, ofLast] = await Promise.all(
+      [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, signal)),
+    );
+    const hasServer = members?.some(isOfNode) === true;
+    // not just our node name: the node may still list the process of a subscription that has ended
+    const hasJoined = ofLast?.some((pid) => equals(pid, pubSub.pid)) === true;
+    return { hasServer, hasUs: hasJoined && (knowsPool || !hasServer) };
   }
 
   async #membersOn(node: string, group: Term, signal: AbortSignal): Promise<readonly Pid[]> {
@@ -233,11 +277,11 @@ export class PubSubs {
       return (await ask()) as Pid[];
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
-      // a node in JavaScript, as in tests, has no such function. When we know its members, it gets ours before the next question
+      // A Node.js node, as in tests, has no such function. If we know its members, it has ours before it answers again.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);
-      return known.some((pid) => pid.node.text === node) ? known : [];
+      return this.#scope?.nodes().includes(node) === true ? known : [];
     }
   }
 }

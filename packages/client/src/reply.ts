@@ -1,59 +1,107 @@
-import { Atom, inspectTerm, type Term, Tuple } from "@isthmus/etf";
+/** Replies of the form `{:ok, value}` and `{:error, reason}`. */
+import { contextWith, elixirText } from "@isthmus/core/internal";
+import { Atom, type Term, Tuple } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
+import { promiseOf } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
-import { brief } from "./explained.ts";
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
-import { originOf } from "./values/memory.ts";
+import { errorsAreStrings, originOf, shownReplies } from "./values/memory.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
-/** The value in a reply `{:ok, value}`. */
+/** The type that {@link ok} returns for a reply. */
 export type OkOf<Reply> = 0 extends 1 & Reply // only for `any`
   ? Reply
   : Reply extends readonly ["ok", infer Value]
     ? Value
-    : Reply extends readonly ["error", unknown] | "error"
+    : Reply extends readonly ["error", ...unknown[]] | "error"
       ? never
-      : Reply;
+      : Reply extends Promise<infer Later>
+        ? Promise<OkOf<Later>>
+        : Reply extends Tuple
+          ? Term
+          : Reply;
 
 /**
- * For each reply `"error"` of this turn of the event loop, in order, whether it was a text: a string does not remember whether it was
- * an atom, and `ok(await ...)` runs in the same turn. Later, `ok("error")` fails.
- */
-const areTexts: boolean[] = [];
-
-/**
- * The value of a reply `{:ok, value}`; `{:error, reason}` and `:error` are thrown. Other replies are returned, also a list
- * `[:ok, 1]` and the text `"error"`.
+ * Returns the value of a reply `{:ok, value}`. Throws for `:error` and for every tuple that starts with `:error`, such as
+ * `{:error, reason}` or the `{:error, step, reason, changes}` of a failed `Ecto.Multi`. Any other reply is returned as it is,
+ * including the list `[:ok, 1]` and the string `"error"`.
  * @example `const order = ok(await orders.call("get", 42))`
- * @throws IsthmusError `ERROR_REPLY`, with `context.reason`
+ * @throws IsthmusError `ERROR_REPLY`. Its `context.reason` is the reason, or for a longer tuple an array of all elements after
+ * `:error`
  */
 export function ok<Reply>(reply: Reply): OkOf<Reply> {
-  const tag = tagOf(reply);
-  if (tag === "ok") return (reply as unknown[])[1] as OkOf<Reply>;
-  if (tag !== "error") return reply as OkOf<Reply>;
-  const reason = Array.isArray(reply) ? reply[1] : undefined;
-  const text =
-    reply === "error" ? ":error" : inspectTerm(toTerm(reply), { syntax: "elixir", maxLength: 200 });
-  throw clientError(
+  // without this, `await ok(orders.call(...))` would let every error through
+  const later = promiseOf(reply);
+  if (later !== undefined) return later.then(ok) as OkOf<Reply>;
+  // a string does not remember whether it was an atom, but `ok(await ...)` runs in the turn in which the reply arrived
+  if (reply === "error" && errorsAreStrings.shift() === true) return reply as OkOf<Reply>;
+  const [tag, ...rest] = elementsOf(adoptTerm(reply));
+  const name = tag instanceof Atom ? tag.text : tag;
+  if (name === "ok" && rest.length === 1) return rest[0] as OkOf<Reply>;
+  if (name !== "error") return reply as OkOf<Reply>;
+  throw errorReply(reply, rest.length > 1 ? rest : rest[0]);
+}
+
+/** The elements of a tuple that starts with an atom, or an atom by itself. Nothing for other values. */
+function elementsOf(reply: unknown): readonly unknown[] {
+  if (reply === "error" || reply instanceof Atom) return [reply];
+  if (reply instanceof Tuple)
+    return adoptTerm(reply.elements[0]) instanceof Atom ? reply.elements.map(adoptTerm) : [];
+  if (!Array.isArray(reply)) return [];
+  const origin = originOf(reply);
+  // an array that has lost its origin, in JSON for example, may have been a tuple
+  if (origin === undefined) return reply.length > 1 ? reply : [];
+  const isTagged = origin instanceof Tuple && (origin.elements[0] ?? reply[0]) instanceof Atom;
+  return isTagged ? reply : [];
+}
+
+function errorReply(reply: unknown, reason: unknown): Error {
+  const term = termOf(reply);
+  const text = term === undefined ? ":error" : elixirText(term, shownReplies.has(reply as object));
+  const isAtom = term instanceof Tuple && term.size === 2 && term.elements[1] instanceof Atom;
+  return clientError(
     "ERROR_REPLY",
     `The other side replied ${text}. Handle this reason, or correct the request.`,
-    { context: brief({ reason }) },
+    {
+      context: isAtom ? { reason } : contextWith({ reason }),
+    },
   );
 }
 
-function tagOf(reply: unknown): unknown {
-  if (reply === "error") return areTexts.shift() === true ? undefined : reply;
-  if (!Array.isArray(reply) || reply.length !== 2) return undefined;
+/** The term of a reply, for the error message only. */
+function termOf(reply: unknown): Term | undefined {
+  if (typeof reply !== "object") return undefined;
   const origin = originOf(reply);
-  if (origin === undefined) return reply[0];
-  return origin instanceof Tuple && origin.elements[0] instanceof Atom ? reply[0] : undefined;
+  if (origin instanceof Tuple && origin.elements[0] !== undefined) return origin;
+  try {
+    return toTerm(reply);
+  } catch {
+    // the program must get ERROR_REPLY, whatever else is wrong with the value
+    return undefined;
+  }
 }
 
-/** A reply as the program gets it: converted, and unwrapped if the profile says so. */
-export async function readReply(term: Term, profile: ProfileName, options: TextOptions): Promise<unknown> {
+/** How a client converts values and reports errors. */
+export interface ValueSettings {
+  readonly profile: ProfileName;
+  readonly showsValues: boolean;
+}
+
+/** Converts a reply for the program. The Erlang profile also applies {@link ok} to it. */
+export async function readReply(
+  term: Term,
+  { profile, showsValues }: ValueSettings,
+  options: TextOptions,
+): Promise<unknown> {
   const value = await fromReceived(term, profile, options);
-  const isText = value === "error" && !(term instanceof Atom);
-  if (PROFILES[profile].unwrapsReplies) return isText ? value : ok(value);
-  if (value === "error" && areTexts.push(isText) === 1) setImmediate(() => areTexts.splice(0));
+  if (showsValues && Array.isArray(value)) shownReplies.add(value);
+  const isString = value === "error" && !(term instanceof Atom);
+  if (PROFILES[profile].unwrapsReplies) {
+    if (value === "error" && !isString) throw errorReply(value, undefined);
+    return isString ? value : ok(value);
+  }
+  if (value === "error" && errorsAreStrings.push(isString) === 1)
+    setImmediate(() => errorsAreStrings.splice(0));
   return value;
 }

@@ -6,6 +6,7 @@ import { isIsthmusError } from "@isthmus/wire";
 import type { Connections } from "./connections.ts";
 import { explained } from "./explained.ts";
 import { withLimits } from "./options.ts";
+import type { ValueSettings } from "./reply.ts";
 
 /**
  * One call, cast or function call, as subscribers of the tracing channel `isthmus.client.call` get it. `node` is known from
@@ -48,11 +49,13 @@ export interface RequestCounts {
 /** Sends requests, counts them, and tells subscribers of the tracing channel. */
 export class Requests {
   readonly connections: Connections;
+  readonly settings: ValueSettings;
   #running = 0;
   #succeeded = 0;
   #failed = 0;
 
-  constructor(connections: Connections) {
+  constructor(connections: Connections, settings: ValueSettings) {
+    this.settings = settings;
     this.connections = connections;
   }
 
@@ -104,16 +107,14 @@ export class Requests {
       this.connections.checkOpen();
       const traced: typeof send = (node, left) => withActiveSpan(() => send(node, left));
       const limits = withLimits(options);
-      // a pid says its node; a name is looked for on a connected one
-      const result = await (to instanceof Pid
-        ? traced(to.node, limits)
-        : this.connections.request(limits, traced));
+      // a pid determines its node, while a name is looked up on any connected node
+      const result = await this.connections.request(limits, traced, to instanceof Pid ? to.node : undefined);
       this.#succeeded++;
       return result;
     } catch (error) {
       this.#failed++;
       // a new error, because the stack of the old one ends in the connection
-      throw explained(error, request);
+      throw explained(error, request, this.settings.showsValues);
     } finally {
       this.#running--;
     }

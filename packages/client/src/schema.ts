@@ -1,6 +1,6 @@
+import { contextWith } from "@isthmus/core/internal";
 import { promiseOf } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
-import { brief } from "./explained.ts";
 import { likeAll } from "./values/memory.ts";
 
 /** A schema of valibot, zod, arktype or any other library with the Standard Schema interface (standardschema.dev). */
@@ -31,25 +31,41 @@ export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output 
  * @param what the subject of the error: "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */
-export function validate(schema: Schema | undefined, value: unknown, what: string): unknown {
+export function validate(
+  schema: Schema | undefined,
+  value: unknown,
+  what: string,
+  showsValues: boolean,
+): unknown {
   if (schema === undefined) return value;
   const result = schema["~standard"].validate(value);
   return (
-    promiseOf(result)?.then((later) => accept(later, value, what)) ??
-    accept(result as Validated<unknown>, value, what)
+    promiseOf(result)?.then((later) => accept(later, value, what, showsValues)) ??
+    accept(result as Validated<unknown>, value, what, showsValues)
   );
 }
 
-function accept(result: Validated<unknown>, value: unknown, what: string): unknown {
-  if (result.issues !== undefined) {
-    const issues = result.issues.slice(0, 5).map(({ message, path = [] }) => {
-      const at = path.map((part) => String(typeof part === "object" ? part.key : part)).join(".");
-      const text = at === "" ? message : `${at}: ${message}`;
-      // a library may quote the value
-      return text.length > 200 ? `${text.slice(0, 200)}...` : text;
-    });
-    const text = `${what} does not match its schema: ${issues.join("; ")}. Correct one of them.`;
-    throw clientError("SCHEMA_MISMATCH", text, { context: brief({ issues: result.issues }) });
-  }
-  return likeAll(value, result.value);
+function accept(result: Validated<unknown>, value: unknown, what: string, showsValues: boolean): unknown {
+  if (result.issues === undefined) return likeAll(value, result.value);
+  const issues = result.issues.slice(0, 5).map(({ message, path = [] }) => {
+    const keys = path.map((part) => (typeof part === "object" ? part.key : part));
+    const found = keys.reduce((parent, key) => (parent as Record<PropertyKey, unknown> | null)?.[key], value);
+    const text = showsValues ? message : withoutValue(message, found);
+    const line = keys.length === 0 ? text : `${keys.map(String).join(".")}: ${text}`;
+    return line.length > 200 ? `${line.slice(0, 200)}...` : line;
+  });
+  const text = `${what} does not match its schema: ${issues.join("; ")}. Correct the value or the schema.`;
+  throw clientError("SCHEMA_MISMATCH", text, { context: contextWith({ issues: result.issues }) });
+}
+
+/**
+ * Removes the value from a schema library's message. Valibot ends its messages with `received "abc"`, and ArkType with
+ * `(was "abc")`. A message that the program has written may have the value anywhere.
+ */
+function withoutValue(message: string, value: unknown): string {
+  const type = `<${value === null ? "null" : Array.isArray(value) ? "array" : typeof value}>`;
+  const text = message.replace(/\b(received) .*/is, `$1 ${type}`).replace(/\(was .*/s, `(was ${type})`);
+  const isScalar = typeof value === "string" || typeof value === "number" || typeof value === "bigint";
+  // a shorter value would match parts of ordinary words
+  return isScalar && `${value}`.length > 3 ? text.replaceAll(`${value}`, type) : text;
 }

@@ -1,5 +1,7 @@
-import type { CallOptions, HiddenNode } from "@isthmus/core";
+import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
 import { Atom, atom, kindOf, Pid, type Term, Tuple } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
+import { IsthmusError } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
 import { withLimits } from "./options.ts";
 import { readReply } from "./reply.ts";
@@ -48,7 +50,7 @@ export class Server<Messages extends object = AnyFunctions> {
   constructor(requests: Requests, profile: ProfileName, address: Atom | Pid, options: ServerCallOptions) {
     this.#requests = requests;
     this.#profile = profile;
-    this.#address = address;
+    this.#address = adoptTerm(address);
     this.#options = options;
   }
 
@@ -67,20 +69,29 @@ export class Server<Messages extends object = AnyFunctions> {
     const made = this.#request(message, args);
     const request = made instanceof Promise ? await made : made;
     const reply = await this.#send("call", request, (to, options) => this.#node.call(to, request, options));
-    const schema = typeof message === "string" ? this.#options.messages?.[message]?.reply : undefined;
-    return validate(schema, await readReply(reply, this.#profile, this.#options), `The reply to ${message}`);
+    const name = nameOf(message)?.text;
+    const schema = name === undefined ? undefined : this.#options.messages?.[name]?.reply;
+    const { settings } = this.#requests;
+    const value = await readReply(reply, settings, this.#options);
+    return validate(schema, value, `The reply to ${name}`, settings.showsValues);
   }
 
   /**
-   * `GenServer.cast`: sends without waiting for an answer. Resolves when the message is on its way.
-   * @throws IsthmusError as {@link Server.call}, without what the process may answer
+   * `GenServer.cast`: sends a message without waiting for an answer. Resolves when the message has been handed to the operating
+   * system, so the program may exit afterwards. As in Elixir, you do not learn whether the server exists.
+   * @throws IsthmusError `VALUE_INVALID`, `SCHEMA_MISMATCH`, `CALL_TIMEOUT` if the node does not read the message in time, and the
+   * codes of connections; the signal's reason
    */
   cast<Name extends NamesOf<Messages>>(name: Name, ...args: ArgumentsOf<Messages[Name]>): Promise<void>;
   cast(request: object): Promise<void>;
   async cast(message: unknown, ...args: unknown[]): Promise<void> {
     const made = this.#request(message, args);
     const request = made instanceof Promise ? await made : made;
-    await this.#send("cast", request, (to) => this.#node.cast(to, request));
+    await this.#send("cast", request, (to, limits) => {
+      limits.signal?.throwIfAborted();
+      this.#node.cast(to, request);
+      return written(this.#node, to.node, limits);
+    });
   }
 
   /**
@@ -110,18 +121,19 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 
   #request(message: unknown, args: readonly unknown[]): Term | Promise<Term> {
-    if (typeof message !== "string" && !(message instanceof Atom)) {
+    const name = nameOf(message);
+    if (name === undefined) {
       if (args.length === 0) return toTerm(message, this.#profile);
       const text =
         "Only a name can be followed by arguments. Send tuple(first, second), and give options to server().";
       throw clientError("VALUE_INVALID", text);
     }
-    const name = typeof message === "string" ? atom(message) : message;
     const build = (parts: unknown): Term => {
       const terms = (parts as readonly unknown[]).map((part) => toTerm(part, this.#profile));
       return terms.length === 0 ? name : new Tuple([name, ...terms]);
     };
-    const checked = validate(this.#options.messages?.[name.text]?.args, args, `The request ${message}`);
+    const schema = this.#options.messages?.[name.text]?.args;
+    const checked = validate(schema, args, `The request ${name.text}`, this.#requests.settings.showsValues);
     return checked instanceof Promise ? checked.then(build) : build(checked);
   }
 
@@ -141,4 +153,34 @@ export class Server<Messages extends object = AnyFunctions> {
       send(to instanceof Pid ? to : { name: to, node }, options),
     );
   }
+}
+
+/** The atom of a message that is given by its name. Undefined for any other value. */
+function nameOf(message: unknown): Atom | undefined {
+  const name = typeof message === "string" ? atom(message) : adoptTerm(message);
+  return name instanceof Atom ? name : undefined;
+}
+
+/** Resolves when the message that has just been sent to `peer` has been handed to the operating system. */
+function written(node: HiddenNode, peer: Atom, limits: CallOptions): Promise<void> | undefined {
+  if (peer.text === node.name) return undefined;
+  const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = limits;
+  return new Promise((resolve, reject) => {
+    const done = (error?: unknown): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+      if (error === undefined) resolve();
+      else reject(error);
+    };
+    const abort = (): void => done(signal?.reason);
+    const late = (): void => {
+      const text = `The cast could not be sent to ${peer.text} within ${timeoutMs} ms, and may still be sent later. Check that node, or raise timeoutMs.`;
+      done(new IsthmusError("CALL_TIMEOUT", text, { context: { timeoutMs } }));
+    };
+    const timer = timeoutMs === Number.POSITIVE_INFINITY ? undefined : setTimeout(late, timeoutMs);
+    signal?.addEventListener("abort", abort, { once: true });
+    node.whenConnected(peer, (connection, error) =>
+      connection ? connection.whenWritten(done) : done(error),
+    );
+  });
 }

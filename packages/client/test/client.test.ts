@@ -186,7 +186,7 @@ describe("a function", () => {
     await expect(shop.call("shop", "fail", ["argument"])).rejects.toThrow(
       "error: ** (ArgumentError) no product 7.",
     );
-    await expect(shop.call("shop", "fail", ["key"])).rejects.toThrow("error: ** (KeyError) key: 7.");
+    await expect(shop.call("shop", "fail", ["key"])).rejects.toThrow("error: ** (KeyError) key: <integer>.");
   });
 });
 

@@ -178,7 +178,8 @@ it.each([
 ])("the error of %s reads as Elixir prints it", async (source) => {
   // newer releases write long values in lines of their own
   const banner = String(await shop.call("Judge", "banner", [source])).replaceAll(/\s+/g, " ");
-  const message = await shop.call("Judge", "eval", [source]).catch((error: Error) => error.message);
+  await using verbose = await nodes.connect(SHOP, { showValuesInErrors: true });
+  const message = await verbose.call("Judge", "eval", [source]).catch((error: Error) => error.message);
   expect(message).toContain(`Judge.eval/1 on ${SHOP} failed with error: ${banner.trim()}`);
 });
 
@@ -209,7 +210,7 @@ describe("an Elixir application", () => {
     const changes = `status: :paid, weight: 2.0, price: %Decimal{sign: 1, coef: 1300, exp: -2}, tags: MapSet.new([:a, :b, :c]),
       options: [gift: false, wrap: "red"], placed_at: ~U[2028-01-01 00:00:00.000000Z]`;
     expect(await same(`%{${order} | ${changes}}`)).toBe(true);
-    await expect(orders.call("get", 43).then(ok)).rejects.toThrow("{:error, {:not_found, 43}}");
+    await expect(orders.call("get", 43).then(ok)).rejects.toThrow("{:error, {:not_found, <integer>}}");
     const crash = orders.call("no such message");
     await expect(crash).rejects.toMatchObject({ code: "CALL_EXIT" });
     const reason = "** (FunctionClauseError) no function clause matching in MyApp.Orders.handle_call/3 (";

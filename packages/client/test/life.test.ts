@@ -254,7 +254,7 @@ it("an error is short, says what was sent, and has the caller's line", async () 
   const error = await placeOrder().catch((reason) => reason);
   expect(error).toMatchObject({ code: "CALL_EXIT" });
   expect(error.message).toContain(
-    'Sent was {:status, "paid", [42]}. If "paid" is an atom there, write atom("paid").',
+    "The request was {:status, <string>, [<integer>, ...]}. If Elixir expects an atom where you sent a string",
   );
   expect(error.stack).toContain("placeOrder");
   expect(error.context.reason.elements[1]).toHaveLength(100_000);

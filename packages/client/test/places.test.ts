@@ -208,7 +208,7 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
 it("the keys of a map have one type, or the error says so", () => {
   const numbers = received(new Map([[1, "a"]]));
   expect(() => sent(Object.assign(numbers, { x: 1 }))).toThrow(
-    'x: The keys of this map are integers, but "x" is not.',
+    "x: The keys of this map are integers, but this one is not.",
   );
   const mixed = received(
     new Map<unknown, number>([
@@ -236,7 +236,7 @@ it("ok() unwraps only tuples of what came from the other side", () => {
   expect(ok(fromTerm(new Tuple(["ok", 1])))).toEqual(["ok", 1]);
   expect(ok(fromTerm(new Tuple([bareAtom("ok"), 1])))).toBe(1);
   expect(ok(["ok", 1])).toBe(1);
-  expect(() => ok(["error", "full"])).toThrow("full");
+  expect(() => ok(["error", "full"])).toThrow("The other side replied");
 });
 
 it("text of Erlang is text in every script", () => {

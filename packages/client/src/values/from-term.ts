@@ -1,6 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { setImmediate } from "node:timers/promises";
 import { Atom, BitString, Float, ImproperList, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { adoptTerm, adoptTermDeeply } from "@isthmus/etf/internal";
 import { clientError } from "../errors.ts";
 import { rememberNew } from "./memory.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
@@ -89,6 +90,7 @@ class Reading {
     if (term instanceof Tuple) return rememberNew(this.#parts(term.elements, depth), term);
     if (term instanceof Float) return term.value;
     if (term instanceof Map) return this.#map(term, [...term].flat(), depth);
+    if (adoptTerm(term) !== term) return this.value(adoptTermDeeply(term), depth);
     return this.#owns ? detached(term) : term;
   }
 

@@ -1,9 +1,10 @@
 /** Values that plain JavaScript cannot express. */
+import { isDate, isMap } from "node:util/types";
 import { type Atom, Float, atom as internAtom, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { originOf, remember } from "./memory.ts";
 import { newAtom } from "./new-atoms.ts";
-import { isPlainObject } from "./objects.ts";
-import { STRUCT, structForm, structOf } from "./structs.ts";
+import { definedEntries, invalid, isPlainObject } from "./objects.ts";
+import { STRUCT, structForm, structOf, withPrecision } from "./structs.ts";
 import { toTerm } from "./to-term.ts";
 
 /** An atom with a known text. */
@@ -44,27 +45,56 @@ export function tuple<const Elements extends unknown[]>(...elements: Elements): 
   return remember(elements, new Tuple(elements.map(() => ANY))) as TupleOf<Elements>;
 }
 
-/** A keyword list: `keyword({ limit: 10 })` is `[limit: 10]`. */
+/**
+ * A keyword list: `keyword({ limit: 10 })` is `[limit: 10]`. Properties that are `undefined` are left out.
+ * @throws IsthmusError `VALUE_INVALID`
+ */
 export function keyword<const Fields extends object>(fields: Fields): KeywordOf<Fields> {
-  const entries = Object.entries(fields);
+  if (Symbol.iterator in fields)
+    throw invalid(
+      "keyword() takes an object, not an array or a Map. Write keyword(Object.fromEntries(pairs)).",
+    );
+  const entries = definedEntries(fields);
   const origin = entries.map(([name]) => new Tuple([newAtom(name), ANY]));
   return remember(entries, origin) as unknown as KeywordOf<Fields>;
 }
 
+/** Options of {@link struct} for a `DateTime`, `NaiveDateTime` or `Time`. */
+export interface TimeOptions {
+  /**
+   * The precision of the timestamp, by name or as a number of digits from 0 to 6. Ecto's `:utc_datetime` needs `"second"`, and
+   * `:utc_datetime_usec` needs `"microsecond"`. Further digits are cut off.
+   * @default milliseconds for a `Date`, and as many digits as a string has
+   */
+  readonly precision?: "second" | "millisecond" | "microsecond" | number | undefined;
+}
+
 /**
- * A struct: `struct("MyApp.Order", { id: 42, count: 1 })`, with all its fields, or
- * `struct("Decimal", "12.50")`, `struct("Date", "2027-01-31")`, also `Time`, `NaiveDateTime` and `DateTime`.
+ * A struct. `struct("MyApp.Order", { id: 42, count: 1 })` must have all the struct's fields. `Decimal`, `Date`, `Time`,
+ * `NaiveDateTime` and `DateTime` are made from a string, and the last two also from a `Date`.
+ * @example `struct("Decimal", "12.50")`, `struct("DateTime", new Date(), { precision: "second" })`
  * @throws IsthmusError `VALUE_INVALID`
  */
+export function struct<const Name extends "DateTime" | "NaiveDateTime" | "Time">(
+  name: Name,
+  value: string | Date,
+  options?: TimeOptions,
+): StructOf<Name>;
 export function struct<const Name extends string, const Fields extends object>(
   name: Name,
   fields: Fields,
 ): Fields & { readonly __struct__: Name };
 export function struct<const Name extends string>(name: Name, text: string): StructOf<Name>;
-export function struct(name: string, value: object | string): unknown {
-  const module = internAtom(`Elixir.${name}`);
-  if (structForm(new TermMap([[STRUCT, module]])) !== undefined)
-    return structOf(module, value, undefined, (parts) => Array.from(parts, (part) => toTerm(part)));
+export function struct(name: string, value: object | string, { precision }: TimeOptions = {}): unknown {
+  const module = internAtom(name.startsWith("Elixir.") ? name : `Elixir.${name}`);
+  if (structForm(new TermMap([[STRUCT, module]])) !== undefined) {
+    const made = structOf(module, value, undefined, (parts) => Array.from(parts, (part) => toTerm(part)));
+    return precision === undefined ? made : withPrecision(made, precision);
+  }
+  if (typeof value !== "object" || isDate(value) || Symbol.iterator in value)
+    throw invalid(
+      `The struct ${name} is made from an object with its fields. Write struct("${name}", { ... }).`,
+    );
   // a copy of a struct has a name already
   const { __struct__: _, ...rest } = value as Record<string, unknown>;
   const fields = Object.keys(rest).map((field): [Term, Term] => [newAtom(field), ANY]);
@@ -72,11 +102,15 @@ export function struct(name: string, value: object | string): unknown {
 }
 
 /**
- * Data from outside, such as the body of a request: its property names become binaries, `%{"name" => "ada"}`, as in the
- * parameters of Phoenix. Property names of other objects become atoms, which a BEAM never frees.
+ * Sends an object with string keys, `%{"name" => "ada"}`, like the params in Phoenix. Use it for data from outside, such as a
+ * request body, because the keys of other objects become atoms, which a BEAM never frees. Properties that are `undefined` are
+ * left out.
  */
 export function stringKeys(data: unknown): unknown {
   if (Array.isArray(data)) return originOf(data) instanceof Tuple ? data : data.map(stringKeys);
-  if (typeof data !== "object" || data === null || !isPlainObject(data)) return data;
-  return new Map(Object.entries(data).map(([name, part]) => [name, stringKeys(part)]));
+  if (typeof data !== "object" || data === null) return data;
+  const entries = isPlainObject(data)
+    ? definedEntries(data)
+    : isMap(data) && originOf(data) === undefined && [...data];
+  return entries ? new Map(entries.map(([key, part]) => [key, stringKeys(part)])) : data;
 }

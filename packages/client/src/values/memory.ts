@@ -1,6 +1,13 @@
-import type { Term } from "@isthmus/etf";
+/**
+ * How an object remembers the term that it was made from (its origin).
+ *
+ * The memory is shared through `globalThis`, because a program can contain several copies of this package. Next.js, for example,
+ * bundles it once for each kind of route, so one copy may make a value and another may send it.
+ */
+import { type Term, Tuple } from "@isthmus/etf";
+import { adoptTermDeeply } from "@isthmus/etf/internal";
 
-/** Lets a subclass add a private field to an object that exists. */
+/** Lets a subclass add a private field to an existing object. */
 class Given {
   constructor(object: object) {
     // biome-ignore lint/correctness/noConstructorReturn: `super(object)` then adds the field to it
@@ -9,10 +16,10 @@ class Given {
 }
 
 /**
- * The term that an object was made of, in a private field of the object: no copy has it, nothing lists it, and it costs a
- * tenth of an entry in a `WeakMap`.
+ * Keeps the origin in a private field of the object itself. Copies and loggers do not see such a field, and it costs a tenth of an
+ * entry in a `WeakMap`.
  */
-class Origin extends Given {
+class OriginField extends Given {
   #term: Term;
 
   constructor(object: object, term: Term) {
@@ -26,22 +33,43 @@ class Origin extends Given {
 
   static set(object: object, term: Term): void {
     if (#term in object) object.#term = term;
-    else new Origin(object, term);
+    else new OriginField(object, term);
   }
 }
 
-/** Terms of objects that take no new field, because they are frozen. */
-const ofFrozen = new WeakMap<object, Term>();
-/** What {@link like} was given, by its result. */
-const models = new WeakMap<object, object>();
+/** What all copies of this package share. Later releases may add members, but must keep these. */
+const created = {
+  Origin: OriginField,
+  /** The origins of frozen objects, which cannot take a new field. */
+  ofFrozen: new WeakMap<object, Term>(),
+  /** The model that {@link like} was given for a value. */
+  models: new WeakMap<object, object>(),
+  /** Replies of clients that have the option `showValuesInErrors`. */
+  shownReplies: new WeakSet<object>(),
+  /** For each reply `"error"` in this turn of the event loop, whether it was a string and not an atom. */
+  errorsAreStrings: [] as boolean[],
+  /** Identifies the first copy's `@isthmus/etf`. If another one is loaded, origins may have that one's classes. */
+  Tuple,
+  isMixed: false,
+};
+const shared = globalThis as Record<symbol, typeof created | undefined>;
+const KEY = Symbol.for("@isthmus/client memory");
+shared[KEY] ??= created;
+const memory = shared[KEY];
+memory.isMixed ||= memory.Tuple !== Tuple;
+
+const { Origin, ofFrozen, models } = memory;
+export const { shownReplies, errorsAreStrings } = memory;
+const adopted = new WeakMap<object, Term>();
 
 /**
- * The term that `value` was made of. It says what `"open"` was: an atom, a binary or a charlist. Undefined for a scalar and for
- * an object of the program.
+ * The term that `value` was made from, which tells whether `"open"` was an atom, a binary or a charlist. Undefined for scalars
+ * and for objects that the program has made itself.
  */
 export function originOf(value: unknown): Term | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  return Origin.of(value) ?? ofFrozen.get(value);
+  const origin = Origin.of(value) ?? ofFrozen.get(value);
+  return memory.isMixed && origin !== undefined ? adoptTermDeeply(origin, adopted) : origin;
 }
 
 export function remember<T extends object>(value: T, origin: Term): T {
@@ -50,17 +78,17 @@ export function remember<T extends object>(value: T, origin: Term): T {
   return value;
 }
 
-/** {@link remember} for an object that has just been made. */
+/** A faster {@link remember} for an object that has just been created. */
 export function rememberNew<T extends object>(value: T, origin: Term): T {
   new Origin(value, origin);
   return value;
 }
 
 /**
- * Converts `value` as if it were a change of `model`, an object that came from Elixir: fields of a struct that it does not have
- * are those of `model`. Use it for copies, which do not remember their types: `like(order, { ...order, count: 3 })`,
- * `like(tags, tags.filter(isUsed))`, and for data that made a way through JSON. Check data from outside first: its texts become
- * atoms where the model has atoms.
+ * Gives `value` the Elixir types of `model`, an object that came from Elixir. Use it for copies, which do not remember their
+ * types, and for data that has been through JSON. Struct fields that `value` lacks are taken from `model`. Validate untrusted
+ * data first, because its strings become atoms wherever the model has atoms.
+ * @example `like(order, { ...order, count: 3 })`, `like(tags, tags.filter(isUsed))`
  * @returns `value`
  */
 export function like<T extends object>(model: object, value: T): T {
@@ -70,14 +98,14 @@ export function like<T extends object>(model: object, value: T): T {
   return remember(value, origin);
 }
 
-/** The object that `value` was said to be like. */
+/** The model that {@link like} was given for `value`. */
 export function modelOf(value: object): object | undefined {
   return models.get(value);
 }
 
 /**
- * {@link like} for the result of a schema and all its parts: schemas make new objects, often without the fields that they do not
- * name.
+ * Applies {@link like} to a schema's output and all its parts. Schemas return new objects, often without the fields that they do
+ * not mention.
  * @returns `value`
  */
 export function likeAll(model: unknown, value: unknown): unknown {

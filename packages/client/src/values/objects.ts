@@ -17,7 +17,7 @@ export function newValueType(value: unknown, others: Siblings, isRecord: boolean
     return Object.keys(value).every((name) => others.fields.has(name)) ? others : undefined;
   if (typeof value === "string" && others.terms[0] instanceof Atom) {
     throw invalid(
-      `All other values of this map are atoms. Write atom(${JSON.stringify(value.slice(0, 60))}), or Buffer.from(text) for text.`,
+      "All other values of this map are atoms. Write atom(text) for an atom, or Buffer.from(text) for a string.",
     );
   }
   return others;
@@ -42,6 +42,11 @@ export function ownName(value: Plain, here: Term | undefined): string | undefine
     structName(here) === undefined &&
     (here as ReadonlyMap<Term, Term>).has("__struct__");
   return typeof name === "string" && !isKey ? name : undefined;
+}
+
+/** As in JSON, a property that is `undefined` does not exist. Sending it as `nil` would clear a database column. */
+export function definedEntries(value: object): [string, unknown][] {
+  return Object.entries(value).filter(([, part]) => part !== undefined);
 }
 
 export type Plain = Readonly<Record<string, unknown>>;

@@ -59,7 +59,7 @@ export function structOf(
   if (fields === undefined) {
     throw clientError(
       "VALUE_INVALID",
-      `${shown(value)} cannot be a ${name.text.slice("Elixir.".length)}. Write ${EXAMPLES[name.text]}.`,
+      `This value cannot be a ${name.text.slice("Elixir.".length)}. Write ${EXAMPLES[name.text]}.`,
     );
   }
   const made = new Map<Term, Term>([...(old ?? []), [STRUCT, name]]);
@@ -76,10 +76,19 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   "Elixir.MapSet": "new Set([1, 2])",
 };
 
-/** The start of a value in an error text. */
-function shown(value: unknown): string {
-  const text = typeof value === "bigint" ? `${value}n` : (JSON.stringify(value) ?? typeof value);
-  return text.length > 60 ? `${text.slice(0, 60)}...` : text;
+const DIGITS: Readonly<Record<string, number>> = { second: 0, millisecond: 3, microsecond: 6 };
+
+/** Returns a time with another precision, like `DateTime.truncate/2`, which can only lower it. @throws IsthmusError `VALUE_INVALID` */
+export function withPrecision(time: TermMap, precision: string | number): TermMap {
+  const [count] = microsecond(time) ?? [];
+  if (count === undefined)
+    throw clientError("VALUE_INVALID", "Only a DateTime, a NaiveDateTime or a Time has a precision.");
+  const kept = (typeof precision === "string" ? DIGITS[precision] : precision) as number;
+  if (!Number.isInteger(kept) || kept < 0 || kept > 6) {
+    const text = `precision cannot be ${JSON.stringify(precision)}. Write "second", "millisecond", "microsecond" or a number from 0 to 6.`;
+    throw clientError("VALUE_INVALID", text);
+  }
+  return new TermMap(new Map(time).set(atom("microsecond"), tuple(count - (count % 10 ** (6 - kept)), kept)));
 }
 
 const field = (struct: Fields, name: string): Term | undefined => struct.get(atom(name));

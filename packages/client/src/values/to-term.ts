@@ -1,5 +1,6 @@
 import { isDate, isMap, isSet } from "node:util/types";
 import { Atom, atom, Float, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { adoptTerm, clientValues } from "@isthmus/etf/internal";
 import { isIsthmusError, nearest, pathText } from "@isthmus/wire";
 import { clientError } from "../errors.ts";
 import { gotFor, isBrokenCopy, isSame, isTermObject, Removed } from "./copies.ts";
@@ -7,6 +8,7 @@ import { atomText, MAX_DEPTH, propertiesOf, tooDeep } from "./from-term.ts";
 import { modelOf, originOf } from "./memory.ts";
 import { newAtom } from "./new-atoms.ts";
 import {
+  definedEntries,
   invalid,
   isObject,
   isPlainObject,
@@ -31,7 +33,7 @@ type Fields = ReadonlyMap<Term, Term>;
 export function toTerm(value: unknown, profile: ProfileName = "elixir", here?: Term): Term {
   const conversion = new Conversion(PROFILES[profile]);
   try {
-    return conversion.convert(value, here, undefined, 0);
+    return conversion.convert(value, adoptTerm(here), undefined, 0);
   } catch (error) {
     if (!isIsthmusError(error) || conversion.path === "") throw error;
     const { code, message, cause } = error;
@@ -41,6 +43,9 @@ export function toTerm(value: unknown, profile: ProfileName = "elixir", here?: T
     });
   }
 }
+
+// lets `encode`, and with it every function of @isthmus/core, send `tuple(...)` as a tuple and not as a list
+clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : toTerm(value));
 
 /** The conversion of one value with all its parts. */
 class Conversion {
@@ -70,11 +75,12 @@ class Conversion {
     if (depth > MAX_DEPTH) throw tooDeep();
     if (value === null || value === undefined) return this.#profile.none;
     if (typeof value !== "object") return this.#scalar(value, here, beside);
-    if (value instanceof Tuple)
+    const own = adoptTerm(value);
+    if (own instanceof Tuple)
       return new Tuple(
-        value.elements.map((part, index) => this.#part(index, part, undefined, undefined, depth)),
+        own.elements.map((part, index) => this.#part(index, part, undefined, undefined, depth)),
       );
-    if (isTermObject(value)) return value;
+    if (isTermObject(own)) return own;
     const origin = originOf(value);
     return takesTypes(origin, here, beside)
       ? this.#object(value, here, beside, depth)
@@ -121,7 +127,9 @@ class Conversion {
     if (kindOf(type) === "float" && Number.isInteger(Number(value))) return new Float(Number(value));
     if (typeof value !== "number" || !Number.isInteger(value)) return value;
     if (!Number.isSafeInteger(value))
-      throw invalid(`${value} is no exact integer in JavaScript. Send BigInt(text), or float(${value}).`);
+      throw invalid(
+        "This number is beyond 2^53, so it may have been rounded. Send a bigint, or float(number).",
+      );
     return value;
   }
 
@@ -264,7 +272,7 @@ class Conversion {
 
   #keyword(value: Plain, old: readonly Term[], depth: number): Term {
     const pairs = new Map(old.map((pair) => [`${(pair as Tuple).elements[0]}`, (pair as Tuple).elements[1]]));
-    return Object.entries(value).map(([name, part]) => {
+    return definedEntries(value).map(([name, part]) => {
       this.#at(name, depth);
       return new Tuple([newAtom(name), this.#part(name, part, pairs.get(name), undefined, depth)]);
     });
@@ -338,7 +346,7 @@ class Conversion {
     }
     if (keys.types[0] !== "integer") return this.#text(name, keys.terms.length === 0 ? [STRUCT] : keys.terms);
     if (!/^(0|-?[1-9]\d*)$/.test(name))
-      throw invalid(`The keys of this map are integers, but "${name}" is not. Correct it, or send a Map.`);
+      throw invalid("The keys of this map are integers, but this one is not. Correct it, or send a Map.");
     return Number.isSafeInteger(Number(name)) ? Number(name) : BigInt(name);
   }
 

@@ -1,0 +1,75 @@
+/**
+ * Keeps the client's picture of its connections true.
+ *
+ * A serverless platform freezes a process between requests. Meanwhile the other node may close the connection, and the first
+ * request after the thaw would be written to a dead socket and fail. So after a freeze, requests wait until each node has
+ * answered a ping or has turned out to be disconnected.
+ *
+ * The client also pings regularly. A node with a longer `net_ticktime` than ours sends its ticks too rarely for our limit, but
+ * its answers prove that it is alive.
+ */
+import { setTimeout } from "node:timers/promises";
+import type { HiddenNode } from "@isthmus/core";
+import { atom, tuple } from "@isthmus/etf";
+
+/** How often we note that the process is running. */
+const HEARTBEAT_MS = 500;
+/** A longer time without a heartbeat counts as a freeze. */
+const FROZEN_MS = 2000;
+/** How long requests wait for the ping after a freeze. */
+const PING_MS = 1000;
+const NET_KERNEL = atom("net_kernel");
+const IS_AUTH = atom("is_auth");
+
+export class Liveness {
+  readonly #node: HiddenNode;
+  readonly #tickTimeMs: number;
+  /** Wall-clock time, because the monotonic clock may stand still while a virtual machine is suspended. */
+  #seenAt = Date.now();
+  #pingedAt = Date.now();
+  #checking: Promise<void> | undefined;
+
+  constructor(node: HiddenNode, tickTimeMs: number, closing: AbortSignal) {
+    this.#node = node;
+    this.#tickTimeMs = tickTimeMs;
+    // this timer also keeps the program running while the client is open and no node is connected
+    const timer = setInterval(() => this.#heartbeat(), Math.min(HEARTBEAT_MS, tickTimeMs / 4));
+    closing.addEventListener("abort", () => clearInterval(timer), { once: true });
+  }
+
+  /** Undefined when the connections can be used at once. After a freeze, a promise that resolves when they have been checked. */
+  check(): Promise<void> | undefined {
+    const now = Date.now();
+    const frozenMs = now - this.#seenAt;
+    this.#seenAt = now;
+    if (frozenMs > FROZEN_MS)
+      this.#checking ??= this.#verify(frozenMs).finally(() => {
+        this.#checking = undefined;
+      });
+    return this.#checking;
+  }
+
+  #heartbeat(): void {
+    void this.check();
+    if (Math.abs(this.#seenAt - this.#pingedAt) < this.#tickTimeMs / 3) return;
+    this.#pingedAt = this.#seenAt;
+    for (const { node } of this.#node.nodes()) void this.#ping(node);
+  }
+
+  async #verify(frozenMs: number): Promise<void> {
+    const verify = async ({ node }: { node: string }): Promise<void> => {
+      const late = setTimeout(PING_MS, true, { ref: false });
+      const isSilent = await Promise.race([this.#ping(node), late]);
+      // after a whole tick time the node has given us up, even if its notice never reached us
+      if (isSilent === true && frozenMs > this.#tickTimeMs) this.#node.disconnect(node);
+    };
+    await Promise.all(this.#node.nodes().map(verify));
+  }
+
+  /** Asks what `net_adm:ping` asks. Resolves on any answer, and when the connection is lost. */
+  async #ping(node: string): Promise<void> {
+    await this.#node
+      .call({ name: NET_KERNEL, node }, tuple(IS_AUTH, atom(this.#node.name)))
+      .catch(() => undefined);
+  }
+}
