@@ -89,5 +89,7 @@ it("pids, replies and errors pass between copies, and a node of another copy is 
     .catch((one) => one);
   expect(error).toBeInstanceOf(client.IsthmusError);
   expect(error.context.reason).toBe("full");
-  expect(() => other.core.startPg(fake)).toThrow("another version of @isthmus/core");
+  expect(() => other.core.startPhoenixPubSub(fake, { name: "P" })).toThrow(
+    "another version of @isthmus/core",
+  );
 });

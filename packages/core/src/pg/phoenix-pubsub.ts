@@ -5,6 +5,7 @@ import { nameAtom } from "../process/address.ts";
 import { SHUTDOWN } from "../process/atoms.ts";
 import type { Process } from "../process/process.ts";
 import type { PgOptions } from "./options.ts";
+import { checkOwnNode } from "./own-node.ts";
 import type { PgMonitor } from "./pg-monitor.ts";
 import { type PgScope, startPg } from "./pg-scope.ts";
 import type { PgNode } from "./scope-peers.ts";
@@ -56,6 +57,7 @@ const MAX_POOL_SIZE = 1024;
  * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN` when this node has the server, or a scope that was not given
  */
 export function startPhoenixPubSub(node: PgNode, options: PhoenixPubSubOptions): PhoenixPubSub {
+  checkOwnNode(node);
   return new PhoenixPubSub(node, options);
 }
 
