@@ -50,11 +50,14 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   const refunds = { name: "refunds", node: clusters.bridgeNode };
   clusters.node("stock1").send({ ...refunds, name: "audit" }, 1);
   await expect(clusters.node("shop2").call(refunds, 1)).rejects.toThrow();
-  const { page, complaints } = await open({ viewport: { width: 1120, height: 1240 } });
+  const { page, complaints } = await open({ viewport: { width: 1120, height: 1400 } });
   const orders = page.locator("#traffic tr", { hasText: "orders" });
   const rate = async () => Number(await orders.locator("[data-label='messages/s']").textContent());
   await expect.poll(rate).toBeGreaterThan(10);
   await expect.poll(() => orders.locator("[data-label=median]").textContent()).toMatch(/ ms$/);
+  const nodes = page.locator("#traffic tr.node", { hasText: "billing2@billing" });
+  await expect.poll(() => nodes.allTextContents()).toEqual(Array(2).fill(expect.stringMatching(/in flight.*mean /)));
+  await page.locator("#traffic tr", { hasText: "Billing.Invoices.create/2" }).waitFor();
   const denied = page.locator("#refusals article", { hasText: "refunds" });
   expect(await denied.locator("pre").textContent()).toContain("name: refunds");
   await expect

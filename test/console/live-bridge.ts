@@ -1,7 +1,7 @@
 import { startTestClusters } from "@isthmus/bridge/testing";
 import { atom, tuple } from "@isthmus/etf";
 import { registeredName, silentLogger } from "@isthmus/wire";
-import { advise } from "../../packages/bridge/src/traffic/advise.ts";
+import { advise } from "../../packages/bridge/src/policy/advise.ts";
 import { startAdmin } from "../../packages/isthmus/src/admin/server.ts";
 import type { DaemonStatus } from "../../packages/isthmus/src/admin/status.ts";
 
@@ -15,7 +15,8 @@ export async function startLiveBridge() {
       stock: ["stock1", "stock2", "stock3"],
     },
     routes: [
-      { ...route, name: "orders" },
+      { ...route, name: "orders", balance: "least_busy" },
+      { ...route, function: "Billing.Invoices.create/2", balance: "round_robin" },
       { ...route, name: "Elixir.Billing.Ledger", as: "ledger" },
       { from: "billing", to: "stock", name: "reservations", nodes: ["stock1@stock"] },
       { from: "stock", to: "shop", name: "events", nodes: ["shop1@shop"] },
@@ -27,8 +28,9 @@ export async function startLiveBridge() {
     clusters.node(at).serve(name, { call: (request) => wait(ms * Math.random()).then(() => request) });
   for (const at of ["billing1", "billing2"]) {
     serve(at, "orders", 4);
-    serve(at, "Elixir.Billing.Ledger", 60);
+    clusters.node(at).processes.expose({ "Elixir.Billing.Invoices:create/2": () => wait(20 * Math.random()).then(() => 1) });
   }
+  serve("billing2", "Elixir.Billing.Ledger", 60);
   serve("stock1", "reservations", 15);
   clusters.node("shop1").spawn({ name: "events", onMessage: () => undefined });
   const request = tuple(atom("place"), 42, Buffer.from("a book"));
@@ -50,6 +52,9 @@ export async function startLiveBridge() {
   timers.push(
     setInterval(() => clusters.node("stock2").send({ name: "events", node }, Buffer.alloc(900)), 25),
   );
+  const { erpc } = clusters.node("shop1").processes;
+  const create = () => erpc.call(node, "Elixir.Billing.Invoices", "create", [42, 1]).catch(() => undefined);
+  timers.push(setInterval(create, 30));
   const since = performance.now();
   const status = (): DaemonStatus => {
     const bridge = clusters.bridge.status();

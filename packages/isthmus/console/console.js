@@ -1,11 +1,12 @@
-// The console: asks for /status every two seconds, and shows it. Names of nodes and processes come from peers, so all text is set
+// The console polls /status every two seconds and shows it. Names of nodes and processes come from peers, so all text is set
 // as text, never as markup.
 import { drawMap } from "./map.js";
-import { counted, duration, legible, merged, Rates, sharedGroups, short, size } from "./rates.js";
+import { counted, duration, legible, merged, Rates, readable, sharedGroups, short, size } from "./rates.js";
 
 const POLL_MS = 2000;
-/** Longer lists are cut. Nodes that are away or slow come first. */
+/** Longer lists are cut. Nodes with a problem come first. */
 const MAX_NODES = 15;
+const MAX_ROUTE_NODES = 6;
 const MAX_LINES = 60;
 const MAX_SLOW_CALLS = 5;
 const SVG = "http://www.w3.org/2000/svg";
@@ -13,7 +14,7 @@ const SVG = "http://www.w3.org/2000/svg";
 const rates = new Rates();
 const byId = (id) => document.getElementById(id);
 
-/** Makes an element with a class and children; texts become text nodes, whatever is in them. */
+/** Makes an element with a class and children; strings become text nodes, whatever they contain. */
 function h(tag, className, ...children) {
   const element = document.createElement(tag);
   if (className) element.className = className;
@@ -53,25 +54,34 @@ function sparkline(values) {
   return svg;
 }
 
-/** Where the process of a name is. */
-function placeOf({ nodes, unknown }) {
-  const where = [...nodes, ...unknown.map((node) => `${node} (unknown)`)];
-  const more = where.length > 3 ? ` and ${where.length - 3} more` : "";
-  return where.length === 0
-    ? h("small", "bad", "on no connected node")
-    : h("small", "", `on ${where.slice(0, 3).join(", ")}${more}`);
+function cell(label, text, className = "") {
+  const td = h("td", className, text);
+  td.dataset.label = label;
+  return td;
 }
 
-function trafficRow({ from, to, name, place, history, messages, median, slowest, bytes, failures }) {
-  const cell = (label, text, className = "") => {
-    const td = h("td", className, text);
-    td.dataset.label = label;
-    return td;
-  };
+/** The rows of the traffic table: each name, followed by its nodes if there is more to say than "it is on this one". */
+function trafficRows({ nodes, ...route }) {
+  if (nodes === undefined) return [route];
+  // a server that runs on one of many nodes is normal, so the others are not listed
+  const shown = nodes.filter(({ state, answers, failures }) => state !== "missing" || answers + failures > 0);
+  const isNowhere = nodes.every(({ state }) => state === "missing" || state === "disconnected");
+  if (isNowhere) return [{ ...route, place: "on no connected node", isNowhere }];
+  if (shown.length === 1 && shown[0].state === "up") return [{ ...route, place: `on ${shown[0].node}` }];
+  const worstFirst = (a, b) => (a.state === "up") - (b.state === "up");
+  const listed = shown.toSorted(worstFirst).slice(0, MAX_ROUTE_NODES);
+  const place = listed.length < shown.length ? `${listed.length} of ${shown.length} nodes shown` : undefined;
+  // the route is part of each row's key, because two routes can have equal figures on one node
+  const of = [route.from, route.to, route.name];
+  return [{ ...route, place }, ...listed.map((node) => ({ ...node, of }))];
+}
+
+function routeRow({ from, to, name, place, isNowhere, history, messages, median, slowest, bytes, failures }) {
+  const where = place === undefined ? "" : h("small", isNowhere ? "bad" : "", place);
   return h(
     "tr",
     messages === 0 ? "quiet" : "",
-    h("th", "", h("b", "", name), h("small", "", `${from} → ${to}`), place ? placeOf(place) : ""),
+    h("th", "", h("b", "", readable(name)), h("small", "", `${from} → ${to}`), where),
     cell("", sparkline(history), "spark"),
     cell("messages/s", short(messages)),
     cell("median", duration(median)),
@@ -81,28 +91,46 @@ function trafficRow({ from, to, name, place, history, messages, median, slowest,
   );
 }
 
-/** A call and its parts, each with a bar on the time of the whole. */
-function slowCall({ traceId, time, parts }) {
-  const whole = Math.max(0.001, ...parts.map(({ afterMs, ms }) => afterMs + ms));
-  const rows = parts.map(
-    ({ depth, afterMs, ms, outcome, operation, name, from, fromNode, to = "?", toNode = "?" }) => {
-      const what = h("p", "", h("b", "", name), " ", h("small", "", `${operation} · ${from} → ${to}`));
-      what.title = legible(`${fromNode} → ${toNode}`);
-      what.style.paddingLeft = `${Math.min(depth, 8) * 16}px`;
-      const bar = h("span", "");
-      bar.style.marginLeft = `${(100 * afterMs) / whole}%`;
-      bar.style.width = `${(100 * ms) / whole}%`;
-      const result = h("p", "", outcome === "ok" ? "" : h("small", "bad", `${outcome} `), duration(ms));
-      return h("div", outcome === "ok" ? "part" : "part bad", what, h("div", "bar", bar), result);
-    },
+function nodeRow({ node, state, inFlight, answers, mean, failures }) {
+  const color = state === "up" ? "up" : state === "silent" || state === "disconnected" ? "away" : "slow";
+  const name = h("li", color, node, state === "up" ? "" : h("small", "", state));
+  const time = cell("", mean === undefined ? "" : `mean ${duration(mean)}`);
+  time.colSpan = 3;
+  return h(
+    "tr",
+    "node",
+    h("th", "", h("ul", "nodes", name)),
+    cell("", `${inFlight} in flight`),
+    cell("", `${short(answers)} calls/s`),
+    time,
+    cell("failures/s", short(failures), failures > 0 ? "bad" : ""),
   );
+}
+
+/** A call and the calls under it. All bars of the list share one scale, whose full width is `longestMs`. */
+function slowCall({ traceId, time, parts, longestMs }) {
+  const rows = parts.map(({ depth, afterMs, ms, outcome, operation, name, from, to = "?", toNode = to }) => {
+    const what = h("p", "", h("b", "", readable(name)), " ", h("small", "", `${operation} · ${from} → ${toNode}`));
+    what.style.paddingLeft = `${Math.min(depth, 8) * 16}px`;
+    const bar = h("span", "");
+    bar.style.marginLeft = `${(100 * afterMs) / longestMs}%`;
+    bar.style.width = `${(100 * ms) / longestMs}%`;
+    const result = h("p", "", outcome === "ok" ? "" : h("small", "bad", `${outcome} `), duration(ms));
+    return h("div", outcome === "ok" ? "part" : "part bad", what, h("div", "bar", bar), result);
+  });
   const about = `${new Date(time).toLocaleTimeString()} · from ${parts[0].fromNode} · trace ${traceId}`;
   return h("li", "", h("article", "", ...rows, h("p", "quiet", about)));
 }
 
+function slowCalls(slowest) {
+  const calls = slowest.slice(0, MAX_SLOW_CALLS);
+  const ends = calls.flatMap(({ parts }) => parts.map(({ afterMs, ms }) => afterMs + ms));
+  return calls.map((call) => ({ ...call, longestMs: Math.max(0.001, ...ends) }));
+}
+
 function missing(target) {
   return /^\S+:\S+\/\d+$/.test(target)
-    ? "No rule allows this function: see “Functions” in policy.md."
+    ? "No route or rule exports this function."
     : "No route exports this name.";
 }
 
@@ -110,14 +138,14 @@ function refusalCard({ cluster, to, node, operations, target, rule, reason, allo
   const card = h(
     "article",
     "",
-    h("h3", "", target),
+    h("h3", "", readable(target)),
     h("p", "", `${operations.join(", ")} by ${node}`),
     h(
       "p",
       "quiet",
       `${cluster}${to === undefined ? "" : ` → ${to}`} · ${count === 1 ? "once" : `${count} times`}, ${ago}`,
     ),
-    forwarded ? h("p", "", "It crossed, because denials are only logged.") : "",
+    forwarded ? h("p", "", "It was forwarded anyway, because denials are only logged.") : "",
     h("p", "", reason ?? (rule === undefined ? missing(target) : `Denied by ${rule}.`)),
   );
   if (allow === undefined) return card;
@@ -125,7 +153,7 @@ function refusalCard({ cluster, to, node, operations, target, rule, reason, allo
   const copy = h("button", "", "Copy");
   copy.type = "button";
   copy.addEventListener("click", () => {
-    // the clipboard of navigator is missing where the page comes over plain HTTP
+    // navigator.clipboard does not exist on pages served over plain HTTP
     getSelection().selectAllChildren(entry);
     copy.textContent = document.execCommand("copy") ? "Copied" : "Press Ctrl+C";
   });
@@ -135,11 +163,11 @@ function refusalCard({ cluster, to, node, operations, target, rule, reason, allo
 
 function nodesOf({ connected, topologies }) {
   const missing = topologies.flatMap(({ nodes }) => nodes.filter(({ state }) => state !== "connected"));
-  const present = connected.map(({ node, hidden, slow, waitingBytes }) => ({
-    node,
-    state: slow ? "slow" : hidden ? "hidden" : "up",
-    note: slow ? `slow, ${size(waitingBytes)} wait` : hidden ? "hidden" : "",
-  }));
+  const present = connected.map(({ node, hidden, slow, silent, waitingBytes }) => {
+    if (silent) return { node, state: "away", note: "silent" };
+    if (slow) return { node, state: "slow", note: `slow, ${size(waitingBytes)} queued` };
+    return { node, state: hidden ? "hidden" : "up", note: hidden ? "hidden" : "" };
+  });
   const away = missing.map(({ node, state, error }) => ({ node, state: "away", note: error ?? state }));
   const order = ["away", "slow", "up", "hidden"];
   return [...away, ...present].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
@@ -172,18 +200,17 @@ function show(status, readiness) {
   announce(isFine ? "good" : "bad", isFine || !readiness.ready ? word : `${word}, with problems`);
   byId("about").textContent = `${version} · up ${time}`;
   list(byId("reasons"), [...reasons, ...problems], reasonLine);
-  const places = new Map((bridge?.names ?? []).map((one) => [`${one.from} ${one.to} ${one.name}`, one]));
-  const traffic = (bridge === undefined ? [] : rates.next(bridge, performance.now())).map((one) => ({
-    ...one,
-    place: places.get(`${one.from} ${one.to} ${one.name}`),
-  }));
+  const traffic = bridge === undefined ? [] : rates.next(bridge, performance.now());
   const clusters = (bridge?.clusters ?? []).map((cluster) => ({ ...cluster, nodes: nodesOf(cluster) }));
   drawMap(byId("map"), clusters, traffic);
-  list(byId("traffic"), traffic, trafficRow);
-  list(byId("slowest"), (bridge?.tracing?.slowest ?? []).slice(0, MAX_SLOW_CALLS), slowCall);
+  list(byId("traffic"), traffic.flatMap(trafficRows), (row) => (row.of ? nodeRow(row) : routeRow(row)));
+  list(byId("slowest"), slowCalls(bridge?.tracing?.slowest ?? []), slowCall);
   list(byId("refusals"), merged(bridge?.denials ?? []).slice(0, 12), refusalCard);
   const cards = clusters.map(({ id, node, nodes, limits, overLimit }) => ({
-    ...{ id, node, nodes: nodes.slice(0, MAX_NODES), more: nodes.length - MAX_NODES },
+    id,
+    node,
+    nodes: nodes.slice(0, MAX_NODES),
+    more: nodes.length - MAX_NODES,
     limits: Object.entries(limits)
       .map(([limit, used]) => [limit, Math.round(used * 100)])
       .filter(([, percent]) => percent >= 5),
@@ -193,7 +220,7 @@ function show(status, readiness) {
   const line = (text, note, isBad = false) => ({ text, note, isBad });
   const lines = {
     sites: (bridge?.sites ?? []).map(({ peer, link, state: now, outgoingBytes }) =>
-      line(`${peer} (${link})`, `${now}, ${size(outgoingBytes)} wait`, now !== "up"),
+      line(`${peer} (${link})`, `${now}, ${size(outgoingBytes)} queued`, now !== "up"),
     ),
     groups: (bridge?.groups ?? []).map(({ from, to, shared, members, ...entry }) =>
       line(
@@ -203,7 +230,7 @@ function show(status, readiness) {
     ),
     mirrors: [
       ...(bridge?.directConnections ?? []).map(({ node, peer }) =>
-        line(`${node} and ${peer}`, "connected past the bridge", true),
+        line(`${node} and ${peer}`, "connected directly, bypassing the bridge", true),
       ),
       ...(bridge?.mirrors ?? []).map(({ from, name, of, port, missing }) => {
         const [first] = missing;
@@ -218,7 +245,7 @@ function show(status, readiness) {
     );
 }
 
-/** The lines of a file are behind an empty one. */
+/** An excerpt from a file follows the reason after an empty line. */
 function reasonLine(reason) {
   const [text, ...excerpts] = reason.split("\n\n");
   return h("li", "", text, ...excerpts.map((excerpt) => h("pre", "", excerpt)));
@@ -240,7 +267,7 @@ async function poll() {
   setTimeout(next, POLL_MS);
 }
 
-/** A page that no one sees asks for nothing. */
+/** A hidden tab does not poll. */
 function next() {
   if (document.hidden) document.addEventListener("visibilitychange", next, { once: true });
   else poll();

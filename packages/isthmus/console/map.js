@@ -15,10 +15,10 @@ let streams = new Map();
 /** Draws the map again when clusters, nodes or the width have changed; otherwise only the streams change. */
 export function drawMap(parent, clusters, traffic) {
   const crossing = new Map();
-  for (const { from, to, messages, failures } of traffic) {
+  for (const { from, to, messages, failures, isRule } of traffic) {
     const key = JSON.stringify([from, to]);
     const sum = crossing.get(key) ?? { from, to, messages: 0, failures: 0 };
-    sum.messages += messages;
+    if (!isRule) sum.messages += messages;
     sum.failures += failures;
     crossing.set(key, sum);
   }

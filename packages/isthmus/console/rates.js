@@ -1,6 +1,6 @@
-// What crosses now and what is denied, from /status. The console and `isthmus top` use it.
+// Turns the counters of /status into rates and readable strings. The console and the CLI share it.
 
-/** Rates are those of the last ten seconds. */
+/** Rates cover the last ten seconds. */
 const WINDOW_MS = 10_000;
 const HISTORY = 60;
 
@@ -12,9 +12,10 @@ export class Rates {
   #history = new Map();
 
   next(bridge, now) {
-    const traffic = new Map(bridge.traffic.map((one) => [keyOf(one), one]));
+    const routes = new Map(routeNodes(bridge.targets ?? []).map((one) => [keyOf(one), one]));
+    const traffic = new Map(bridge.traffic.map((one) => [keyOf(one), withRoute(one, routes.get(keyOf(one)))]));
     const last = this.#past.at(-1)?.traffic;
-    // counters start again with the bridge
+    // the counters start from zero when the bridge restarts
     if (last && [...traffic].some(([key, one]) => one.messages < (last.get(key)?.messages ?? 0)))
       this.#past = [];
     this.#past.push({ now, traffic });
@@ -32,7 +33,12 @@ export class Rates {
       if (previous.now < now) values.push(perSecond(previous, "messages"));
       history.set(key, values);
       return {
-        ...{ from: one.from, to: one.to, name: one.name, history: values.slice(-HISTORY) },
+        from: one.from,
+        to: one.to,
+        name: one.name,
+        isRule: one.isRule,
+        nodes: one.nodes?.map((node) => nodeRates(node, first.traffic.get(key)?.nodes, now - first.now)),
+        history: values.slice(-HISTORY),
         messages: perSecond(first, "messages"),
         bytes: perSecond(first, "bytes") + perSecond(first, "answerBytes"),
         failures: perSecond(first, "failures"),
@@ -46,7 +52,34 @@ export class Rates {
   }
 }
 
-/** A call is denied twice, with its monitor: both have the same cure. */
+/** The messages of an `rpc` rule count under `(rpc)`, so its own row shows the calls that have ended instead. */
+function withRoute(traffic, route) {
+  const isRule = route?.kind === "function" && traffic.messages === 0;
+  const messages = isRule ? sum(traffic.durations) + traffic.failures : traffic.messages;
+  return { ...traffic, messages, isRule, nodes: route?.nodes };
+}
+
+function nodeRates(current, earlier, ms) {
+  const before = earlier?.find(({ node }) => node === current.node);
+  const since = (field) => Math.max(0, current[field] - (before?.[field] ?? 0));
+  const perSecond = (field) => (ms > 0 ? (since(field) * 1000) / ms : 0);
+  const { node, state, inFlight } = current;
+  const mean = since("answered") > 0 ? since("durationMs") / since("answered") : undefined;
+  return { node, state, inFlight, answers: perSecond("answered"), failures: perSecond("failures"), mean };
+}
+
+export function routeNodes(targets) {
+  const routes = new Map();
+  for (const { from, to, name, kind, nodes } of targets) {
+    const key = keyOf({ from, to, name });
+    const known = routes.get(key)?.nodes ?? [];
+    const added = nodes.filter(({ node }) => !known.some((one) => one.node === node));
+    routes.set(key, { from, to, name, kind, nodes: [...known, ...added] });
+  }
+  return [...routes.values()];
+}
+
+/** A denied call appears twice, once for its monitor, and both have the same fix. */
 export function merged(denials) {
   const found = new Map();
   for (const { operation, count, secondsAgo, ...about } of denials) {
@@ -91,6 +124,8 @@ export function sharedGroups({ scope, groups }) {
   const pubSub = scope === "Elixir.Phoenix.PubSub" && /^'Elixir\.(.+)\.Adapter'$/.exec(groups[0]);
   return pubSub ? pubSub[1] : `${groups.join(", ")} (${scope.replace(/^Elixir\./, "")})`;
 }
+
+export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+\/\d+)$/, "$1.$2");
 
 /** `1 node`, `2 nodes`. */
 export const counted = (count, what) => `${count} ${what}${count === 1 ? "" : "s"}`;

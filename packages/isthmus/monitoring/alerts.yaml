@@ -11,14 +11,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: The bridge has ended, or Prometheus cannot reach its admin server.
+          description: The bridge has exited, or Prometheus cannot reach its admin server.
       - alert: IsthmusMissing
         expr: absent(isthmus_build_info)
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: No bridge is running
-          description: Prometheus gets no metrics from any bridge. Nothing crosses.
+          description: Prometheus gets no metrics from any bridge, so the clusters probably cannot reach each other.
       - alert: IsthmusNotReady
         expr: isthmus_ready == 0
         for: 5m
@@ -39,7 +39,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No bridge of {{ $labels.job }} is active"
-          description: Nothing crosses. Check the service of the lease, and the log for "lease".
+          description: No traffic is forwarded. Check the lease service, and search the log for "lease".
       - alert: IsthmusNameMissing
         expr: sum by (instance, from, to, name) (isthmus_name_nodes) == 0
         for: 1m
@@ -47,15 +47,48 @@ groups:
         annotations:
           summary: "{{ $labels.from }} cannot reach {{ $labels.name }} of {{ $labels.to }}"
           description: No connected node of the route has a process of this name. isthmus status shows which nodes are missing.
+      - alert: IsthmusFunctionWithoutNode
+        expr: |
+          sum by (instance, from, to, name) (
+            isthmus_route_nodes{kind="function", state=~"up|silent|starting|stopping"}
+          ) == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.from }} cannot call {{ $labels.name }} in {{ $labels.to }}"
+          description: No connected node matches the route's nodes, or none has its ready name. isthmus status says which.
+      - alert: IsthmusNodeSilent
+        expr: isthmus_node_silent == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} of {{ $labels.cluster }} is connected but does not answer"
+          description: The node is frozen, or the network to it is down. New calls go to other nodes if there are any.
+      - alert: IsthmusNodeMissing
+        expr: isthmus_discovery_nodes{connected="false"} > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to {{ $value }} nodes of {{ $labels.cluster }}"
+          description: The nodes are configured or discovered, but down or unreachable. isthmus status lists them with the reason.
+      - alert: IsthmusRouteDegraded
+        expr: |
+          isthmus_route_nodes{state="up"} > 0
+            and isthmus_route_nodes{state="up"} < max_over_time(isthmus_route_nodes{state="up"}[1h])
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.name }} of {{ $labels.to }} is served by fewer nodes than before"
+          description: Calls still work. If you have scaled down on purpose, this alert ends within an hour.
       - alert: IsthmusReloadRefused
         expr: isthmus_config_last_reload_successful == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has refused its configuration"
-          description: The configuration before it is in force, and the next start will fail. isthmus status says why.
+          description: The previous configuration is still in use, and a restart would fail. isthmus status says why.
       - alert: IsthmusCertificateExpires
-        # some are valid only for a day
+        # some certificates are valid for only a day
         expr: |
           isthmus_certificate_remaining_seconds < 21 * 86400
             and isthmus_certificate_remaining_seconds < isthmus_certificate_lifetime_seconds / 5
@@ -63,20 +96,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate {{ $labels.key }} expires in {{ $value | humanizeDuration }}"
-          description: After that no TLS connection can be made with it. Replace its file, and reload the bridge.
+          description: TLS connections will fail once it has expired. Replace its file, and reload the bridge.
       - alert: IsthmusStateNotSaved
         expr: isthmus_state_saved == 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot save its state file"
-          description: After a restart, pids that clusters have of each other would be dead. isthmus status says why.
+          description: After a restart, the pids that clusters hold of each other's processes would be invalid. isthmus status says why.
       - alert: IsthmusLogLost
         expr: increase(isthmus_log_lines_lost_total[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} loses lines of its log"
-          description: The disk of the log is full, or its reader has stopped.
+          summary: "{{ $labels.instance }} is losing log lines"
+          description: The log's disk is full, or the program that reads the log has stopped.
       - alert: IsthmusCallsFail
         expr: |
           sum by (instance, from, to, name) (rate(isthmus_call_failures_total[5m]))
@@ -86,8 +119,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanize }} calls a second of {{ $labels.from }} to {{ $labels.name }} fail"
-          description: The process or its node is gone, or it answers too late.
+          summary: "{{ $value | humanize }} calls a second from {{ $labels.from }} to {{ $labels.name }} fail"
+          description: The process or its node is gone, the callers time out, or the function raises.
       - alert: IsthmusCallsSlow
         expr: |
           histogram_quantile(0.95,
@@ -97,21 +130,21 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.name }} of {{ $labels.to }} takes {{ $value | humanizeDuration }} to answer"
-          description: One of 20 calls takes longer than this.
+          description: One call in 20 takes longer than this.
       - alert: IsthmusNodeSlow
         expr: isthmus_cluster_slow_nodes > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} nodes of {{ $labels.cluster }} read too slowly"
-          description: More than 1 MiB waits for each. Beyond 64 MiB they are disconnected. isthmus top names them.
+          description: Each has a send backlog of more than 1 MiB, and is disconnected at 64 MiB. isthmus top names them.
       - alert: IsthmusSignalsDenied
         expr: sum by (instance, cluster, name, reason) (rate(isthmus_denied_total[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $value | humanize }} signals a second of {{ $labels.cluster }} are denied"
-          description: "{{ $labels.name }}: {{ $labels.reason }}. A program has changed, or someone attacks. The console has the details."
+          summary: "{{ $value | humanize }} signals a second from {{ $labels.cluster }} are denied"
+          description: "{{ $labels.name }}: {{ $labels.reason }}. An application has changed, or this is an attack. The console has the details."
       - alert: IsthmusLimitNear
         expr: isthmus_limit_usage > 0.8
         for: 5m
@@ -125,7 +158,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Discovery {{ $labels.topology }} of {{ $labels.cluster }} does not answer"
-          description: The bridge uses its last answer.
+          description: The bridge keeps using the last list of nodes that it got.
       - alert: IsthmusTrunkSessionLost
         expr: increase(isthmus_trunk_losses_total[10m]) > 0
         labels: { severity: warning }
@@ -142,8 +175,8 @@ groups:
         expr: increase(isthmus_lease_losses_total[1h]) > 1
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} loses its lease again and again"
-          description: The service of the lease is slow or unreachable.
+          summary: "{{ $labels.instance }} keeps losing its lease"
+          description: The lease service is slow or unreachable.
       - alert: IsthmusBusy
         expr: nodejs_eventloop_lag_p99_seconds > 0.2 and on (job, instance) isthmus_build_info
         for: 5m

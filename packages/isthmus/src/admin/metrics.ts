@@ -1,6 +1,8 @@
-import { type BridgeStatus, type ClusterStatus, DURATION_BOUNDS, type TrafficStatus } from "@isthmus/bridge";
+import { type BridgeStatus, type ClusterStatus, DURATION_BOUNDS, NODE_STATES, type TrafficStatus } from "@isthmus/bridge";
 import type { TrunkState, TrunkStatus } from "@isthmus/trunk";
+import { registeredName } from "@isthmus/wire";
 import { Counter, collectDefaultMetrics, Gauge, type Metric, Registry } from "prom-client";
+import { routeNodes } from "../../console/rates.js";
 import type { Readiness } from "./readiness.ts";
 import type { DaemonStatus } from "./status.ts";
 
@@ -12,62 +14,61 @@ const TRUNK_STATES: readonly TrunkState[] = ["down", "up", "suspended"];
 export const METRICS = {
   isthmus_build_info: "The running version.",
   isthmus_ready: "1 when /readyz answers 200.",
-  isthmus_state: "1 for the present state.",
+  isthmus_state: "1 for the current state.",
   isthmus_activations_total: "How often this bridge became active.",
   isthmus_lease_losses_total: "How often this bridge lost the lease.",
-  isthmus_config_info: "The SHA-256 of the configuration that is in force.",
-  isthmus_config_last_reload_successful: "0 when the last reload was refused: the next start will fail.",
-  isthmus_certificate_remaining_seconds:
-    "Time until a certificate of the bridge expires; negative after that.",
-  isthmus_certificate_lifetime_seconds: "Time for which this certificate is valid in all.",
-  isthmus_log_lines_lost_total: "Lines of the log that were lost: its disk was full, or its reader stopped.",
+  isthmus_config_info: "The SHA-256 of the configuration in use.",
+  isthmus_config_last_reload_successful: "0 if the last reload was refused, which means that a restart would fail.",
+  isthmus_certificate_remaining_seconds: "Time until one of the bridge's certificates expires; negative once it has.",
+  isthmus_certificate_lifetime_seconds: "The certificate's total validity period.",
+  isthmus_log_lines_lost_total: "Log lines that were lost because the disk was full or the reader stopped.",
   isthmus_state_saved: "0 while the state file cannot be saved.",
-  isthmus_name_nodes:
-    "Connected nodes where the name of a route is registered, or that do not tell (unknown).",
-  isthmus_rule_decisions_total: "Decisions of a rule since the policy was loaded.",
+  isthmus_name_nodes: "Connected nodes on which a route's name is registered, or that cannot be asked (unknown).",
+  isthmus_route_nodes: "The nodes of a route or rpc rule, by whether they can take its calls.",
+  isthmus_node_silent: "1 while a connected node has not answered for silent_after_ms.",
+  isthmus_node_calls_in_flight: "Calls to routes and rpc rules that the node has not answered yet.",
+  isthmus_rule_decisions_total: "A rule's decisions since the policy was loaded.",
   isthmus_denied_total: "Signals that were denied.",
   isthmus_would_be_denied_total: "Signals that were forwarded only because of policy_mode: log.",
-  isthmus_relations: "Links, monitors and requests between clusters.",
+  isthmus_relations: "Open links, monitors and spawn requests between clusters.",
   isthmus_messages_total: "Messages that were forwarded.",
-  isthmus_message_bytes_total: "Bytes of these messages, and of the answers to calls.",
-  isthmus_call_failures_total: "Calls that ended without an answer.",
-  isthmus_spans_exported_total: "Spans that the collector has taken.",
-  isthmus_spans_lost_total:
-    "Spans that found the queue full, did not reach the collector, or that it refused.",
+  isthmus_message_bytes_total: "The size of forwarded messages and of the answers to calls.",
+  isthmus_call_failures_total: "Calls that ended without an answer, or whose function raised an error or exited.",
+  isthmus_spans_exported_total: "Spans that the collector has accepted.",
+  isthmus_spans_lost_total: "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
   isthmus_mirrors: "Running mirrors.",
-  isthmus_mirrors_failed: "Mirrors that did not start, or lack a connection.",
-  isthmus_direct_connections:
-    "Connections of nodes of a cluster with another one that do not go through the bridge.",
+  isthmus_mirrors_failed: "Mirrors that failed to start or are missing a connection.",
+  isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
   isthmus_groups: "Process groups that are exported to another cluster.",
-  isthmus_group_members: "Members of these groups.",
+  isthmus_group_members: "Members of the exported groups.",
   isthmus_group_members_left_out_total: "Members that were left out because of a limit.",
-  isthmus_trunk_state: "1 for the present state of the trunk.",
+  isthmus_trunk_state: "1 for the trunk's current state.",
   isthmus_trunk_denied: "1 while NATS permissions keep the two clusters from connecting.",
   isthmus_trunk_resumptions_total: "How often a session was resumed over a new connection.",
   isthmus_trunk_losses_total: "Sessions that were lost.",
-  isthmus_trunk_queued_bytes: "Bytes that wait to be acknowledged by the peer (out) or delivered here (in).",
-  isthmus_trunk_bytes_total: "Bytes of the present session.",
-  isthmus_trunk_resent_total: "Frames of the present session that were sent again.",
-  isthmus_cluster_connections: "Nodes of the cluster that are connected to the bridge.",
-  isthmus_cluster_slow_nodes: "Nodes for which more than 1 MiB waits.",
-  isthmus_cluster_registered: "Whether epmd has the bridge's name.",
+  isthmus_trunk_queued_bytes: "Bytes waiting to be acknowledged by the peer (out) or delivered here (in).",
+  isthmus_trunk_bytes_total: "Bytes transferred in the current session.",
+  isthmus_trunk_resent_total: "Frames that were retransmitted in the current session.",
+  isthmus_cluster_connections: "The cluster's nodes that are connected to the bridge.",
+  isthmus_cluster_slow_nodes: "Nodes with a send backlog of more than 1 MiB.",
+  isthmus_cluster_registered: "Whether the bridge's name is registered with epmd.",
   isthmus_cluster_identities: "Node incarnations of other clusters that the cluster knows.",
   isthmus_cluster_forwarded_total: "Signals forwarded from the cluster to others.",
-  isthmus_cluster_undeliverable_total: "Signals of the cluster whose receiver or its node was gone.",
-  isthmus_limit_usage: "Used part of a limit, from 0 to 1.",
+  isthmus_cluster_undeliverable_total: "Signals from the cluster whose receiving process or node was gone.",
+  isthmus_limit_usage: "The fraction of a limit that is in use, from 0 to 1.",
   isthmus_over_limit_total: "Signals denied because of a limit.",
   isthmus_discovery_nodes: "Discovered nodes, by whether they are connected.",
-  isthmus_discovery_failed: "Whether the last discovery failed.",
-  isthmus_discovery_age_seconds: "Seconds since the last answer of discovery.",
+  isthmus_discovery_failed: "Whether the last discovery attempt failed.",
+  isthmus_discovery_age_seconds: "Seconds since discovery last answered.",
 } as const;
 
 /**
- * The metrics of a bridge in the text format of Prometheus. Each request reads them from the status, so they cost nothing per
- * message.
+ * The metrics of a bridge in the text format of Prometheus. They are computed from the status on each scrape, so they cost nothing
+ * per message.
  */
 export class Metrics {
   readonly #registry = new Registry();
-  /** Those that had a value. */
+  /** The metrics that have a value in the current collection. */
   readonly #metrics = new Map<string, Counter<string> | Gauge<string>>();
   #traffic: readonly TrafficStatus[] = [];
 
@@ -89,7 +90,9 @@ export class Metrics {
 
   /** The present values of all metrics. */
   async collect(status: DaemonStatus, { ready }: Readiness): Promise<string> {
-    for (const metric of this.#metrics.values()) metric.reset();
+    // removed rather than reset, because a reset metric without labels would report 0
+    for (const name of this.#metrics.keys()) this.#registry.removeSingleMetric(name);
+    this.#metrics.clear();
     const { version, state, availability, bridge, configuration, certificates } = status;
     this.#add("isthmus_build_info", 1, { version });
     this.#add("isthmus_ready", Number(ready));
@@ -133,10 +136,7 @@ export class Metrics {
     for (const [reason, spans] of Object.entries(bridge.tracing?.lost ?? {}))
       this.#add("isthmus_spans_lost_total", spans, { reason });
     this.#add("isthmus_state_saved", Number(bridge.stateProblem === undefined));
-    for (const { from, to, name, nodes, unknown } of bridge.names) {
-      this.#add("isthmus_name_nodes", nodes.length, { from, to, name, state: "registered" });
-      this.#add("isthmus_name_nodes", unknown.length, { from, to, name, state: "unknown" });
-    }
+    this.#routes(bridge);
     this.#add("isthmus_direct_connections", bridge.directConnections.length);
     for (const { from, to, name, messages, bytes, answerBytes, failures } of bridge.traffic) {
       const labels = { from, to, name };
@@ -156,6 +156,24 @@ export class Metrics {
       this.#add("isthmus_mirrors_failed", Number(port === undefined || missing.length > 0), { from, to });
     }
     for (const site of bridge.sites) this.#trunk(site);
+  }
+
+  #routes({ names, targets }: BridgeStatus): void {
+    // every metric labels a route the way the configuration writes it
+    const labels = new Map(targets.map(({ from, name }) => [`${from} ${registeredName(name)}`, name]));
+    for (const { from, to, name: atom, nodes, unknown } of names) {
+      const name = labels.get(`${from} ${atom}`) ?? atom;
+      this.#add("isthmus_name_nodes", nodes.length, { from, to, name, state: "registered" });
+      this.#add("isthmus_name_nodes", unknown.length, { from, to, name, state: "unknown" });
+    }
+    for (const { from, to, name, kind, nodes } of routeNodes(targets)) {
+      for (const state of NODE_STATES) {
+        const count = nodes.filter((node) => node.state === state).length;
+        this.#add("isthmus_route_nodes", count, { from, to, name, kind, state });
+      }
+      for (const { node, inFlight } of nodes)
+        this.#add("isthmus_node_calls_in_flight", inFlight, { cluster: to, node });
+    }
   }
 
   #trunk(trunk: TrunkStatus): void {
@@ -181,7 +199,8 @@ export class Metrics {
     this.#add("isthmus_cluster_connections", connected.length - hidden, { cluster, kind: "visible" });
     this.#add("isthmus_cluster_connections", hidden, { cluster, kind: "hidden" });
     this.#add("isthmus_cluster_slow_nodes", connected.filter((node) => node.slow).length, { cluster });
-    // in a cluster of another site the bridge has no port, and does not register
+    for (const { node, silent } of connected) this.#add("isthmus_node_silent", Number(silent), { cluster, node });
+    // in a cluster of another site, the bridge has no port and does not register
     if (port !== undefined) this.#add("isthmus_cluster_registered", Number(status.registered), { cluster });
     this.#add("isthmus_cluster_identities", status.identities, { cluster });
     this.#add("isthmus_cluster_forwarded_total", status.forwarded, { cluster });
@@ -213,7 +232,7 @@ export class Metrics {
   }
 }
 
-/** The lines of one name in the histogram. */
+/** The histogram's series for one name. */
 function bucketsOf({ from, to, name, durations, durationMs }: TrafficStatus) {
   const labels = { from, to, name };
   let total = 0;

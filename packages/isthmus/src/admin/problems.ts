@@ -1,19 +1,27 @@
-import type { RouteNameStatus } from "@isthmus/bridge";
-import { counted } from "../../console/rates.js";
+import type { BridgeStatus, RouteNameStatus } from "@isthmus/bridge";
+import { writtenName } from "@isthmus/wire";
+import { counted, routeNodes } from "../../console/rates.js";
 import type { DaemonStatus } from "./status.ts";
 
-/** A name is reported when it is missing for this time: nodes answer a moment after they connect. */
+/** A name is reported only after it has been missing this long, because nodes need a moment to connect and answer. */
 const NOWHERE_MS = 5_000;
 const DAY_MS = 86_400_000;
 const MAX_NAMES = 20;
 
-/** What needs attention besides the reasons of `/readyz`, as sentences. That of a refused reload may have several lines. */
+/** What needs attention besides the reasons of `/readyz`, as sentences. The one about a refused reload may have several lines. */
 export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number): readonly string[] {
   const { bridge, configuration, certificates, lostLogLines } = status;
   const nowhere = (bridge?.names ?? []).filter(({ nowhereMs = 0 }) => nowhereMs >= NOWHERE_MS);
-  const problems = nowhere.slice(0, MAX_NAMES).map(missing);
-  if (nowhere.length > MAX_NAMES)
-    problems.push(`${counted(nowhere.length - MAX_NAMES, "more name")} cannot be reached.`);
+  const hasStarted = bridge !== undefined && status.uptimeSeconds * 1000 >= NOWHERE_MS;
+  const unreachable = [...nowhere.map(missing), ...(hasStarted ? functionsWithoutNode(bridge) : [])];
+  const problems = unreachable.slice(0, MAX_NAMES);
+  if (unreachable.length > MAX_NAMES)
+    problems.push(`${counted(unreachable.length - MAX_NAMES, "more name")} cannot be reached.`);
+  for (const { id, connected } of bridge?.clusters ?? []) {
+    const silent = connected.filter((one) => one.silent).map(({ node }) => node);
+    if (silent.length > 0)
+      problems.push(`Connected in ${id}, but not answering: ${silent.slice(0, MAX_NAMES).join(", ")}.`);
+  }
   const { refused, file } = configuration;
   if (refused !== undefined)
     problems.push(
@@ -21,7 +29,7 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
     );
   for (const { key, validFrom, expires } of certificates) {
     const left = Date.parse(expires) - now;
-    // as in monitoring/alerts.yaml: some are valid only for a day
+    // the same thresholds as in monitoring/alerts.yaml, because some certificates are valid for only a day
     if (left >= Math.min(21 * DAY_MS, (Date.parse(expires) - Date.parse(validFrom)) / 5)) continue;
     problems.push(`The certificate ${key} ${left < 0 ? "has expired" : "expires soon"} (${expires}).`);
   }
@@ -33,5 +41,18 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
 }
 
 function missing({ from, to, name }: RouteNameStatus): string {
-  return `${from} cannot reach ${name} of ${to}: no connected node of the route has a process of this name.`;
+  return `${from} cannot reach ${writtenName(name)} of ${to}: no connected node of the route has a process of this name.`;
+}
+
+function functionsWithoutNode({ targets }: BridgeStatus): string[] {
+  return routeNodes(targets).flatMap(({ from, to, name, kind, nodes }) => {
+    const states = nodes.map(({ state }) => state).filter((state) => state !== "disconnected");
+    if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing")) return [];
+    const why = states.includes("not ready")
+      ? "no node has registered the name given in ready"
+      : states.includes("missing")
+        ? "the other site cannot run it"
+        : "no connected node matches its nodes";
+    return [`${from} cannot call ${name} in ${to}: ${why}.`];
+  });
 }

@@ -2,10 +2,10 @@ import type { ServerResponse } from "node:http";
 import type { BridgeStatus, TapOptions } from "@isthmus/bridge";
 import { registeredName } from "@isthmus/wire";
 
-/** Starts a tap of the running bridge. @returns stops it; undefined when no bridge runs */
+/** Starts a tap of the running bridge. @returns a function that stops it, or undefined if no bridge is running */
 export type StartTap = (options: TapOptions) => (() => void) | undefined;
 
-/** Taps at a time: each one decodes messages. */
+/** Concurrent taps are limited, because each one decodes messages. */
 const MAX_TAPS = 4;
 const open = new Set<ServerResponse>();
 
@@ -13,7 +13,7 @@ const open = new Set<ServerResponse>();
  * Answers `/tap?from=CLUSTER&to=CLUSTER&name=NAME` with one JSON line for each message until the client closes the connection. A
  * client that reads slowly misses messages.
  * @param content whether the client may see the content of messages
- * @returns the problem of the request, if there is one
+ * @returns what is wrong with the request, if anything
  */
 export function streamTap(
   query: URLSearchParams,
@@ -26,7 +26,7 @@ export function streamTap(
     if (!bridge.clusters.some((cluster) => cluster.id === id))
       return `There is no cluster ${JSON.stringify(id)}. Use ${bridge.clusters.map((one) => one.id).join(", ")}.`;
   const names = bridge.traffic.filter((one) => one.from === from && one.to === to).map((one) => one.name);
-  // as the route writes it: `orders` and `:orders` are one name
+  // `orders` and `:orders` are the same name, and traffic is labeled the way the route writes it
   const name = asked && names.find((one) => registeredName(one) === registeredName(asked));
   if (asked !== undefined && name === undefined)
     return `No route exports ${JSON.stringify(asked)} of ${to} to ${from}. Use ${names.join(", ") || "a name of routes"}.`;

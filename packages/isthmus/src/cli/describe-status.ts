@@ -1,4 +1,4 @@
-import type { BridgeStatus, ClusterStatus } from "@isthmus/bridge";
+import type { BridgeStatus, ClusterStatus, NodeStatus, TargetStatus } from "@isthmus/bridge";
 import type { TrunkStatus } from "@isthmus/trunk";
 import { writtenName } from "@isthmus/wire";
 import { counted, sharedGroups } from "../../console/rates.js";
@@ -12,7 +12,7 @@ const MAX_NODES = 20;
 /** The text of `isthmus status`. The state comes from another process, so control characters are escaped. */
 export function describeStatus(status: DaemonStatus, { ready, reasons }: Readiness): string {
   const { version, state, uptimeSeconds, availability, bridge } = status;
-  // a bridge that was not restarted after an update may not have these
+  // a bridge of an earlier release may not report these
   const { configuration, certificates = [], problems = [] } = status;
   const lines = [
     `isthmus ${version}, ${state} for ${duration(uptimeSeconds)}, ${ready ? "ready" : "not ready"}`,
@@ -38,7 +38,7 @@ export function describeStatus(status: DaemonStatus, { ready, reasons }: Readine
   return lines.map(printable).join("\n");
 }
 
-/** Texts as lines below another one. */
+/** Indents every line of these strings. */
 export function indented(texts: readonly string[]): string[] {
   return texts.flatMap((text) => text.split("\n").map((line) => `  ${line}`));
 }
@@ -50,7 +50,7 @@ function describeCluster(cluster: ClusterStatus): string[] {
   const lines = [
     `cluster ${id}`,
     `  node        ${node}, ${place}`,
-    `  connected   ${listed(connected.map((peer) => (peer.hidden ? `${peer.node} (hidden)` : peer.node)))}`,
+    `  connected   ${listed(connected.map(describePeer))}`,
     `  forwarded   ${counted(forwarded, "signal")}, ${undeliverable} undeliverable; knows ${counted(identities, "remote node")}`,
   ];
   for (const { topology, nodes, discoveryError } of topologies) {
@@ -60,6 +60,10 @@ function describeCluster(cluster: ClusterStatus): string[] {
     lines.push(`  missing     ${listed(missing.map(failure))}`);
   }
   return lines;
+}
+
+function describePeer({ node, hidden, silent }: NodeStatus): string {
+  return silent ? `${node} (silent)` : hidden ? `${node} (hidden)` : node;
 }
 
 function describeTrunk(trunk: TrunkStatus): string[] {
@@ -78,7 +82,9 @@ function describeTraffic(bridge: BridgeStatus): string[] {
   const lines = ["between clusters"];
   for (const { node, peer, to } of directConnections)
     lines.push(`  DIRECT      ${node} is connected with ${peer} of ${to}, past the bridge`);
-  for (const one of names) lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
+  // a bridge of an earlier release reports only `names`
+  if (bridge.targets !== undefined) lines.push(...bridge.targets.map(describeTarget));
+  else for (const one of names) lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
   lines.push(`  open        ${relations} links, monitors and requests`);
   const trial = policyMode === "log" ? `, ${wouldBeDenied} more forwarded by policy_mode: log` : "";
   lines.push(`  denied      ${denied}${trial}`);
@@ -89,6 +95,16 @@ function describeTraffic(bridge: BridgeStatus): string[] {
         : `  ${rule}: ${allowed} allowed, ${count} denied`,
     );
   return [...lines, ...describeShared(bridge)];
+}
+
+function describeTarget({ from, to, name, priority, weight, nodes }: TargetStatus): string {
+  const options = [...(priority === 0 ? [] : [`priority ${priority}`]), ...(weight === 1 ? [] : [`weight ${weight}`])];
+  const note = options.length === 0 ? "" : ` (${options.join(", ")})`;
+  // a server that runs on one of many nodes is normal, so the others are not listed
+  const shown = nodes.filter(({ state }) => state !== "missing");
+  const places = shown.map(({ node, state }) => (state === "up" ? node : `${node} (${state})`));
+  const isNowhere = shown.every(({ state }) => state === "disconnected");
+  return `  route       ${from} -> ${to} ${name}${note}: ${isNowhere ? "on no connected node" : listed(places)}`;
 }
 
 /** Where a name is registered. */

@@ -32,21 +32,21 @@ tests:
           - exp_labels: { severity: critical, job: isthmus }
             exp_annotations:
               summary: No bridge of isthmus is active
-              description: Nothing crosses. Check the service of the lease, and the log for "lease".
+              description: No traffic is forwarded. Check the lease service, and search the log for "lease".
       - eval_time: 15m
         alertname: IsthmusCallsFail
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, from: shop, to: billing, name: orders }
             exp_annotations:
-              summary: 1 calls a second of shop to orders fail
-              description: The process or its node is gone, or it answers too late.
+              summary: 1 calls a second from shop to orders fail
+              description: The process or its node is gone, the callers time out, or the function raises.
       - eval_time: 16m
         alertname: IsthmusCallsSlow
         exp_alerts:
           - exp_labels: { severity: warning, instance: a, from: shop, to: billing, name: orders }
             exp_annotations:
               summary: orders of billing takes 2.424s to answer
-              description: One of 20 calls takes longer than this.
+              description: One call in 20 takes longer than this.
   - name: a bridge in order
     interval: 1m
     input_series:
@@ -97,6 +97,14 @@ tests:
         }
       - { series: 'isthmus_lease_losses_total{job="isthmus", instance="a"}', values: "0x60" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="isthmus", instance="a"}', values: "0.01x60" }
+      - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="a:b/1", kind="function", state="up"}'
+        values: "1x60"
+      - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="orders", kind="name", state="up"}'
+        values: "3x20 2x5 3x35"
+      - series: 'isthmus_node_silent{job="isthmus", instance="a", cluster="shop", node="shop1@h"}'
+        values: "0x60"
+      - series: 'isthmus_discovery_nodes{job="isthmus", instance="a", cluster="shop", connected="false"}'
+        values: "0x45 1x15"
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
@@ -151,6 +159,14 @@ tests:
         }
       - { series: 'isthmus_lease_losses_total{job="isthmus", instance="a"}', values: "0+1x60" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="isthmus", instance="a"}', values: "0.5x60" }
+      - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="a:b/1", kind="function", state="up"}'
+        values: "0x60"
+      - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="orders", kind="name", state="up"}'
+        values: "3x20 2x40"
+      - series: 'isthmus_node_silent{job="isthmus", instance="a", cluster="shop", node="shop1@h"}'
+        values: "1x60"
+      - series: 'isthmus_discovery_nodes{job="isthmus", instance="a", cluster="shop", connected="false"}'
+        values: "1x60"
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 50m
@@ -171,6 +187,10 @@ tests:
           - { labels: '{alertname="IsthmusStateNotSaved"}', value: 1 }
           - { labels: '{alertname="IsthmusTrunkSessionLost"}', value: 1 }
           - { labels: '{alertname="IsthmusTrunkUnstable"}', value: 1 }
+          - { labels: '{alertname="IsthmusFunctionWithoutNode"}', value: 1 }
+          - { labels: '{alertname="IsthmusNodeSilent"}', value: 1 }
+          - { labels: '{alertname="IsthmusNodeMissing"}', value: 1 }
+          - { labels: '{alertname="IsthmusRouteDegraded"}', value: 1 }
   - name: every bridge is dead, whatever its job is called
     interval: 1m
     input_series:

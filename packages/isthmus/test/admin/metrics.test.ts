@@ -28,6 +28,9 @@ describe("the metrics", () => {
       "isthmus_log_lines_lost_total 7",
       'isthmus_name_nodes{from="shop",to="billing",name="orders",state="registered"} 1',
       'isthmus_name_nodes{from="shop",to="billing",name="stock",state="registered"} 0',
+      'isthmus_route_nodes{from="shop",to="billing",name="Billing.Api.*",kind="function",state="starting"} 1',
+      'isthmus_node_calls_in_flight{cluster="billing",node="billing1@h"} 4',
+      'isthmus_node_silent{cluster="shop",node="shop1@10.0.0.11"} 0',
       "isthmus_lease_losses_total 1",
       'isthmus_cluster_connections{cluster="shop",kind="visible"} 1',
       'isthmus_cluster_connections{cluster="shop",kind="hidden"} 1',
@@ -87,6 +90,17 @@ describe("the metrics", () => {
     expect(standby).toContain('isthmus_state{state="standby"} 1');
     expect(standby).toContain("isthmus_ready 1");
     expect(standby.filter((line) => line.includes('cluster="shop"'))).toEqual([]);
+    expect(standby.filter((line) => line.startsWith("isthmus_state_saved"))).toEqual([]);
+    metrics.close();
+  });
+
+  it("label a route the way the configuration writes it", async () => {
+    const metrics = new Metrics();
+    const bridge = RUNNING.bridge!;
+    const names = [{ ...bridge.names[0]!, name: "Elixir.Billing.Orders" }];
+    const targets = [{ ...bridge.targets[0]!, name: "Billing.Orders" }];
+    const lines = await collect(metrics, { ...RUNNING, bridge: { ...bridge, names, targets } });
+    expect(lines).toContain('isthmus_name_nodes{from="shop",to="billing",name="Billing.Orders",state="registered"} 1');
     metrics.close();
   });
 });
@@ -111,7 +125,7 @@ describe("readiness", () => {
     const none = bridge.clusters.map((cluster) => ({ ...cluster, connected: [] }));
     expect(of({ bridge: { ...bridge, clusters: none } }).ready).toBe(false);
     const [shop, billing] = bridge.clusters;
-    const connected = [{ node: "isthmus@south", hidden: true, waitingBytes: 0, slow: false }];
+    const connected = [{ node: "isthmus@south", hidden: true, waitingBytes: 0, slow: false, silent: false }];
     expect(of({ bridge: { ...bridge, clusters: [shop!, { ...billing!, connected }] } }).ready).toBe(true);
     const lost = [
       { ...shop!, registered: false, connected: [] },

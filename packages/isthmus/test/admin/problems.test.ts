@@ -24,3 +24,20 @@ it("is silent about a bridge in order", () => {
   };
   expect(problemsOf(status, 0)).toEqual([]);
 });
+
+it("reports silent nodes, and functions that no node can run", () => {
+  const bridge = RUNNING.bridge!;
+  const [shop] = bridge.clusters;
+  const clusters = [{ ...shop!, connected: [{ ...shop!.connected[0]!, silent: true }] }];
+  const api = bridge.targets[2]!;
+  const targets = [
+    { ...api, nodes: [] },
+    { ...api, name: "invoices:create/2", nodes: [{ ...api.nodes[0]!, state: "not ready" as const }] },
+  ];
+  const problems = problemsOf({ ...RUNNING, bridge: { ...bridge, names: [], clusters, targets } }, 0);
+  expect(problems.slice(0, 3)).toEqual([
+    "shop cannot call Billing.Api.* in billing: no connected node matches its nodes.",
+    "shop cannot call invoices:create/2 in billing: no node has registered the name given in ready.",
+    "Connected in shop, but not answering: shop1@10.0.0.11.",
+  ]);
+});

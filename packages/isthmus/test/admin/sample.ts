@@ -5,6 +5,9 @@ const NO_USAGE = {
   ...{ backlog: 0, message: 0, strangers: 0, atoms: 0, functions: 0 },
 };
 
+const TARGET = { from: "shop", to: "billing", kind: "name", balance: "first_up", priority: 0, weight: 1 };
+const NODE = { node: "billing1@h", state: "up", inFlight: 1, answered: 5, failures: 0, durationMs: 9 };
+
 const LEDGER = { under: "routes", entry: "  - from: shop\n    to: billing\n    name: ledger" };
 
 /** A bridge with a cluster of this site and one of another, with a value for every metric. */
@@ -42,8 +45,8 @@ export const RUNNING: DaemonStatus = {
         port: 9100,
         registered: true,
         connected: [
-          { node: "shop1@10.0.0.11", hidden: false, waitingBytes: 70_000, slow: true },
-          { node: "shop2@10.0.0.12", hidden: true, waitingBytes: 0, slow: false },
+          { node: "shop1@10.0.0.11", hidden: false, waitingBytes: 70_000, slow: true, silent: false },
+          { node: "shop2@10.0.0.12", hidden: true, waitingBytes: 0, slow: false, silent: false },
         ],
         identities: 3,
         forwarded: 1000,
@@ -97,6 +100,17 @@ export const RUNNING: DaemonStatus = {
         nowhereMs: undefined,
       },
       { from: "shop", to: "billing", name: "stock", nodes: [], unknown: [], nowhereMs: 90_000 },
+    ],
+    targets: [
+      { ...TARGET, name: "orders", nodes: [{ ...NODE, inFlight: 2 }] },
+      { ...TARGET, name: "stock", nodes: [{ ...NODE, state: "missing" }] },
+      {
+        ...TARGET,
+        name: "Billing.Api.*",
+        kind: "function",
+        weight: 9,
+        nodes: [NODE, { ...NODE, node: "billing2@h", state: "starting" }],
+      },
     ],
     groups: [
       {

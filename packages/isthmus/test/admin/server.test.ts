@@ -212,6 +212,7 @@ between clusters
   DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, past the bridge
   route       shop -> billing orders: billing1@h
   route       shop -> billing stock: on no connected node
+  route       shop -> billing Billing.Api.* (weight 9): billing1@h, billing2@h (starting)
   open        12 links, monitors and requests
   denied      5, 6 more forwarded by policy_mode: log
   routes[0]: 9 allowed, 0 denied

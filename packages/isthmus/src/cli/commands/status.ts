@@ -5,7 +5,7 @@ import { isthmusError } from "../../errors.ts";
 import { describeStatus } from "../describe-status.ts";
 import { EXIT } from "../exit-status.ts";
 
-/** Options of the command line. */
+/** The flags of `isthmus status`. */
 export interface StatusOptions {
   /** The address of the bridge's admin server, `http://host:port`. */
   readonly url: string;

@@ -9,7 +9,7 @@ import { isthmusError } from "../../errors.ts";
 import { printable } from "../../log.ts";
 import { unreachable } from "./status.ts";
 
-/** Options of the command line. */
+/** The flags of `isthmus tap`. */
 export interface TapCommandOptions {
   /** The address of the bridge's admin server, `http://host:port`. */
   readonly url: string;

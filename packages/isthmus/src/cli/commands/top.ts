@@ -1,6 +1,6 @@
 import type { SlowCall } from "@isthmus/bridge";
 import { isIsthmusError } from "@isthmus/wire";
-import { counted, duration, merged, type Rate, Rates, short, size } from "../../../console/rates.js";
+import { counted, duration, merged, type Rate, Rates, readable, short, size } from "../../../console/rates.js";
 import type { Readiness } from "../../admin/readiness.ts";
 import type { DaemonStatus } from "../../admin/status.ts";
 import { printable } from "../../log.ts";
@@ -8,7 +8,7 @@ import { describeShared, indented } from "../describe-status.ts";
 import { EXIT } from "../exit-status.ts";
 import { askState } from "./status.ts";
 
-/** Options of the command line. */
+/** The flags of `isthmus top`. */
 export interface TopOptions {
   /** The address of the bridge's admin server, `http://host:port`. */
   readonly url: string;
@@ -19,7 +19,7 @@ const MAX_DENIALS = 5;
 const MAX_SLOW_CALLS = 3;
 const MAX_PARTS = 6;
 
-/** `isthmus top`: shows what crosses now, until Ctrl+C. When its output is not a terminal, it prints once. */
+/** `isthmus top`: shows the current traffic, until Ctrl+C. When its output is not a terminal, it prints once. */
 export async function top({ url }: TopOptions): Promise<number> {
   const rates = new Rates();
   const { stdout } = process;
@@ -55,8 +55,12 @@ export function describeTop(
   rates: readonly Rate[],
 ): string {
   const rows = rates.map(({ from, to, name, messages, median, slowest, bytes, failures }) => [
-    ...[`${from} -> ${to} ${name}`, short(messages), duration(median), duration(slowest)],
-    ...[size(bytes), short(failures)],
+    `${from} -> ${to} ${name}`,
+    short(messages),
+    duration(median),
+    duration(slowest),
+    size(bytes),
+    short(failures),
   ]);
   const heads = ["", "messages/s", "median", "95 %", "data/s", "failures/s"];
   const wide = Math.max(30, ...rows.map(([name]) => name!.length));
@@ -65,9 +69,11 @@ export function describeTop(
   const clusters = (bridge?.clusters ?? []).map(({ id, connected, limits, topologies }) => {
     const away = topologies.flatMap(({ nodes }) => nodes.filter(({ state: now }) => now !== "connected"));
     const slow = connected.filter((one) => one.slow).map(({ node }) => node);
+    const silent = connected.filter((one) => one.silent).map(({ node }) => node);
     const full = Object.entries(limits).filter(([, used]) => used >= 0.8);
     const notes = [
       ...(away.length === 0 ? [] : [`missing: ${away.map(({ node }) => node).join(", ")}`]),
+      ...(silent.length === 0 ? [] : [`silent: ${silent.join(", ")}`]),
       ...(slow.length === 0 ? [] : [`slow: ${slow.join(", ")}`]),
       ...full.map(([limit, used]) => `${limit} ${Math.round(used * 100)} %`),
     ];
@@ -101,7 +107,7 @@ function describeSlowest(calls: readonly SlowCall[]): string[] {
       const notes = [...(outcome === "ok" ? [] : [outcome]), ...(depth === 0 ? [`trace ${traceId}`] : [])];
       return [
         duration(ms).padStart(9),
-        `${"  ".repeat(depth)}${from} -> ${to} ${operation} ${name}`,
+        `${"  ".repeat(depth)}${from} -> ${to} ${operation} ${readable(name)}`,
         ...notes,
       ].join("  ");
     }),
