@@ -56,7 +56,9 @@ it("shows what crosses and what is denied, with the rule that would allow it", a
   await expect.poll(rate).toBeGreaterThan(10);
   await expect.poll(() => orders.locator("[data-label=median]").textContent()).toMatch(/ ms$/);
   const nodes = page.locator("#traffic tr.node", { hasText: "billing2@billing" });
-  await expect.poll(() => nodes.allTextContents()).toEqual(Array(2).fill(expect.stringMatching(/in flight.*mean /)));
+  await expect
+    .poll(() => nodes.allTextContents())
+    .toEqual(Array(2).fill(expect.stringMatching(/in flight.*mean /)));
   await page.locator("#traffic tr", { hasText: "Billing.Invoices.create/2" }).waitFor();
   const denied = page.locator("#refusals article", { hasText: "refunds" });
   expect(await denied.locator("pre").textContent()).toContain("name: refunds");

@@ -28,7 +28,9 @@ export async function startLiveBridge() {
     clusters.node(at).serve(name, { call: (request) => wait(ms * Math.random()).then(() => request) });
   for (const at of ["billing1", "billing2"]) {
     serve(at, "orders", 4);
-    clusters.node(at).processes.expose({ "Elixir.Billing.Invoices:create/2": () => wait(20 * Math.random()).then(() => 1) });
+    clusters
+      .node(at)
+      .processes.expose({ "Elixir.Billing.Invoices:create/2": () => wait(20 * Math.random()).then(() => 1) });
   }
   serve("billing2", "Elixir.Billing.Ledger", 60);
   serve("stock1", "reservations", 15);

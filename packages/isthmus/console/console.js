@@ -110,7 +110,13 @@ function nodeRow({ node, state, inFlight, answers, mean, failures }) {
 /** A call and the calls under it. All bars of the list share one scale, whose full width is `longestMs`. */
 function slowCall({ traceId, time, parts, longestMs }) {
   const rows = parts.map(({ depth, afterMs, ms, outcome, operation, name, from, to = "?", toNode = to }) => {
-    const what = h("p", "", h("b", "", readable(name)), " ", h("small", "", `${operation} · ${from} → ${toNode}`));
+    const what = h(
+      "p",
+      "",
+      h("b", "", readable(name)),
+      " ",
+      h("small", "", `${operation} · ${from} → ${toNode}`),
+    );
     what.style.paddingLeft = `${Math.min(depth, 8) * 16}px`;
     const bar = h("span", "");
     bar.style.marginLeft = `${(100 * afterMs) / longestMs}%`;

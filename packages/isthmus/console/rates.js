@@ -13,7 +13,9 @@ export class Rates {
 
   next(bridge, now) {
     const routes = new Map(routeNodes(bridge.targets ?? []).map((one) => [keyOf(one), one]));
-    const traffic = new Map(bridge.traffic.map((one) => [keyOf(one), withRoute(one, routes.get(keyOf(one)))]));
+    const traffic = new Map(
+      bridge.traffic.map((one) => [keyOf(one), withRoute(one, routes.get(keyOf(one)))]),
+    );
     const last = this.#past.at(-1)?.traffic;
     // the counters start from zero when the bridge restarts
     if (last && [...traffic].some(([key, one]) => one.messages < (last.get(key)?.messages ?? 0)))

@@ -1,4 +1,10 @@
-import { type BridgeStatus, type ClusterStatus, DURATION_BOUNDS, NODE_STATES, type TrafficStatus } from "@isthmus/bridge";
+import {
+  type BridgeStatus,
+  type ClusterStatus,
+  DURATION_BOUNDS,
+  NODE_STATES,
+  type TrafficStatus,
+} from "@isthmus/bridge";
 import type { TrunkState, TrunkStatus } from "@isthmus/trunk";
 import { registeredName } from "@isthmus/wire";
 import { Counter, collectDefaultMetrics, Gauge, type Metric, Registry } from "prom-client";
@@ -18,12 +24,15 @@ export const METRICS = {
   isthmus_activations_total: "How often this bridge became active.",
   isthmus_lease_losses_total: "How often this bridge lost the lease.",
   isthmus_config_info: "The SHA-256 of the configuration in use.",
-  isthmus_config_last_reload_successful: "0 if the last reload was refused, which means that a restart would fail.",
-  isthmus_certificate_remaining_seconds: "Time until one of the bridge's certificates expires; negative once it has.",
+  isthmus_config_last_reload_successful:
+    "0 if the last reload was refused, which means that a restart would fail.",
+  isthmus_certificate_remaining_seconds:
+    "Time until one of the bridge's certificates expires; negative once it has.",
   isthmus_certificate_lifetime_seconds: "The certificate's total validity period.",
   isthmus_log_lines_lost_total: "Log lines that were lost because the disk was full or the reader stopped.",
   isthmus_state_saved: "0 while the state file cannot be saved.",
-  isthmus_name_nodes: "Connected nodes on which a route's name is registered, or that cannot be asked (unknown).",
+  isthmus_name_nodes:
+    "Connected nodes on which a route's name is registered, or that cannot be asked (unknown).",
   isthmus_route_nodes: "The nodes of a route or rpc rule, by whether they can take its calls.",
   isthmus_node_silent: "1 while a connected node has not answered for silent_after_ms.",
   isthmus_node_calls_in_flight: "Calls to routes and rpc rules that the node has not answered yet.",
@@ -33,9 +42,11 @@ export const METRICS = {
   isthmus_relations: "Open links, monitors and spawn requests between clusters.",
   isthmus_messages_total: "Messages that were forwarded.",
   isthmus_message_bytes_total: "The size of forwarded messages and of the answers to calls.",
-  isthmus_call_failures_total: "Calls that ended without an answer, or whose function raised an error or exited.",
+  isthmus_call_failures_total:
+    "Calls that ended without an answer, or whose function raised an error or exited.",
   isthmus_spans_exported_total: "Spans that the collector has accepted.",
-  isthmus_spans_lost_total: "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
+  isthmus_spans_lost_total:
+    "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
   isthmus_mirrors: "Running mirrors.",
   isthmus_mirrors_failed: "Mirrors that failed to start or are missing a connection.",
   isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
@@ -199,7 +210,8 @@ export class Metrics {
     this.#add("isthmus_cluster_connections", connected.length - hidden, { cluster, kind: "visible" });
     this.#add("isthmus_cluster_connections", hidden, { cluster, kind: "hidden" });
     this.#add("isthmus_cluster_slow_nodes", connected.filter((node) => node.slow).length, { cluster });
-    for (const { node, silent } of connected) this.#add("isthmus_node_silent", Number(silent), { cluster, node });
+    for (const { node, silent } of connected)
+      this.#add("isthmus_node_silent", Number(silent), { cluster, node });
     // in a cluster of another site, the bridge has no port and does not register
     if (port !== undefined) this.#add("isthmus_cluster_registered", Number(status.registered), { cluster });
     this.#add("isthmus_cluster_identities", status.identities, { cluster });

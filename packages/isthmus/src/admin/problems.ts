@@ -47,7 +47,8 @@ function missing({ from, to, name }: RouteNameStatus): string {
 function functionsWithoutNode({ targets }: BridgeStatus): string[] {
   return routeNodes(targets).flatMap(({ from, to, name, kind, nodes }) => {
     const states = nodes.map(({ state }) => state).filter((state) => state !== "disconnected");
-    if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing")) return [];
+    if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing"))
+      return [];
     const why = states.includes("not ready")
       ? "no node has registered the name given in ready"
       : states.includes("missing")

@@ -84,7 +84,9 @@ function describeTraffic(bridge: BridgeStatus): string[] {
     lines.push(`  DIRECT      ${node} is connected with ${peer} of ${to}, past the bridge`);
   // a bridge of an earlier release reports only `names`
   if (bridge.targets !== undefined) lines.push(...bridge.targets.map(describeTarget));
-  else for (const one of names) lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
+  else
+    for (const one of names)
+      lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
   lines.push(`  open        ${relations} links, monitors and requests`);
   const trial = policyMode === "log" ? `, ${wouldBeDenied} more forwarded by policy_mode: log` : "";
   lines.push(`  denied      ${denied}${trial}`);
@@ -98,7 +100,10 @@ function describeTraffic(bridge: BridgeStatus): string[] {
 }
 
 function describeTarget({ from, to, name, priority, weight, nodes }: TargetStatus): string {
-  const options = [...(priority === 0 ? [] : [`priority ${priority}`]), ...(weight === 1 ? [] : [`weight ${weight}`])];
+  const options = [
+    ...(priority === 0 ? [] : [`priority ${priority}`]),
+    ...(weight === 1 ? [] : [`weight ${weight}`]),
+  ];
   const note = options.length === 0 ? "" : ` (${options.join(", ")})`;
   // a server that runs on one of many nodes is normal, so the others are not listed
   const shown = nodes.filter(({ state }) => state !== "missing");

@@ -100,7 +100,9 @@ describe("the metrics", () => {
     const names = [{ ...bridge.names[0]!, name: "Elixir.Billing.Orders" }];
     const targets = [{ ...bridge.targets[0]!, name: "Billing.Orders" }];
     const lines = await collect(metrics, { ...RUNNING, bridge: { ...bridge, names, targets } });
-    expect(lines).toContain('isthmus_name_nodes{from="shop",to="billing",name="Billing.Orders",state="registered"} 1');
+    expect(lines).toContain(
+      'isthmus_name_nodes{from="shop",to="billing",name="Billing.Orders",state="registered"} 1',
+    );
     metrics.close();
   });
 });

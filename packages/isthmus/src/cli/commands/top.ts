@@ -1,6 +1,15 @@
 import type { SlowCall } from "@isthmus/bridge";
 import { isIsthmusError } from "@isthmus/wire";
-import { counted, duration, merged, type Rate, Rates, readable, short, size } from "../../../console/rates.js";
+import {
+  counted,
+  duration,
+  merged,
+  type Rate,
+  Rates,
+  readable,
+  short,
+  size,
+} from "../../../console/rates.js";
 import type { Readiness } from "../../admin/readiness.ts";
 import type { DaemonStatus } from "../../admin/status.ts";
 import { printable } from "../../log.ts";
