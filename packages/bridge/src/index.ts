@@ -43,6 +43,8 @@ export type { SiteOptions, TrunkOptions } from "./plan/trunk-options.ts";
 export type { AdvisedDenial } from "./policy/advise.ts";
 export type { RuleCount } from "./policy/policy.ts";
 export { checkOptions } from "./policy/warnings.ts";
+export type { PoolClusterStatus } from "./pool/cluster-list.ts";
+export type { PoolStatus } from "./pool/pool.ts";
 export {
   NODE_STATES,
   type NodeState,

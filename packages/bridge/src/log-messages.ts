@@ -1,8 +1,10 @@
 import type { LogFacts } from "@isthmus/wire/internal";
 import { EMBEDDED_EPMD_LOG } from "./connections/log-messages.ts";
+import { POOL_LOG } from "./pool/log-messages.ts";
 
 /** The messages that this package logs, each with its meaning. */
 export const BRIDGE_LOG = {
+  ...POOL_LOG,
   ...EMBEDDED_EPMD_LOG,
   "bridge node started": {
     meaning: "The bridge has joined a cluster with the node `node`.",

@@ -26,6 +26,7 @@ import {
 } from "../plan/options.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
+import { Pool } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
 import { Router } from "../router/router.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
@@ -74,6 +75,7 @@ export class Bridge implements AsyncDisposable {
   readonly #routers = new Map<string, Router>();
   readonly #members = new Map<string, Member>();
   #sites: Sites | undefined;
+  readonly #pool: Pool;
   readonly #groups: GroupFederation;
   readonly #mirrors: Mirrors;
   readonly #isolation: IsolationWatch;
@@ -110,8 +112,10 @@ export class Bridge implements AsyncDisposable {
       isVisible: (one, other) =>
         this.#wantsVisible(one, other) && this.#isWhole(one) === true && this.#isWhole(other) === true,
     });
+    this.#pool = new Pool(logger, clock);
     this.#groups = new GroupFederation({
       router,
+      pool: this.#pool,
       context: this.#context,
       isRemote: (id) => isRemote(this.#plan.options.clusters[id]!),
       logger,
@@ -147,7 +151,8 @@ export class Bridge implements AsyncDisposable {
 
   /** The current state and counters. */
   status(): BridgeStatus {
-    return bridgeStatus({
+    const pool = this.#pool.status();
+    const status = bridgeStatus({
       options: this.#plan.options,
       context: this.#context,
       members: this.#members,
@@ -159,6 +164,7 @@ export class Bridge implements AsyncDisposable {
       state: this.#state,
       tracer: this.#tracer,
     });
+    return { ...status, ...(pool && { pool }) };
   }
 
   /**
@@ -196,10 +202,12 @@ export class Bridge implements AsyncDisposable {
    */
   async drain(ms: number): Promise<void> {
     this.#closing = true;
+    const deadline = this.#clock.now() + ms;
+    // In a pool, the other bridges take over first.
+    await this.#pool.leave(ms);
     this.#groups.close();
     const members = [...this.#members.values()];
     await Promise.all([this.#mirrors.leave(), ...members.map((member) => member.leave())]);
-    const deadline = this.#clock.now() + ms;
     while (this.#clock.now() < deadline && this.status().relations > 0) {
       await new Promise<void>((resolve) => this.#clock.after(50, resolve));
     }
@@ -217,6 +225,7 @@ export class Bridge implements AsyncDisposable {
     this.#closing = true;
     this.#isolation.close();
     this.#groups.close();
+    this.#pool.close();
     const mirrors = this.#mirrors.close();
     const members = Array.from(this.#members.values(), (member) => member.close());
     await Promise.all([mirrors, ...members, this.#sites?.close()]);
@@ -242,6 +251,7 @@ export class Bridge implements AsyncDisposable {
     await this.#startMembers();
     if (!this.#closing) {
       const { groups = [] } = next.options;
+      this.#configurePool();
       this.#groups.prepare(groups);
       this.#configure();
       for (const router of this.#routers.values()) router.isOpen = true;
@@ -267,7 +277,13 @@ export class Bridge implements AsyncDisposable {
       // The cluster's next node must not forward anything under the old rules.
       this.router(id).isOpen = false;
     }
+    this.#configurePool();
     await Promise.all(stopping.map(([, member]) => member.close()));
+  }
+
+  #configurePool(): void {
+    const routers = Array.from(this.#members.keys(), (id) => this.router(id));
+    this.#pool.configure(this.#plan.pool?.name, routers);
   }
 
   async #configureMembers(): Promise<void> {
