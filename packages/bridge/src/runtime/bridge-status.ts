@@ -9,6 +9,7 @@ import type { Mirrors } from "../mirror/mirrors.ts";
 import type { BridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
 import { type AdvisedDenial, advise } from "../policy/advise.ts";
 import type { RuleCount } from "../policy/policy.ts";
+import type { PoolStatus } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
 import type { Router } from "../router/router.ts";
 import type { RouteNameStatus, TargetStatus } from "../router/targets/route-status.ts";
@@ -63,6 +64,8 @@ export interface BridgeStatus {
   readonly targets: readonly TargetStatus[];
   /** Exported process groups, by the entries of the configuration. */
   readonly groups: readonly GroupStatus[];
+  /** Missing unless the bridge is in a pool. */
+  readonly pool?: PoolStatus;
   readonly mirrors: readonly MirrorStatus[];
   /** Connections between clusters that do not go through the bridge. */
   readonly directConnections: readonly DirectConnection[];
