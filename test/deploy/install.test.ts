@@ -1,15 +1,18 @@
 // The commands of docs/install.md, each in a new project, with the package managers that people have.
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { build, tsc } from "../../scripts/lib/ensure-workspace.mjs";
 import { readManifest } from "../../scripts/lib/manifest.mjs";
 import { packAll } from "../../scripts/lib/pack.mjs";
 import { root } from "../../scripts/lib/root.mjs";
+import { type Beam, startBeam } from "../support/beam.ts";
+import { type Epmd, freePort, startEpmd } from "../support/epmd.ts";
 import { isNightly } from "../support/nightly.ts";
+import { OwnedProcess } from "../support/owned-process.ts";
 
 const COMPILING_MS = 900_000;
 /** By their packages on npm. */
@@ -20,6 +23,8 @@ const MANAGERS = {
   "yarn 4": "@yarnpkg/cli-dist@4",
 };
 type Manager = keyof typeof MANAGERS;
+
+const TYPE_CHECK = `node ${tsc().join(" ")} --noEmit --module nodenext --target es2022 --lib esnext --types node --typeRoots ${root}/node_modules/@types`;
 
 const page = readFileSync(join(root, "docs/install.md"), "utf8");
 const { version } = readManifest(root);
@@ -53,10 +58,15 @@ async function sh(line: string, cwd: string, manager?: Manager): Promise<string>
   return stdout.trim();
 }
 
+function newProject(): string {
+  const project = mkdtempSync(join(folder, "app-"));
+  writeFileSync(join(project, "package.json"), '{ "name": "app", "type": "module" }');
+  return project;
+}
+
 /** Runs a line of the page in a project, which is new unless it is given. */
-async function follow(manager: Manager, line: string, project = mkdtempSync(join(folder, "app-"))) {
+async function follow(manager: Manager, line: string, project = newProject()) {
   expect(page).toContain(`\n${line}\n`);
-  await sh(`test -f package.json || echo '{ "name": "app", "type": "module" }' > package.json`, project);
   await sh(line.replace(/(~|\$HOME)\//, `${folder}/`), project, manager);
   return project;
 }
@@ -120,9 +130,105 @@ it("the client installs by itself, and takes cookies and terms of another copy; 
 
   const wrong = `import * as alone from "@isthmus/client";\n// @ts-expect-error\nalone.connect(7);\n// @ts-expect-error\nconnect(7);\n`;
   writeFileSync(join(project, "typed.ts"), call("isthmus/client") + wrong);
-  const options = `--noEmit --strict --module nodenext --types node --typeRoots ${root}/node_modules/@types`;
-  await sh(`node ${tsc().join(" ")} ${options} typed.ts`, project);
+  await sh(`${TYPE_CHECK} --strict typed.ts`, project);
 });
+
+describe("each library by itself runs the tool in its README", () => {
+  let epmd: Epmd;
+  let shop: Beam;
+  let port: string;
+  let env: Record<string, string>;
+  beforeAll(async () => {
+    epmd = await startEpmd();
+    port = String(await freePort());
+    const args = ["-kernel", "inet_dist_listen_min", port, "inet_dist_listen_max", port];
+    shop = await startBeam({ name: "shop1@127.0.0.1", cookie: "secret", epmdPort: epmd.port, args });
+    const secrets = {
+      COOKIE: "secret",
+      SHOP_COOKIE: "secret",
+      BILLING_COOKIE: "other",
+      SECRET: "s".repeat(16),
+    };
+    env = { ...secrets, ERL_EPMD_PORT: String(epmd.port) };
+  });
+  afterAll(async () => {
+    await shop?.stop();
+    await epmd?.stop();
+  });
+
+  type Start = (...args: string[]) => Promise<OwnedProcess>;
+  const prints = async (started: Promise<OwnedProcess>, text: string | RegExp) => {
+    const tool = await started;
+    await expect.poll(() => tool.output).toMatch(text);
+  };
+  const TOOLS: Record<string, (start: Start, project: string) => Promise<void>> = {
+    async etf(start, project) {
+      const file = join(project, "order.etf");
+      await shop.eval(`file:write_file("${file}", term_to_binary({ok, #{item => <<"book">>}}))`);
+      await prints(start(file), '{:ok, %{item: "book"}}');
+    },
+    "epmd-client": (start) => prints(start("127.0.0.1"), `shop1 listens on port ${port}`),
+    "dist-handshake": (start) => prints(start(shop.node, port), "shop1@127.0.0.1 accepts the cookie"),
+    strategies: (start) => prints(start(), "found shop1@127.0.0.1"),
+    core: (start) => prints(start(shop.node), /runs \d+ processes in \d+ MB/),
+    async trunk(start, project) {
+      const free = String(await freePort());
+      writeFileSync(join(project, "stdin"), "hello\n");
+      await start("connect", `ws://127.0.0.1:${free}/trunk`);
+      await prints(start("listen", free), "hello");
+    },
+    async bridge(start) {
+      const billing = await startBeam({ name: "billing1@127.0.0.1", cookie: "other", epmdPort: epmd.port });
+      onTestFinished(() => billing.stop());
+      await billing.eval("isthmus_probe:orders(orders)");
+      await prints(start(shop.node, billing.node), "The bridge is running");
+      const call = "catch gen_server:call({orders, 'to_billing@127.0.0.1'}, {add, 1, 2})";
+      await expect.poll(() => shop.eval(call)).toBe("3");
+    },
+  };
+  const managers = Object.keys(MANAGERS) as Manager[];
+  // The regular run gives each library one of the package managers, in turn.
+  const cases = Object.keys(TOOLS).flatMap((name, index) =>
+    (isNightly ? managers : [managers[index % managers.length]!]).map((manager) => [name, manager] as const),
+  );
+
+  it.each(cases)("%s, installed with %s", async (name, manager) => {
+    const readme = readFileSync(join(root, "packages", name, "README.md"), "utf8");
+    const file = /^npm install ~(.*)$/m.exec(readme)![1];
+    const project = newProject();
+    await sh(
+      `${manager === "npm 10" ? "npm install" : `${manager.split(" ")[0]} add`} ${folder}${file}`,
+      project,
+      manager,
+    );
+    writeFileSync(join(project, "tool.mjs"), /```javascript\n(.*?)```/s.exec(readme)![1]!);
+    writeFileSync(join(project, "stdin"), "");
+    // Yarn 4 creates no node_modules. These flags are what `yarn node` adds, without a process in between.
+    const loader = manager === "yarn 4" ? "--require ./.pnp.cjs --experimental-loader ./.pnp.loader.mjs" : "";
+    await TOOLS[name]!(async (...args) => {
+      const line = `cd ${project} && exec ${process.execPath} ${loader} tool.mjs "$@" < stdin`;
+      const tool = await OwnedProcess.start(name, "/bin/sh", ["-c", line, "sh", ...args], env);
+      onTestFinished(() => tool.stop());
+      return tool;
+    }, project);
+    // Plain tsc cannot read Yarn 4's packages. In the regular run, the next test covers the types.
+    if (isNightly && manager !== "yarn 4")
+      await sh(`${TYPE_CHECK} --allowJs --checkJs --strict false tool.mjs`, project);
+  });
+});
+
+it.each(isNightly ? (["npm 10", "pnpm 10"] as const) : (["pnpm 10"] as const))(
+  "libraries that %s installed separately accept each other's values, errors, nodes and types",
+  async (manager) => {
+    const project = newProject();
+    const names = ["bridge", "client", "core", "dist-handshake", "epmd-client", "etf", "strategies", "trunk"];
+    const files = names.map((name) => `${folder}/isthmus/packed/alone/isthmus-${name}.tgz`);
+    await sh(`${manager.split(" ")[0]} add ${files.join(" ")}`, project, manager);
+    copyFileSync(join(root, "test/deploy/together.mts"), join(project, "together.mts"));
+    await sh(`${TYPE_CHECK} --strict --noEmit false together.mts`, project);
+    expect(await sh("node together.mjs", project)).toBe("understood");
+  },
+);
 
 it("npm installs the command for all projects", async () => {
   await follow("npm 10", "npm install --global ~/isthmus/packed/alone/isthmus.tgz");
