@@ -1,69 +1,61 @@
-import {
-  dialledNodes,
-  type GroupOptions,
-  isRemote,
-  type OwnClusterOptions,
-  type RouteOptions,
-} from "@isthmus/bridge";
-import { pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
-import { epmdResolver, type NodeResolver, staticResolver } from "@isthmus/epmd-client";
-import {
-  type IsthmusError,
-  isIsthmusError,
-  nearest,
-  registeredName,
-  silentLogger,
-  systemClock,
-  writtenName,
-} from "@isthmus/wire";
+// `isthmus check --connect`: tries everything that a configuration depends on, and reports what is missing.
+import { type GroupOptions, isRemote } from "@isthmus/bridge";
+import { ruleId } from "@isthmus/bridge/internal";
+import { pattern } from "@isthmus/bridge/policy";
+import { type IsthmusError, isIsthmusError, registeredName, writtenName } from "@isthmus/wire";
 import type { BridgeConfig } from "../config/config.ts";
-import { discoverOnce } from "../form/plan.ts";
 import { printable } from "../log.ts";
-import { registeredNames, withNode } from "../running-node.ts";
 import { readMore } from "./commands/explain.ts";
-
-/** A node or a topology: the registered names of the node, or why it cannot be asked. */
-interface Asked {
-  readonly cluster: string;
-  readonly node: string;
-  readonly names: readonly string[] | IsthmusError;
-}
-
-/** Of a large cluster, some nodes show enough. */
-const MAX_DISCOVERED = 50;
-const DISCOVERY_MS = 10_000;
+import { didYouMean, type Need, needsOf } from "./connect/needs.ts";
+import { type Asked, askCluster, type ClusterReport } from "./connect/nodes.ts";
+import { type Line, tryLease, trySites } from "./connect/services.ts";
 
 /**
- * Connects to every node that the configuration names or discovers, and looks for the process of each route. Nothing is started,
- * and the name of the bridge is not used: it may run meanwhile.
- * @returns lines for people, and whether all was found
+ * Nothing is started and the bridge's node names are not used, so the bridge may be running meanwhile.
+ * @returns the report, and whether everything was found
  */
 export async function checkConnections(config: BridgeConfig): Promise<{ text: string; complete: boolean }> {
-  const clusters = Object.entries(config.clusters).map(([id, cluster]) =>
-    isRemote(cluster) ? [] : askCluster(id, cluster, config),
+  const needs = needsOf(config);
+  const own = Object.entries(config.clusters).flatMap(([id, cluster]) =>
+    isRemote(cluster) ? [] : [askCluster(id, cluster, config, needs)],
   );
-  const asked = (await Promise.all(clusters)).flat();
-  const nodes = asked.map(({ cluster, node, names }) => {
-    const state = Array.isArray(names) ? "connected" : reasonOf(names as IsthmusError, config, cluster);
-    return `  ${cluster}: ${node}: ${state}`;
-  });
-  const routes = config.routes.map((route) => findRoute(route, asked, !isRemote(config.clusters[route.to]!)));
-  const scopes = missingScopes(config.groups, asked);
-  const text = [
-    ...["nodes", ...(nodes.length === 0 ? ["  none is known"] : nodes)],
-    ...["", "routes", ...(routes.length === 0 ? ["  none"] : routes.map(({ line }) => `  ${line}`))],
-    ...(scopes.length === 0 ? [] : ["", "groups", ...scopes.map((line) => `  ${line}`)]),
-  ].join("\n");
-  const codes = [...asked.map(({ names }) => names), ...routes].flatMap((one) =>
-    "code" in one ? one.code : [],
-  );
-  return {
-    text: `${text}\n${readMore(codes)}`.trimEnd(),
-    complete:
-      asked.every(({ names }) => Array.isArray(names)) &&
-      routes.every(({ found }) => found) &&
-      scopes.length === 0,
+  const [clusters, sites, lease] = await Promise.all([Promise.all(own), trySites(config), tryLease(config)]);
+  const asked = clusters.flatMap((cluster) => cluster.asked);
+  const orElse = (lines: Line[], text: string): Line[] => (lines.length > 0 ? lines : [{ text }]);
+  const sections: Record<string, Line[]> = {
+    nodes: orElse(
+      asked.flatMap((one) => nodeLines(one, config)),
+      "none is known",
+    ),
+    routes: orElse(
+      needs.map((need) => needLine(need, asked, config)),
+      "none",
+    ),
+    "node patterns": unmatchedPatterns(config, clusters),
+    groups: missingScopes(config.groups, asked).map((text) => ({ text, failed: true })),
+    sites,
+    lease,
   };
+  const text = Object.entries(sections)
+    .filter(([, lines]) => lines.length > 0)
+    .map(([title, lines]) => [title, ...lines.map((line) => `  ${printable(line.text)}`)].join("\n"))
+    .join("\n\n");
+  const lines = Object.values(sections).flat();
+  return {
+    text: `${text}\n${readMore(lines.flatMap(({ code }) => code ?? []))}`.trimEnd(),
+    complete: !lines.some(({ failed }) => failed),
+  };
+}
+
+function nodeLines({ cluster, node, names, warning }: Asked, config: BridgeConfig): Line[] {
+  if (isIsthmusError(names))
+    return [
+      { text: `${cluster}: ${node}: ${reasonOf(names, config, cluster)}`, failed: true, code: names.code },
+    ];
+  return [
+    { text: `${cluster}: ${node}: connected` },
+    ...(warning ? [{ text: `  warning: ${warning}` }] : []),
+  ];
 }
 
 /** Why a node could not be asked. */
@@ -75,87 +67,98 @@ export function reasonOf(
   const cluster = clusters[id]!;
   const why =
     code === "HANDSHAKE_NOT_ALLOWED" && !isRemote(cluster)
-      ? `It lets only nodes with certain names connect (net_kernel:allow/1), and this check has a name of its own, so it cannot look. Make sure that ${cluster.node} is allowed there.`
+      ? `The node accepts only certain names (net_kernel:allow/1), and this check connects under a temporary one. Make sure that ${cluster.node} is allowed there.`
       : message;
-  return `${printable(why)} (${code})`;
+  return `${why} (${code})`;
 }
 
-async function askCluster(id: string, cluster: OwnClusterOptions, config: BridgeConfig): Promise<Asked[]> {
-  const { node: self, cookie, resolver = epmdResolver(), tls, hosts = [], discovery = {} } = cluster;
-  const { port: epmdPort } = cluster.epmd || {};
-  const discovered = await Promise.all(
-    Object.entries(discovery).map(async ([topology, { strategy, config = {}, compat = false }]) => {
-      const made = { strategy: strategy as string, config, compat };
-      const sources = { logger: silentLogger, clock: systemClock, epmdPort };
-      return {
-        topology,
-        answer: await discoverOnce(made, self, AbortSignal.timeout(DISCOVERY_MS), sources),
-      };
-    }),
-  );
-  const found = discovered.flatMap(({ answer }) => (answer.ok ? answer.nodes.slice(0, MAX_DISCOVERED) : []));
-  const nodes = new Set([...dialledNodes(id, hosts, config), ...found].filter((node) => node !== self));
-  const endpoints = new Map(
-    discovered.flatMap(({ answer }) => Object.entries((answer.ok && answer.endpoints) || {})),
-  );
-  const asDiscovered: NodeResolver = (name, within) => {
-    const { host = name.host, port } = endpoints.get(name.full) ?? {};
-    return staticResolver(port === undefined ? {} : { [name.full]: { port } }, resolver)(
-      { ...name, host },
-      within,
-    );
-  };
-  const access = { cookie, resolver: asDiscovered, ...(tls && { tls }) };
-  const asked = Array.from(nodes, async (node): Promise<Asked> => {
-    const names = await withNode(node, access, (_, call) => registeredNames(call)).catch((error) => {
-      if (isIsthmusError(error)) return error;
-      throw error;
-    });
-    return { cluster: id, node, names };
+function needLine(need: Need, asked: readonly Asked[], { clusters }: BridgeConfig): Line {
+  const { title, kind } = need;
+  const answers = asked.flatMap(({ node, findings }) => {
+    const finding = findings?.get(need);
+    return finding === undefined ? [] : [{ node, ...finding }];
   });
-  const failed = discovered.flatMap(({ topology, answer }) =>
-    answer.ok ? [] : [{ cluster: id, node: `topology ${topology}`, names: answer.error }],
-  );
-  return [...(await Promise.all(asked)), ...failed];
+  const found = new Set(answers.flatMap((one) => ("on" in one ? one.on : [])));
+  const missing = answers.filter((one) => "hint" in one);
+  if (found.size > 0 && !(need.onEveryNode && missing.length > 0))
+    return { text: `${title}: ${kind === "process" ? "runs" : "exists"} on ${[...found].join(", ")}` };
+  if (need.clusters.some((id) => isRemote(clusters[id]!)))
+    return { text: `${title}: not tried, because only the other site's bridge can look for it` };
+  if (answers.length === 0) return { text: `${title}: none of its nodes could be asked`, failed: true };
+  const hint = missing.find((one) => one.hint !== undefined)?.hint;
+  const text = `${title}: there is no such ${kind} on ${missing.map(({ node }) => node).join(", ")}.`;
+  return kind === "process"
+    ? {
+        text: `${text} ${hint ?? "Start it, or correct the name."} (NO_PROCESS)`,
+        failed: true,
+        code: "NO_PROCESS",
+      }
+    : { text: `${text} ${hint ?? "Check its name and arity."}`, failed: true };
 }
 
-function findRoute({ from, to, name, nodes }: RouteOptions, asked: readonly Asked[], isOwn: boolean) {
-  const title = `${from} -> ${to} ${name}`;
-  const places = nodes?.map(pattern);
-  const known = asked.flatMap(({ cluster, node, names }) =>
-    cluster === to && Array.isArray(names) && (places?.some((one) => one.matches(node)) ?? true)
-      ? [{ node, names: names as readonly string[] }]
-      : [],
-  );
-  if (known.length === 0)
-    return isOwn
-      ? { found: false, line: `${title}: no node that may have it can be asked` }
-      : { found: true, line: `${title}: the bridge of its site knows` };
-  const wanted = pattern(registeredName(name));
-  const has = (one: string): boolean => wanted.matches(one) && (wanted.literal || !RESERVED_NAMES.has(one));
-  const found = known.filter(({ names }) => names.some(has)).map(({ node }) => node);
-  if (found.length > 0) return { found: true, line: `${title}: runs on ${found.join(", ")}` };
-  const others = known.flatMap(({ names }) => names.filter((one) => !RESERVED_NAMES.has(one)));
-  const guess = nearest(name, others.map(writtenName));
-  const hint = guess === undefined ? "Start it, or correct the name." : `Did you mean ${printable(guess)}?`;
-  return {
-    found: false,
-    code: "NO_PROCESS",
-    line: `${title}: there is no such process on ${known.map(({ node }) => node).join(", ")}. ${hint} (NO_PROCESS)`,
+/** Finds the node patterns that match nothing. A literal name in `nodes` is dialled, so it already has a line of its own. */
+function unmatchedPatterns(
+  { routes, mirrors, policy }: BridgeConfig,
+  reports: readonly ClusterReport[],
+): Line[] {
+  const all = reports.map(({ id }) => id);
+  const look = (where: string, ids: readonly string[], text: string, failed: boolean): Line[] => {
+    const clusters = reports.filter(({ id }) => ids.includes(id));
+    const wanted = pattern(text);
+    const matches = (node: string): boolean => wanted.matches(node);
+    const nodes = clusters.flatMap((cluster) => cluster.nodes);
+    // The nodes of another site are not known here.
+    if (clusters.length < ids.length || nodes.some(matches)) return [];
+    const peer = clusters.flatMap(({ asked }) => asked.flatMap(({ peers = [] }) => peers)).find(matches);
+    if (peer !== undefined)
+      return [
+        { text: `warning: ${where}: "${text}" matches ${peer}, but discovery does not find that node` },
+      ];
+    const known =
+      nodes.length === 0
+        ? ""
+        : ` Known nodes: ${nodes.slice(0, 5).join(", ")}${nodes.length > 5 ? ", ..." : "."}`;
+    return [
+      {
+        text: `${failed ? "" : "warning: "}${where}: "${text}" matches no node of ${ids.join(" or ")}.${known}`,
+        failed,
+      },
+    ];
   };
+  const targets = (
+    where: string,
+    { to, nodes = [] }: { to?: string | readonly string[]; nodes?: readonly string[] },
+  ): Line[] =>
+    nodes
+      .filter((text) => text.includes("*"))
+      .flatMap((text) => look(`${where}.nodes`, [to ?? all].flat(), text, true));
+  return [
+    ...routes.flatMap((route, index) => targets(`routes[${index}]`, route)),
+    ...mirrors.flatMap((mirror, index) => targets(`mirrors[${index}]`, mirror)),
+    ...policy.flatMap((rule, index) => {
+      const id = ruleId(rule, index);
+      // A condition may be meant for nodes that come and go, such as remote shells, so it only gets a warning.
+      return [
+        ...targets(id, rule),
+        ...(rule.fromNodes ?? []).flatMap((text) => look(`${id}.from_nodes`, rule.from ?? all, text, false)),
+        ...(rule.toNodes ?? []).flatMap((text) => look(`${id}.to_nodes`, rule.to ?? all, text, false)),
+      ];
+    }),
+  ];
 }
 
-/** One line for each scope of `pg` that runs on none of the nodes of a cluster that have answered. */
+/** One line for each `pg` scope that none of a cluster's reachable nodes runs. */
 export function missingScopes(groups: readonly GroupOptions[], asked: readonly Asked[]): string[] {
   const lines = groups.flatMap(({ from, to, scope = "pg" }) =>
     [from, to].flatMap((id) => {
       const known = asked.flatMap(({ cluster, names }) =>
-        cluster === id && Array.isArray(names) ? [names as readonly string[]] : [],
+        cluster === id && !isIsthmusError(names) ? [names] : [],
       );
       if (known.length === 0 || known.some((names) => names.includes(registeredName(scope)))) return [];
-      const guess = nearest(writtenName(registeredName(scope)), known.flat().map(writtenName));
-      const hint = guess === undefined ? "Start it, or correct scope." : `Did you mean ${printable(guess)}?`;
-      return [`no node of ${id} runs the pg scope ${scope}. ${hint}`];
+      const hint = didYouMean(writtenName(registeredName(scope)), known.flat().map(writtenName));
+      return [
+        `no node of ${id} runs the pg scope ${scope}. ${hint ?? "Start it, or correct the key scope."}`,
+      ];
     }),
   );
   return [...new Set(lines)];

@@ -1,0 +1,136 @@
+// What the routes and rules of a configuration need from the nodes, and how to look for each need on one node.
+import { type AnyRouteOptions, isRemote, type PolicyRule, type RouteOptions } from "@isthmus/bridge";
+import { ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
+import { type Pattern, pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
+import { Pid } from "@isthmus/etf";
+import { isIsthmusError, nearest, registeredName, writtenName } from "@isthmus/wire";
+import type { BridgeConfig } from "../../config/config.ts";
+import type { CallNode } from "../../running-node.ts";
+
+/** A connected node. */
+export interface NodeView {
+  readonly node: string;
+  readonly names: readonly string[];
+  readonly call: CallNode;
+  /** A module's exported functions, or undefined if the node does not have the module. */
+  exportsOf(module: string): Promise<readonly { name: string; arity: number }[] | undefined>;
+}
+
+/** The node that has it, or perhaps a guess at why it is missing. */
+export type Finding = { readonly on: string } | { readonly hint: string | undefined };
+
+export interface Need {
+  readonly title: string;
+  readonly clusters: readonly string[];
+  /** The nodes that may have it; undefined for any node. */
+  readonly nodes: readonly Pattern[] | undefined;
+  readonly kind: "process" | "function";
+  /** The bridge chooses a node for a function without asking whether the node has it, so every node must. */
+  readonly onEveryNode: boolean;
+  find(view: NodeView): Promise<Finding>;
+}
+
+export function covers({ nodes }: Pick<Need, "nodes">, node: string): boolean {
+  return nodes?.some((one) => one.matches(node)) ?? true;
+}
+
+export function needsOf(config: BridgeConfig): Need[] {
+  return [
+    ...config.routes.flatMap((route) => routeNeeds(route, isRemote(config.clusters[route.to]!))),
+    ...config.policy.flatMap((rule, index) => ruleNeeds(rule, index, Object.keys(config.clusters))),
+  ];
+}
+
+function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean): Need[] {
+  const title = `${route.from} -> ${route.to} ${route.function ?? route.name}`;
+  const place = { clusters: [route.to], nodes: route.nodes?.map(pattern) };
+  const process = { ...place, kind: "process", onEveryNode: false } as const;
+  const main: Need =
+    route.function === undefined
+      ? { ...process, title, find: viaName(route, place, isAtOtherSite) ?? localName(route.name) }
+      : { ...place, title, kind: "function", onEveryNode: true, find: exported(route.function) };
+  if (route.ready === undefined) return [main];
+  return [main, { ...process, title: `${title}, ready: ${route.ready}`, find: localName(route.ready) }];
+}
+
+/** A deny rule may well name something that does not exist, so only allow rules have needs. */
+function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string[]): Need[] {
+  if (rule.action !== "allow") return [];
+  return (rule.rpc ?? []).map((text) => ({
+    title: `${ruleId(rule, index)} ${text}`,
+    clusters: rule.to ?? allClusters,
+    nodes: (rule.nodes ?? rule.toNodes)?.map(pattern),
+    kind: "function",
+    // Without `nodes` the rule is for mirrors, where the caller chooses the node.
+    onEveryNode: rule.nodes !== undefined,
+    find: exported(text),
+  }));
+}
+
+function localName(name: string): Need["find"] {
+  const wanted = pattern(registeredName(name));
+  return async ({ node, names, exportsOf }) => {
+    const open = names.filter((one) => !RESERVED_NAMES.has(one));
+    if ((wanted.literal ? names : open).some((one) => wanted.matches(one))) return { on: node };
+    const functions = wanted.literal ? await exportsOf(wanted.text) : undefined;
+    if (
+      functions !== undefined &&
+      !functions.some((one) => /^(start_link|child_spec|init)$/.test(one.name))
+    ) {
+      const all = wanted.text.startsWith("Elixir.") ? `${name}.*` : `${name}:*`;
+      return { hint: `It is a module. To export its functions, write function: "${all}" instead of name.` };
+    }
+    return { hint: didYouMean(name, open.map(writtenName)) };
+  };
+}
+
+function viaName(
+  route: RouteOptions,
+  place: Pick<Need, "nodes">,
+  isAtOtherSite: boolean,
+): Need["find"] | undefined {
+  const via = viaOf(route, isAtOtherSite);
+  if (via === undefined) return undefined;
+  return async ({ call }) => {
+    try {
+      const pid = await call(via.module.text, "whereis_name", [via.name]);
+      if (!(pid instanceof Pid)) return { hint: undefined };
+      const on = pid.node.text;
+      return covers(place, on)
+        ? { on }
+        : { hint: `It runs on ${on}, which the route's nodes do not include.` };
+    } catch (error) {
+      if (!isIsthmusError(error)) throw error;
+      return { hint: `Check that its registry is running. ${error.message}` };
+    }
+  };
+}
+
+function exported(text: string): Need["find"] {
+  const { module, function: wanted, arity } = validFunctionPattern(text);
+  return async ({ node, call, exportsOf }) => {
+    const functions = await exportsOf(module);
+    if (functions === undefined) {
+      const loaded = ((await call("erlang", "loaded", [])) as unknown[]).map((one) =>
+        writtenName(String(one)),
+      );
+      const guess = didYouMean(writtenName(module), loaded);
+      return { hint: `The module ${writtenName(module)} does not exist. ${guess ?? "Check its spelling."}` };
+    }
+    const named = functions.filter(({ name }) => wanted.matches(name));
+    if (named.some((one) => arity === undefined || one.arity === arity)) return { on: node };
+    const arities = named.map((one) => `${one.name}/${one.arity}`).sort();
+    if (arities.length > 0) return { hint: `The module exports ${arities.slice(0, 5).join(", ")}.` };
+    return {
+      hint: didYouMean(
+        wanted.text,
+        functions.map(({ name }) => name),
+      ),
+    };
+  };
+}
+
+export function didYouMean(written: string, known: readonly string[]): string | undefined {
+  const guess = nearest(written, known);
+  return guess === undefined ? undefined : `Did you mean ${guess}?`;
+}

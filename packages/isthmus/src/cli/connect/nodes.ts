@@ -1,0 +1,119 @@
+// Discovers the nodes of one cluster, connects to them, and looks for every need on each.
+import { dialledNodes, type OwnClusterOptions } from "@isthmus/bridge";
+import { epmdResolver, type NodeResolver, staticResolver } from "@isthmus/epmd-client";
+import { atom, type Term, type Tuple } from "@isthmus/etf";
+import { type IsthmusError, isIsthmusError, silentLogger, systemClock } from "@isthmus/wire";
+import type { BridgeConfig } from "../../config/config.ts";
+import { discoverOnce } from "../../form/plan.ts";
+import { firewallProblem } from "../../one-way-firewall.ts";
+import { type CallNode, registeredNames, withNode } from "../../running-node.ts";
+import { covers, type Finding, type Need, type NodeView } from "./needs.ts";
+
+/** What a node answered. A topology whose discovery failed is listed like a node that cannot be reached. */
+export interface Asked {
+  readonly cluster: string;
+  readonly node: string;
+  /** Its registered names, or why it could not be asked. */
+  readonly names: readonly string[] | IsthmusError;
+  /** The nodes that it is connected to. */
+  readonly peers?: readonly string[];
+  readonly findings?: ReadonlyMap<Need, Finding>;
+  readonly warning?: string | undefined;
+}
+
+export interface ClusterReport {
+  readonly id: string;
+  /** Every node that the bridge would connect to, including those that were not asked. */
+  readonly nodes: readonly string[];
+  readonly asked: readonly Asked[];
+}
+
+/** In a large cluster, a sample of the discovered nodes is enough. */
+const MAX_DISCOVERED = 50;
+const DISCOVERY_MS = 10_000;
+
+export async function askCluster(
+  id: string,
+  cluster: OwnClusterOptions,
+  config: BridgeConfig,
+  allNeeds: readonly Need[],
+): Promise<ClusterReport> {
+  const { node: self, cookie, resolver = epmdResolver(), tls, hosts = [], discovery = {} } = cluster;
+  const { port: epmdPort } = cluster.epmd || {};
+  const discovered = await Promise.all(
+    Object.entries(discovery).map(async ([topology, { strategy, config = {}, compat = false }]) => {
+      const made = { strategy: strategy as string, config, compat };
+      const sources = { logger: silentLogger, clock: systemClock, epmdPort };
+      return { topology, answer: await discoverOnce(made, self, AbortSignal.timeout(DISCOVERY_MS), sources) };
+    }),
+  );
+  const endpoints = new Map(
+    discovered.flatMap(({ answer }) => Object.entries((answer.ok && answer.endpoints) || {})),
+  );
+  const asDiscovered: NodeResolver = (name, within) => {
+    const { host = name.host, port } = endpoints.get(name.full) ?? {};
+    return staticResolver(port === undefined ? {} : { [name.full]: { port } }, resolver)(
+      { ...name, host },
+      within,
+    );
+  };
+
+  const needs = allNeeds.filter(({ clusters }) => clusters.includes(id));
+  const listed = dialledNodes(id, hosts, config).filter((node) => node !== self);
+  const found = discovered
+    .flatMap(({ answer }) => (answer.ok ? answer.nodes : []))
+    .filter((node) => node !== self);
+  // The sample includes at least one node for each need.
+  const sample = [
+    ...found.slice(0, MAX_DISCOVERED),
+    ...needs.flatMap((need) => found.find((one) => covers(need, one)) ?? []),
+  ];
+  const access = { cookie, resolver: asDiscovered, ...(tls && { tls }) };
+  const asked = Array.from(new Set([...listed, ...sample]), async (node): Promise<Asked> => {
+    try {
+      return {
+        cluster: id,
+        node,
+        ...(await withNode(node, access, (_, call) => ask(node, cluster, needs, call))),
+      };
+    } catch (error) {
+      if (!isIsthmusError(error)) throw error;
+      return { cluster: id, node, names: error };
+    }
+  });
+  const failed = discovered.flatMap(({ topology, answer }) =>
+    answer.ok ? [] : [{ cluster: id, node: `topology ${topology}`, names: answer.error }],
+  );
+  return {
+    id,
+    nodes: [...new Set([...listed, ...found])],
+    asked: [...(await Promise.all(asked)), ...failed],
+  };
+}
+
+async function ask(
+  node: string,
+  cluster: OwnClusterOptions,
+  needs: readonly Need[],
+  call: CallNode,
+): Promise<Omit<Asked, "cluster" | "node">> {
+  const names = await registeredNames(call);
+  const peers = ((await call("erlang", "nodes", [])) as Term[]).map(String);
+  const modules = new Map<string, ReturnType<NodeView["exportsOf"]>>();
+  const exportsOf: NodeView["exportsOf"] = (module) => {
+    if (!modules.has(module)) modules.set(module, readExports(module, call));
+    return modules.get(module)!;
+  };
+  const findings = new Map<Need, Finding>();
+  for (const need of needs)
+    if (covers(need, node)) findings.set(need, await need.find({ node, names, call, exportsOf }));
+  return { names, peers, findings, warning: await firewallProblem(node, cluster, call) };
+}
+
+/** Loads the module if necessary, as the first call through the bridge would. */
+async function readExports(module: string, call: CallNode): ReturnType<NodeView["exportsOf"]> {
+  const loaded = (await call("code", "ensure_loaded", [atom(module)])) as Tuple;
+  if (loaded.elements[0] !== atom("module")) return undefined;
+  const functions = (await call(module, "module_info", [atom("exports")])) as Tuple[];
+  return functions.map(({ elements: [name, arity] }) => ({ name: String(name), arity: Number(arity) }));
+}

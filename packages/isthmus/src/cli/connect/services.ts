@@ -1,0 +1,85 @@
+// Tries the other sites and the lease service, without disturbing a bridge that is using them.
+import type { SiteOptions } from "@isthmus/bridge";
+import { dialTrunk, type OpenWire } from "@isthmus/trunk";
+import { isIsthmusError, silentLogger, systemClock } from "@isthmus/wire";
+import type { BridgeConfig } from "../../config/config.ts";
+
+/** One line of the report. */
+export interface Line {
+  readonly text: string;
+  readonly failed?: boolean;
+  /** An error code that `isthmus explain` knows. */
+  readonly code?: string;
+}
+
+/**
+ * A handshake for a real link would replace the running bridge's session. Real link names contain a space, so no site has this one.
+ * A site says that a link is unknown only after it has accepted our credentials, so that refusal proves the address, TLS and secret.
+ */
+const UNKNOWN_LINK = "check";
+const HARMLESS: ReadonlyMap<string, string> = new Map([
+  ["TRUNK_LINK_UNKNOWN", "connected, and it accepts our credentials"],
+  // NATS subjects contain the link's name, and permissions may be limited to the real links.
+  [
+    "TRUNK_DENIED",
+    "not tried: NATS accepts our login, but its permissions do not cover the subjects of this check",
+  ],
+]);
+
+export async function trySites({ trunk, addresses }: BridgeConfig): Promise<Line[]> {
+  const sites = Object.entries(trunk?.sites ?? {}).map(async ([peer, site]): Promise<Line[]> => {
+    const { open = [] } = site;
+    if (open.length === 0) return [{ text: `${peer}: not tried, because that site connects to this one` }];
+    const refusals = await Promise.all(open.map((one) => handshake(trunk!.site, peer, site, one)));
+    // Several addresses usually lead to an active bridge and a standby, and only the active one answers.
+    const failed = refusals.every(({ code }) => !HARMLESS.has(code));
+    return refusals.map(({ code, reason }, index) => {
+      const title = `${peer}: ${addresses.get(peer)?.[index] ?? `address ${index + 1}`}`;
+      return HARMLESS.has(code)
+        ? { text: `${title}: ${HARMLESS.get(code)}` }
+        : { text: `${title}: ${reason} (${code})`, failed, code };
+    });
+  });
+  return (await Promise.all(sites)).flat();
+}
+
+/** Makes one attempt to connect, and resolves with the reason why it ended. */
+function handshake(
+  site: string,
+  peer: string,
+  options: SiteOptions,
+  open: OpenWire,
+): Promise<{ code: string; reason: string }> {
+  return new Promise((resolve) => {
+    // The dialer reports each failed attempt to its logger.
+    const warn = ({ code, reason }: Readonly<Record<string, unknown>>): void => {
+      resolve({ code: String(code), reason: String(reason) });
+      link.close();
+    };
+    const logger = { ...silentLogger, warn };
+    const link = dialTrunk({
+      ...options,
+      site,
+      peer,
+      open,
+      link: UNKNOWN_LINK,
+      logger,
+      onSession: () => undefined,
+    });
+  });
+}
+
+export async function tryLease({ availability }: BridgeConfig): Promise<Line[]> {
+  if (availability === undefined) return [];
+  const title = `${availability.name} (${availability.lease})`;
+  try {
+    await availability.open({ logger: silentLogger, clock: systemClock }).probe?.();
+    return [{ text: `${title}: the service answers` }];
+  } catch (error) {
+    if (isIsthmusError(error))
+      return [{ text: `${title}: ${error.message} (${error.code})`, failed: true, code: error.code }];
+    // PostgreSQL's client throws errors of its own, and leaves the message empty when several addresses failed.
+    const { message, code } = error as NodeJS.ErrnoException;
+    return [{ text: `${title}: ${message || code}`, failed: true }];
+  }
+}
