@@ -1,5 +1,5 @@
 // Packs every package as it would be published, installs the tarballs with npm in a folder of their own, and uses them
-// as a stranger would: import and require of each entry, the command line, other run times, compilers, Jest, a bundler.
+// as a user would: it imports and requires each entry, runs the CLI, and tries other runtimes, compilers, Jest and a bundler.
 import {
   existsSync,
   mkdirSync,
@@ -17,7 +17,7 @@ import { packAll } from "./lib/pack.mjs";
 import { root } from "./lib/root.mjs";
 import { main, run, StepFailed, secondsSince } from "./lib/run.mjs";
 
-/** Run times that the packages are tried on, besides the Node.js that runs this: npm package, release, arguments. */
+/** The other runtimes to try, each as its npm package, version and arguments. */
 const runtimes = [
   ["node", "20.19.0"], // the oldest in `engines`
   ...(process.argv.includes("--nightly") ? [22, 24, 26] : [26]).map((release) => ["node", release]),
@@ -73,7 +73,7 @@ async function install(folder, packages) {
     "--no-fund",
     "--loglevel=error",
   ];
-  await must("npm", args, { cwd: join(folder, "app"), env: strangersEnvironment() });
+  await must("npm", args, { cwd: join(folder, "app"), env: cleanEnvironment() });
 }
 
 /** Files that package.json names and the tarball lacks. */
@@ -151,7 +151,7 @@ async function runCommands(folder, packages) {
   return problems;
 }
 
-/** Imports every entry on another run time, and has two nodes of ours call each other there. */
+/** Imports every entry on another runtime, and has two nodes of ours call each other there. */
 async function runOn([name, release, ...leading], folder, packages) {
   const home = join(folder, `${name}-${release}`);
   await installIn(home, [`${name}@${release}`]);
@@ -186,7 +186,7 @@ console.log(process.versions[runtime], sum);
   return [`on ${name} ${release} the packages ended with status ${status} and printed:\n${output}`];
 }
 
-/** Compiles a program as CommonJS, tests it with Jest as docs/runtimes.md says, and makes one file of the command. */
+/** Compiles a program as CommonJS, tests it with Jest as docs/runtimes.md says, and bundles the CLI into one file. */
 async function useTools(folder, packages) {
   const app = join(folder, "app");
   const home = join(folder, "tools");
@@ -221,7 +221,7 @@ async function useTools(folder, packages) {
   const config = JSON.parse(/```json\n(\{\s*"transform"[\s\S]*?)```/.exec(guide)[1]);
   const preset = JSON.stringify(config).replaceAll('"ts-jest"', JSON.stringify(tool("ts-jest")));
   writeFileSync(join(app, "jest.config.json"), preset);
-  // Jest has a realm of its own: promises and objects that Node.js makes are no instances of its classes
+  // Jest has a realm of its own: promises and objects from Node.js are not instances of its classes
   const call = `const { setTimeout } = require("node:timers/promises");
 const { connect } = require("@isthmus/client");
 const { TestCluster } = require("@isthmus/core/testing");
@@ -252,7 +252,7 @@ test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
   const command = join(app, "node_modules", "isthmus");
   const outfile = join(folder, "isthmus.cjs");
   const bundle = [join(command, "bin", "isthmus.js"), ...options];
-  // optional packages, which a stranger does not have
+  // optional packages, which a user may not have
   const external = ["pg", "nats", "@aws-sdk/client-ec2"].map((name) => `--external:${name}`);
   await check("esbuild", [...bundle, ...external, `--outfile=${outfile}`], tool(".bin", "esbuild"));
   const { version } = packages.find(({ name }) => name === "isthmus").manifest;
@@ -264,7 +264,7 @@ test("a call", async () => expect(await call()).toBe("7,a"), 60_000);`;
 async function installIn(home, names) {
   mkdirSync(home);
   const args = ["install", "--prefix", home, "--no-audit", "--no-fund", "--loglevel=error", ...names];
-  await must("npm", args, { cwd: home, env: strangersEnvironment() });
+  await must("npm", args, { cwd: home, env: cleanEnvironment() });
 }
 
 /** All that a program can import. `isthmus` has the other packages, too. */
@@ -275,7 +275,7 @@ function importable(packages) {
 }
 
 function runIn(cwd, command, args) {
-  return run(command, args, { cwd, env: strangersEnvironment(), quiet: true });
+  return run(command, args, { cwd, env: cleanEnvironment(), quiet: true });
 }
 
 async function must(command, args, options) {
@@ -286,9 +286,9 @@ async function must(command, args, options) {
   );
 }
 
-// the npm variables of this workspace must not affect an npm elsewhere
-function strangersEnvironment() {
-  const strange =
+// The variables that npm set for this workspace must not affect npm in another folder.
+function cleanEnvironment() {
+  const ours =
     /^(npm_(package|lifecycle|command|config_local_prefix|config_engine_strict)|INIT_CWD$|NODE_ENV$)/;
-  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !strange.test(name)));
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !ours.test(name)));
 }

@@ -1,5 +1,5 @@
-// `prepare` in package.json: makes the folder `package`, which is what a git URL of this repository installs.
-// A package manager runs it when it has installed the dependencies: in a copy of the repository, or in a clone.
+// `prepare` in package.json: builds the folder `package`, which is what a git URL of this repository installs.
+// A package manager runs it after installing the dependencies, either in its own copy of the repository or in a clone.
 import { existsSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "./lib/ensure-workspace.mjs";
@@ -9,7 +9,7 @@ import { main, StepFailed } from "./lib/run.mjs";
 import { writePackage } from "./lib/write-package.mjs";
 
 await main(async () => {
-  // only pnpm knows that these packages are here
+  // Only pnpm links the workspace's packages, so do that for the other package managers.
   mkdirSync(join(root, "node_modules", "@isthmus"), { recursive: true });
   for (const folder of packageFolders()) {
     const link = join(root, "node_modules", readManifest(folder).name);

@@ -1,7 +1,7 @@
-// `npm run release`: makes all that a version consists of in dist/release: the programs for Linux, the image for both architectures, the
-// packages, a bill of materials, the notes from the changelog, and checksums of all.
-//   npm run release -- FILE ...    with these files, too, such as the program for macOS
-// ISTHMUS_BASE_IMAGE is the base of the image, if it is not to come from the registry that the Containerfile names.
+// `npm run release`: builds all files of a release in dist/release: the Linux binaries, the image for both architectures, the
+// packages, a bill of materials, the notes from the changelog, and their checksums.
+//   npm run release -- FILE ...    also includes these files, such as the macOS binary
+// ISTHMUS_BASE_IMAGE overrides the base image that the Containerfile names.
 import { createHash } from "node:crypto";
 import {
   copyFileSync,
@@ -33,7 +33,7 @@ await main(async () => {
   for (const file of files) copyFileSync(file, join(folder, basename(file)));
   await makeImages(version);
 
-  // those for npm need each other; of the others each can be installed by itself
+  // The packages for npm depend on each other. The self-contained ones become release files.
   const npm = join(folder, "npm");
   mkdirSync(npm);
   await packAll(npm);
@@ -47,15 +47,19 @@ await main(async () => {
   return 0;
 });
 
-/** The version of all packages, which is that of the tag in the workflow `publish`. */
+/** The version to release. All packages must have it, and in the `publish` workflow so must the tag. */
 function wantedVersion() {
   const { version } = readManifest(root);
   for (const { name, version: other } of packageFolders().map(readManifest))
     if (other !== version)
-      throw new StepFailed(`${name} is ${other}, and the repository ${version}. Make them equal.`);
+      throw new StepFailed(
+        `${name} has version ${other}, but the repository has ${version}. Make them equal.`,
+      );
   const { GITHUB_REF_TYPE, GITHUB_REF_NAME } = process.env;
   if (GITHUB_REF_TYPE === "tag" && GITHUB_REF_NAME !== `v${version}`)
-    throw new StepFailed(`The packages are ${version}, the tag ${GITHUB_REF_NAME}. Make them equal.`);
+    throw new StepFailed(
+      `The packages have version ${version}, but the tag is ${GITHUB_REF_NAME}. Make them equal.`,
+    );
   return version;
 }
 
@@ -70,7 +74,7 @@ function notesOf(version) {
 async function makeImages(version) {
   const must = async (title, ...args) => {
     if (!(await quietStep(title, "buildah", args, { cwd: root })))
-      throw new StepFailed("The image was not made. It needs buildah.");
+      throw new StepFailed("The image could not be built. Check that buildah is installed.");
   };
   for (const architecture of ["amd64", "arm64"]) {
     const image = `isthmus:${version}-${architecture}`;
@@ -88,7 +92,7 @@ async function makeImages(version) {
   }
 }
 
-/** As `sha256sum` writes and checks them. */
+/** The checksums of all files, in the format of `sha256sum`. */
 function checksums() {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())

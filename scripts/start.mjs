@@ -1,4 +1,4 @@
-// `npm start`: everything that the two-cluster demo needs, then the demo itself.
+// `npm start`: installs and builds what the two-cluster demo needs, and then runs it.
 // The demo runs in this process, so signals and its exit status are its own.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

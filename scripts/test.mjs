@@ -23,7 +23,7 @@ const vitestArgs = wanted.filter((arg) => !["--unit", "--all", "--nightly"].incl
 const unitOnly = wanted.includes("--unit");
 const nightly = wanted.includes("--nightly");
 const all = nightly || wanted.includes("--all");
-/** More failed files are no accident of a busy machine. */
+/** If more files than this fail, a busy machine is not the cause, and they are not retried. */
 const MAX_UNSTEADY_FILES = 5;
 
 await main(async () => {
@@ -75,14 +75,14 @@ async function check() {
   return problems;
 }
 
-/** Runs the tests. In the whole check, test files with real nodes that failed run once more, alone. */
+/** Runs the tests. In the full check, failed test files that use real nodes are retried once, without the others. */
 async function runVitest(peers, problems) {
   const started = performance.now();
   const report = await vitest(vitestArgs, peers, problems);
   const files = [...new Set(report.failed.map(({ file }) => file))];
   const isReal = (file) => relative(root, file).startsWith("test") || file.endsWith(".real.test.ts");
   if (all && files.length > 0 && files.length <= MAX_UNSTEADY_FILES && files.every(isReal)) {
-    console.log(`Once more, alone: ${files.map((file) => relative(root, file)).join(", ")}`);
+    console.log(`Retrying: ${files.map((file) => relative(root, file)).join(", ")}`);
     const again = await vitest(files, peers, problems);
     const failsAgain = ({ file, name }) => again.failed.some((one) => one.file === file && one.name === name);
     const unsteady = report.failed.filter((one) => !failsAgain(one));
@@ -93,9 +93,11 @@ async function runVitest(peers, problems) {
     const known = enterUnsteady(join(root, "test", "unsteady.json"), found);
     for (const { file, reason } of found) console.log(`unsteady: ${file}: ${reason}`);
     if (found.length > known.length)
-      console.log("test/unsteady.json has them now. Commit it, with the cause in place of the message.");
+      console.log(
+        "They were added to test/unsteady.json. Replace each message with the cause, and commit the file.",
+      );
     for (const file of new Set(known.map(({ file }) => file)))
-      problems.push(`${file} is unsteady again: mend it, then remove its entry`);
+      problems.push(`${file} is flaky again: fix it, then remove its entry`);
     report.passed += unsteady.length;
     report.failed = again.failed;
   }
@@ -124,7 +126,7 @@ async function vitest(args, peers, problems) {
   }
 }
 
-/** This process's environment less what npm adds and what changes Erlang nodes or the product. */
+/** The environment, without the variables that npm adds and those that affect Erlang nodes or Isthmus. */
 function testEnvironment() {
   const entries = Object.entries(withoutErlangVariables(process.env));
   return Object.fromEntries(entries.filter(([name]) => !/^(ISTHMUS_|npm_|INIT_CWD$|NODE_ENV$)/.test(name)));

@@ -4,15 +4,15 @@ import { includedPackages } from "./included-packages.mjs";
 import { root } from "./root.mjs";
 
 const home = join(root, "packages", "isthmus");
-/** Folders with files that the command reads by `readFileSync(new URL(PATH, import.meta.url))`. */
+/** Folders with files that the CLI reads with `readFileSync(new URL(PATH, import.meta.url))`. */
 const FOLDERS = ["console", "src/convert"];
 
 /**
- * Makes one CommonJS file of the compiled command and of all that it needs, its other files included.
+ * Bundles the compiled CLI, its dependencies and its data files into one CommonJS file.
  * @returns the third-party packages in it
  */
 export async function bundleCommand(outfile) {
-  // not at the top: scripts that install the dependencies import this file
+  // Imported late, because scripts import this file before they have installed the dependencies.
   const { build } = await import("esbuild");
   const { metafile } = await build({
     absWorkingDir: root,
@@ -27,14 +27,14 @@ export async function bundleCommand(outfile) {
     keepNames: true,
     legalComments: "none",
     logLevel: "warning",
-    // native parts, which their packages do without
+    // optional native addons
     external: ["bufferutil", "pg-native", "utf-8-validate"],
     plugins: [{ name: "files", setup: includeFiles }],
   });
   return includedPackages(metafile, root);
 }
 
-/** Gives each module of the command its place in `program:/`, and a `readFileSync` that has the files there. */
+/** Embeds the data files. Each module of the CLI gets a `program:/` URL, and a `readFileSync` that serves such URLs from memory. */
 function includeFiles({ onLoad, onResolve }) {
   const files = {};
   for (const folder of FOLDERS.filter((one) => existsSync(join(home, one))))

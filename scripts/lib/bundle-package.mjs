@@ -3,12 +3,12 @@ import { dirname, join, relative } from "node:path";
 import { includedPackages, licencesOf } from "./included-packages.mjs";
 import { shareClasses } from "./share-classes.mjs";
 
-/** Optional, or native parts that their packages do without. */
+/** Optional peer dependencies and optional native addons. */
 const OPTIONAL = ["@aws-sdk/client-ec2", "bufferutil", "nats", "pg", "pg-native", "utf-8-validate"];
 
 /**
- * Replaces the compiled modules of a package by a few files, because reading hundreds of small ones takes most of the time of a start.
- * Types stay as they are. Third-party packages are imported; only the command has everything in it.
+ * Replaces the compiled modules of a package with a few bundles, because reading hundreds of small files dominates startup time.
+ * Types stay as they are. Libraries import their third-party dependencies, while the CLI includes them.
  * @param source the package in this workspace, compiled
  * @param folder the package to be published, whose modules are replaced
  * @param entries names in its folder `dist`, without extension, and the modules that they are made of
@@ -18,7 +18,7 @@ export async function bundlePackage({ source, manifest, folder, entries, alone }
   const library = { entryPoints: entries, outdir: "dist", packages: "external" };
   const outputs = (await bundle(source, library, shareClasses({ alone }))).outputFiles;
   if (manifest.bin !== undefined) {
-    // for the CommonJS in it; without a URL, someone has made CommonJS of the command itself
+    // Bundled CommonJS dependencies need `require`. `import.meta.url` is missing if a user has bundled the CLI itself as CommonJS.
     const require =
       'import { createRequire } from "node:module";\nconst require = createRequire(import.meta.url ?? __filename);';
     const command = { entryPoints: ["dist/cli/main.js"], outdir: "dist/cli", external: OPTIONAL };
@@ -36,7 +36,7 @@ export async function bundlePackage({ source, manifest, folder, entries, alone }
 }
 
 async function bundle(source, options, ...plugins) {
-  // not at the top: scripts that install the dependencies import this file
+  // Imported late, because scripts import this file before they have installed the dependencies.
   const { build } = await import("esbuild");
   return build({
     ...options,
@@ -55,7 +55,7 @@ async function bundle(source, options, ...plugins) {
   });
 }
 
-/** A module that reads a file of its package finds it from where it was compiled, not from the file that has it now. */
+/** Keeps `import.meta.url` pointing at each module's original location, so that it still finds its package's data files. */
 function keepPlaces(outdir) {
   return ({ onLoad }) =>
     onLoad({ filter: /packages\/isthmus\/dist\/.*\.js$/ }, ({ path }) => {

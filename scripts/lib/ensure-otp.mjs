@@ -5,7 +5,7 @@ import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
 
-/** Releases beside the one in PATH. Only a core release that is missing fails the tests. */
+/** The OTP releases to test besides the one in PATH. The tests fail only if a core release is missing. */
 const releases = [
   { release: 27, core: true },
   { release: 29, core: false },
@@ -20,7 +20,7 @@ function buildFolder() {
 export async function requireOtpInPath() {
   const inPath = await otpInPath();
   if (inPath !== undefined && inPath >= 25) return;
-  const found = inPath === undefined ? "erl is not there" : `OTP ${inPath} is there`;
+  const found = inPath === undefined ? "erl was not found" : `found OTP ${inPath}`;
   throw new StepFailed(`The tests need Erlang/OTP 25 or newer in PATH; ${found}.`);
 }
 

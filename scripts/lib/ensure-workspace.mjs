@@ -7,7 +7,7 @@ import { quietStep, StepFailed } from "./run.mjs";
 
 const stamp = join(root, "node_modules", ".isthmus-installed");
 
-/** Fails unless this Node.js is new enough; said here because the reasons that npm gives are hard to read. */
+/** Fails unless this Node.js is new enough; npm's own message for that is hard to read. */
 export function requireNode() {
   const [major, minor] = process.versions.node.split(".").map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
@@ -21,7 +21,7 @@ export async function ensureInstalled() {
   if (isInstalled(wanted)) return;
   const [command, ...leading] = await ensurePnpm();
   const { NODE_ENV: _production, ...env } = process.env;
-  // `prepare` is for other package managers; and without a terminal pnpm would refuse to replace the node_modules that they made
+  // `prepare` is only for other package managers. Without a terminal, pnpm would refuse to replace a node_modules that one of them created.
   const options = ["--frozen-lockfile", "--ignore-scripts", "--config.confirmModulesPurge=false"];
   const args = [...leading, "install", ...options];
   if (!(await quietStep("Installing dependencies", command, args, { cwd: root, env }))) {
@@ -49,7 +49,7 @@ function isInstalled(wanted) {
   });
 }
 
-// all that decides what pnpm puts where
+// A hash of every file that affects what pnpm installs.
 function manifestDigest() {
   const files = ["package.json", "pnpm-lock.yaml", "pnpm-workspace.yaml"].map((name) => join(root, name));
   files.push(...packageFolders().map((folder) => join(folder, "package.json")));

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /**
- * Enters test files that failed, and passed when they ran again, into the list of those: JSON, the reason by the file's path.
+ * Records flaky test files, which failed and then passed on a retry, in a JSON object that maps each path to the reason.
  * @param {string} list its path
  * @param {{ file: string, reason: string }[]} found
- * @returns {{ file: string, reason: string }[]} those that the list had before: they are not mended, and fail the run
+ * @returns {{ file: string, reason: string }[]} the files that were already listed, which fail the run
  */
 export function enterUnsteady(list, found) {
   const known = existsSync(list) ? JSON.parse(readFileSync(list, "utf8")) : {};

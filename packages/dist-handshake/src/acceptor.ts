@@ -31,7 +31,7 @@ import {
 } from "./messages.ts";
 import { type AcceptedName, type AcceptorState, HandshakeMachine } from "./states.ts";
 
-/** The node that connects; nothing about it is proven yet. */
+/** What the connecting node says about itself. None of it is authenticated yet. */
 export interface AcceptedPeer {
   /** Full node name; with `dynamic` the host part only. */
   readonly name: string;
@@ -57,7 +57,7 @@ export type AcceptDecision =
   | "close"
   | { readonly named: string; readonly creation: number };
 
-/** Options of {@link AcceptorHandshake}. */
+/** Who we are, and how to decide whether a connecting node is accepted. */
 export interface AcceptorOptions {
   readonly local: LocalSide;
   /** Returns an unpredictable 32-bit number. */
@@ -112,7 +112,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     );
   }
 
-  /** Takes the next message of the initiator. */
+  /** Handles the initiator's next message. */
   handle(message: InitiatorMessage): HandshakeStep {
     switch (message.kind) {
       case "name":
@@ -133,7 +133,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
       throw malformed(`the name ${JSON.stringify(message.name)}`);
     }
     const peerFlags = expandFlags(message.flags);
-    // an old name message has the low 32 flags only; the complement brings the others
+    // An old name message has only the low 32 flags. The rest arrive in the complement message.
     const lowOnly = message.old && (peerFlags & FLAG.HANDSHAKE_23) !== 0n;
     const required = lowOnly ? this.#required & 0xffffffffn : this.#required;
     const problem = flagsProblem(message.name, peerFlags, required, lowOnly);
@@ -169,7 +169,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
         return this.fail(
           handshakeError(
             "HANDSHAKE_NOK",
-            `${name.peer} and this node connect to each other at the same time, and our attempt has priority. Wait for that connection.`,
+            `${name.peer} and this node are connecting to each other at the same time, and our attempt has priority. Wait for that connection.`,
             { context: { peer: name.peer } },
           ),
           [encodeStatus("nok")],

@@ -7,10 +7,10 @@ import { handshakeError } from "./errors.ts";
 
 /** A cookie is an atom for a BEAM, so it has at most 255 characters. */
 const MAX_CHARACTERS = 255;
-/** Enough for the longest cookie with line ends and blanks after it. */
+/** Enough for the longest cookie followed by newlines and spaces. */
 const MAX_FILE_BYTES = 1024;
 
-/** Options of {@link Cookie.fromFile}. */
+/** How strictly {@link Cookie.fromFile} checks the file. */
 export interface CookieFileOptions {
   /** Refuse a file that other users can access, as OTP does. Default true; has no effect on Windows. */
   readonly checkPermissions?: boolean;
@@ -28,7 +28,7 @@ export class Cookie {
 
   /** Makes a cookie from text: 1 to 255 Latin-1 characters. @throws IsthmusError `COOKIE_INVALID` */
   static of(text: string): Cookie {
-    // JavaScript passes the value of a missing environment variable
+    // Plain JavaScript callers may pass an environment variable that is not set.
     if (text === undefined)
       throw handshakeError(
         "COOKIE_INVALID",
@@ -53,7 +53,7 @@ export class Cookie {
 
   /**
    * Reads a cookie file by the rules of OTP's `auth` module: a regular file that only its owner can access, with one
-   * line of printable ASCII. Line ends and blanks after that line are ignored.
+   * line of printable ASCII. Newlines and spaces after that line are ignored.
    * @throws IsthmusError `COOKIE_FILE_UNREADABLE`, `COOKIE_FILE_PERMISSIONS`, `COOKIE_INVALID`
    */
   static fromFile(path: string, options: CookieFileOptions = {}): Cookie {
@@ -73,19 +73,19 @@ export class Cookie {
     hash.update(this.#bytes);
   }
 
-  /** `text` with `[cookie]` wherever it has the secret: as it is, as a quoted literal, or as the numbers of its bytes. */
+  /** Replaces the secret in `text` with `[cookie]`, whether it appears plain, as a quoted literal or as a list of byte values. */
   redact(text: string): string {
     const characters = [...this.#bytes.toString("latin1")].map((c) => `\\\\?${c.replace(/\W/g, "\\$&")}`);
     const literal = new RegExp(`${characters.join("")}|\\b${[...this.#bytes].join(", ?")}\\b`, "g");
     return text.replace(literal, "[cookie]");
   }
 
-  /** Says that it is a cookie, not which. */
+  /** Hides the secret when the cookie is printed. */
   toString(): string {
     return "[cookie]";
   }
 
-  /** The same for JSON. */
+  /** Hides the secret in JSON. */
   toJSON(): string {
     return "[cookie]";
   }
@@ -137,8 +137,8 @@ function readCookieFile(path: string, checkPermissions: boolean): string {
 }
 
 /**
- * Whether other users can access a file with this mode. Always false on Windows, whose modes do not tell. systemd gives a credential to
- * the user of the service by an ACL, which looks like a right to read of the group; only that user can enter the folder.
+ * Whether other users can access a file with this mode. Always false on Windows, where the mode says nothing about that. systemd grants
+ * a service's user access to a credential with an ACL, which looks like group read permission, although only that user can enter the folder.
  */
 export function othersCanAccess(path: string, mode: number): boolean {
   if (process.platform === "win32") return false;

@@ -5,7 +5,7 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 export const HANDSHAKE_ERRORS = {
   HANDSHAKE_TIMEOUT: {
     meaning: "The peer did not send its next message in time.",
-    cure: "Check that node and the network; raise `timeoutMs`.",
+    cure: "Check that node and the network, or raise `timeoutMs`.",
   },
   HANDSHAKE_COOKIE_REJECTED: {
     meaning: "The cookies of the two nodes differ.",
@@ -32,23 +32,23 @@ export const HANDSHAKE_ERRORS = {
     cure: "Wait for the other connection.",
   },
   HANDSHAKE_ALREADY_CONNECTED: {
-    meaning: "The two nodes are connected already.",
+    meaning: "The two nodes are already connected.",
     cure: "Use that connection, or close it first.",
   },
   HANDSHAKE_NAME_MISMATCH: {
-    meaning: "The node that answered has another name.",
-    cure: "Check name, host and port.",
+    meaning: "The node that answered has a different name.",
+    cure: "Check the name, host and port.",
   },
   HANDSHAKE_CLOSED: {
     meaning: "The peer closed the connection during the handshake.",
-    cure: "Check that it is an Erlang node, and whether it requires TLS; look into its log.",
+    cure: "Check that it is an Erlang node, and whether it requires TLS. Its log may give the reason.",
   },
   HANDSHAKE_MALFORMED: {
     meaning: "The peer sent an invalid message.",
     cure: "Check that the port belongs to an Erlang node.",
   },
   HANDSHAKE_TOO_LARGE: {
-    meaning: "The peer sent a message longer than `maxFrameBytes`.",
+    meaning: "The peer sent a message larger than `maxFrameBytes`.",
     cure: "Check that the port belongs to an Erlang node, and that both sides use TLS or neither.",
   },
   HANDSHAKE_PEER_SPEAKS_TLS: {
@@ -57,7 +57,7 @@ export const HANDSHAKE_ERRORS = {
   },
   HANDSHAKE_ABORTED: {
     meaning: "Your `AbortSignal` aborted the handshake.",
-    cure: "Nothing.",
+    cure: "No action is needed.",
   },
   HANDSHAKE_MD5_UNAVAILABLE: {
     meaning: "Node.js does not allow MD5 (FIPS mode).",
@@ -65,7 +65,7 @@ export const HANDSHAKE_ERRORS = {
   },
   HANDSHAKE_OPTIONS_INVALID: {
     meaning: "An option, or the result of `decide`, is invalid.",
-    cure: "Correct what the message names.",
+    cure: "Correct the option that the error message names.",
   },
   HANDSHAKE_OUT_OF_ORDER: {
     meaning: "`start` or `receive` was called at the wrong time.",
@@ -73,7 +73,7 @@ export const HANDSHAKE_ERRORS = {
   },
   COOKIE_INVALID: {
     meaning: "The cookie is empty, too long, or has invalid characters.",
-    cure: "Use 1 to 255 Latin-1 characters; in a file, one line of ASCII.",
+    cure: "Use 1 to 255 Latin-1 characters. A cookie file must contain one line of ASCII.",
   },
   COOKIE_FILE_UNREADABLE: {
     meaning: "The cookie file is missing or cannot be read.",
@@ -84,24 +84,24 @@ export const HANDSHAKE_ERRORS = {
     cure: "Run `chmod 400` on it.",
   },
   TLS_CERT_UNTRUSTED: {
-    meaning: "No trusted authority signed the peer's certificate.",
-    cure: "Set `ca` to the authority that signed it.",
+    meaning: "The peer's certificate is not signed by a trusted certificate authority (CA).",
+    cure: "Set `ca` to the CA certificate that signed it.",
   },
   TLS_CERT_EXPIRED: {
-    meaning: "The certificate of the peer, or our own, is expired or not valid yet; the message says which.",
-    cure: "Renew it; compare the clocks.",
+    meaning: "The peer's certificate or our own has expired or is not valid yet. The message says which.",
+    cure: "Renew the certificate, and check the clocks of both hosts.",
   },
   TLS_CERT_REJECTED: {
     meaning: "The peer does not accept our certificate.",
-    cure: "Add our authority to the peer's `ca`, or use another certificate.",
+    cure: "Add our CA certificate to the peer's `ca`, or use another certificate.",
   },
   TLS_CERT_REQUIRED: {
     meaning: "One side requires a certificate, and the other sent none.",
     cure: "Set `cert` and `key` on that side.",
   },
   TLS_NAME_MISMATCH: {
-    meaning: "The certificate is not valid for the host of the node.",
-    cure: "Issue one with this host as subjectAltName.",
+    meaning: "The certificate is not valid for the host in the node's name.",
+    cure: "Issue a certificate that has this host as a subjectAltName.",
   },
   TLS_PEER_NOT_TLS: {
     meaning: "The peer does not use TLS on this port.",
@@ -117,7 +117,7 @@ export const HANDSHAKE_ERRORS = {
   },
   TLS_OPTIONS_INVALID: {
     meaning: "A certificate, key or TLS option cannot be used.",
-    cure: "Correct what the message names.",
+    cure: "Correct the option that the error message names.",
   },
   TLS_OPTIONS_UNSUPPORTED: {
     meaning: "An option file sets an option that Node.js does not support.",

@@ -6,7 +6,7 @@ import { expandFlags, FLAG, flagNames, isOldRelease } from "./flags.ts";
 /** Time limit of each step, as OTP's `net_setuptime`. */
 export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 7000;
 
-/** Longest accepted handshake message. The longest valid one, `named:` with a long name, has about 1000 bytes. */
+/** The size limit for handshake messages. The largest valid one, `named:` with a long name, has about 1000 bytes. */
 export const DEFAULT_MAX_HANDSHAKE_FRAME_BYTES = 4096;
 
 /** Our side of a handshake, in either role. */

@@ -29,7 +29,7 @@ import {
 } from "./messages.ts";
 import { HandshakeMachine, type InitiatorState } from "./states.ts";
 
-/** Options of {@link InitiatorHandshake}. */
+/** Who we are, and which node we expect to answer. */
 export interface InitiatorOptions {
   readonly local: LocalSide;
   /** The node to connect to. Another name in its answer is an error. */
@@ -97,7 +97,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     );
   }
 
-  /** Takes the next message of the acceptor. */
+  /** Handles the acceptor's next message. */
   handle(message: AcceptorMessage): HandshakeStep {
     switch (message.kind) {
       case "status":
@@ -119,7 +119,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
       return this.fail(
         handshakeError(
           "HANDSHAKE_NOK",
-          `${peer} and this node connect to each other at the same time, and its attempt has priority. Wait for its connection.`,
+          `${peer} and this node are connecting to each other at the same time, and its attempt has priority. Wait for its connection.`,
           { context: { peer } },
         ),
       );
@@ -214,7 +214,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
         { context: { peer, missing } },
       );
     }
-    // a node that asks for its name has sent only its host, and a BEAM compares that
+    // A node that asks to be assigned a name sends only its host, so that is what a BEAM checks against its allow list.
     const message = this.#dynamic
       ? `${peer} allows only some node names, and we have none until it assigns one. Allow all nodes of the host there: net_kernel:allow(['${local.name}']).`
       : `${peer} does not allow connections from ${local.name}. Allow this name there with net_kernel:allow/1.`;

@@ -10,7 +10,7 @@ const TAG = { NAME: 0x4e, OLD_NAME: 0x6e, STATUS: 0x73, COMPLEMENT: 0x63, REPLY:
 /** The version in old messages (tag `n`); always 5. */
 const OLD_VERSION = 5;
 const NAMED = Buffer.from("named:");
-/** An atom holds 255 characters, which are single bytes in Latin-1. */
+/** An atom holds up to 255 characters, which are single bytes in Latin-1. */
 const MAX_NAME_BYTES = 255;
 
 /** The first message of an initiator. */

@@ -24,13 +24,13 @@ import { explainRefusal, ownCertificates, tlsError } from "./tls-errors.ts";
 /** Time for a refused peer to read the reason before the connection is closed. */
 const LINGER_MS = 1000;
 
-/** Options of {@link runInitiator} and {@link runAcceptor}. */
+/** Framing, limits and cancellation for {@link runInitiator} and {@link runAcceptor}. */
 export interface RunOptions {
   /** Size of the length prefix: 2 on TCP (default), 4 in TLS. */
   readonly lengthBytes?: 2 | 4;
   /** Time limit of each step in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
   readonly timeoutMs?: number;
-  /** Longest accepted message in bytes. Default {@link DEFAULT_MAX_HANDSHAKE_FRAME_BYTES}. */
+  /** The size limit for a message, in bytes. Default {@link DEFAULT_MAX_HANDSHAKE_FRAME_BYTES}. */
   readonly maxFrameBytes?: number;
   /** Aborts the handshake with `HANDSHAKE_ABORTED`. */
   readonly signal?: AbortSignal;
@@ -217,7 +217,7 @@ function prefixed(frame: Buffer, lengthBytes: 2 | 4): Buffer {
   return bytes;
 }
 
-/** The first bytes of a TLS record (alert or handshake, version 3.x) look like a very long frame. */
+/** The first bytes of a TLS record (alert or handshake, version 3.x) look like the length of a very large frame. */
 function tooLarge(error: IsthmusError, lengthBytes: 2 | 4): IsthmusError {
   const length = Number(error.context["length"]);
   const first = lengthBytes === 2 ? length : Math.floor(length / 0x10000);

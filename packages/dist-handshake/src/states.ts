@@ -41,7 +41,7 @@ export type InitiatorState =
   | { readonly kind: "awaiting_ack"; readonly challenge: number; readonly outcome: HandshakeOutcome }
   | Ended;
 
-/** What an acceptor knows of the initiator. */
+/** What an acceptor knows about the initiator. */
 export interface AcceptedName {
   readonly peer: string;
   readonly peerCreation: number;

@@ -17,7 +17,7 @@ import {
 } from "./tls-errors.ts";
 import { type TlsSide, tlsClientOptions, tlsPeerProblem, tlsServerOptions } from "./tls-options.ts";
 
-/** Options of {@link connectTls} and {@link acceptTls}. */
+/** The timeout and cancellation for {@link connectTls} and {@link acceptTls}. */
 export interface TlsRunOptions {
   /** Time limit of the whole TLS handshake in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
   readonly timeoutMs?: number;
@@ -39,7 +39,7 @@ export async function connectTls(
   options: TlsRunOptions = {},
 ): Promise<TLSSocket> {
   const settings = destroyOnError(socket, () => tlsClientOptions(side, peer));
-  // a node without TLS says nothing to ours, and then closes the connection
+  // A node without TLS does not answer our TLS hello, and eventually closes the connection.
   const explain = (error: IsthmusError): IsthmusError => {
     const { code = "ECONNRESET" } = (error.cause ?? {}) as NodeJS.ErrnoException;
     const isClosed = error.code === "TLS_CLOSED" && code === "ECONNRESET";
@@ -59,7 +59,7 @@ export async function connectTls(
   });
 }
 
-/** A context takes longer to make than a handshake. */
+/** Cached, because creating a TLS context takes longer than a handshake. */
 const servers = new WeakMap<TlsSide, Server>();
 
 /**
@@ -82,8 +82,8 @@ export async function acceptTls(
   );
 
   function accept(done: (secure: TLSSocket) => void, failed: (error: unknown) => void): void {
-    // Only a server can verify clients, and it does not report the raw socket of a TLS socket: hence one server for
-    // each, which inherits the context.
+    // Only a tls.Server can verify clients, and it does not say which raw socket a TLS socket belongs to. So we create a server for
+    // each socket, which inherits the shared context.
     const server = Object.create(shared) as Server;
     EventEmitter.call(server);
     server.once("tlsClientError", (error, secure) => {
@@ -108,7 +108,7 @@ export async function acceptTls(
 function serverOf(side: TlsSide): Server {
   const known = servers.get(side);
   if (known !== undefined) return known;
-  // without tickets, each connection shows its certificate
+  // Without session tickets, every connection has to present its certificate.
   const server = createServer({ ...tlsServerOptions(side), secureOptions: constants.SSL_OP_NO_TICKET });
   servers.set(side, server);
   return server;
@@ -169,7 +169,7 @@ function runTls(
   });
 }
 
-/** Whether nothing came from the network. */
+/** Whether no bytes have arrived from the peer. */
 function isSilent(socket: Duplex): boolean {
   return (socket as Partial<Socket>).bytesRead === 0;
 }

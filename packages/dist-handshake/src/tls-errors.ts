@@ -138,12 +138,12 @@ export function tlsClosed(cause: unknown): IsthmusError {
   return made(["TLS_CLOSED", CLOSED], cause);
 }
 
-/** The peer ended the connection, and has sent nothing that is TLS. */
+/** The peer closed the connection without sending any TLS data. */
 export function tlsMissing(cause: unknown): IsthmusError {
   return made(["TLS_PEER_NOT_TLS", NOT_TLS], cause);
 }
 
-/** The TLS handshake took too long. A node without TLS waits for more, as one that hangs does. */
+/** The TLS handshake took too long. A node without TLS keeps waiting for more bytes, so it looks the same as a node that hangs. */
 export function tlsTimeout(timeoutMs: number, isSilent: boolean): IsthmusError {
   const message = isSilent
     ? `The peer has sent nothing within ${timeoutMs} ms: it does not speak TLS on this port, or it hangs. Start it with -proto_dist inet_tls, or connect without TLS.`
@@ -151,7 +151,7 @@ export function tlsTimeout(timeoutMs: number, isSilent: boolean): IsthmusError {
   return handshakeError("HANDSHAKE_TIMEOUT", message, { context: { timeoutMs } });
 }
 
-/** What a peer that refuses our certificate looks like from here: few say why. */
+/** The errors we see when a peer rejects our certificate. Most peers do not give a reason. */
 const REFUSALS: readonly string[] = [
   "TLS_CERT_REJECTED",
   "TLS_CERT_REQUIRED",
@@ -160,10 +160,10 @@ const REFUSALS: readonly string[] = [
   "HANDSHAKE_CLOSED",
 ];
 
-/** Our certificates, by the TLS sockets that use them: a peer may refuse one after the TLS handshake. */
+/** The certificate we used on each TLS socket, kept because a peer may reject it after the TLS handshake. */
 export const ownCertificates = new WeakMap<object, Pem>();
 
-/** The cause of `error`: our own certificate, if the peer has ended the connection and the certificate is out of date. */
+/** Blames our own certificate for `error`, if the peer closed the connection and the certificate is outside its validity period. */
 export function explainRefusal(error: unknown, certificate: Pem | undefined): unknown {
   if (certificate === undefined || !REFUSALS.includes((error as IsthmusError).code)) return error;
   const problems = validitiesIn(certificate).map((link) => dateProblem(link, Date.now()));

@@ -24,7 +24,7 @@ export interface TlsSide {
   readonly key?: Pem;
   /** Passphrase of an encrypted `key`. */
   readonly passphrase?: string;
-  /** The authorities that may sign the peer's certificate. Required with `verify`; there is no default. */
+  /** The certificate authorities (CAs) that may sign the peer's certificate. Required with `verify`; there is no default. */
   readonly ca?: Pem | readonly Pem[];
   /** Verify the peer's certificate (`verify_peer`). Default true. For outgoing connections this includes its name. */
   readonly verify?: boolean;
@@ -138,7 +138,7 @@ function contextOptions(side: TlsSide): SecureContextOptions {
     ...(side.cert === undefined ? {} : { cert: side.cert }),
     ...(key === undefined ? {} : { key }),
     ...(side.passphrase === undefined ? {} : { passphrase: side.passphrase }),
-    // an empty list: without it, Node.js would trust all authorities of the system
+    // Without an empty list, Node.js would trust all of the system's CAs.
     ca: authorities(side),
     ...(side.minVersion === undefined ? {} : { minVersion: side.minVersion }),
     ...(side.maxVersion === undefined ? {} : { maxVersion: side.maxVersion }),

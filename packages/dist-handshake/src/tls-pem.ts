@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 /** A certificate or key in PEM. */
 export type Pem = string | Buffer;
 
-/** What a PEM text holds, with the labels of such blocks. */
+/** The kinds of PEM content, and the block labels that each kind may have. */
 const LABELS = {
   certificate: /^(X509 |TRUSTED )?CERTIFICATE$/,
   "private key": /PRIVATE KEY$/,
@@ -16,8 +16,9 @@ export type PemKind = keyof typeof LABELS;
 const BLOCK = /^-----BEGIN ([^\n-]+)-----[ \t]*\r?\n[\s\S]*?^-----END \1-----[ \t]*\r?$/gm;
 
 /**
- * Why a text has no usable certificate, key or parameters: the rest of a sentence. Undefined when it has. OpenSSL passes over what it
- * cannot read, and then trusts fewer authorities than the file seems to have, or none.
+ * Checks that PEM content has a usable certificate, key or parameters. OpenSSL silently skips blocks that it cannot read, and would
+ * then trust fewer CAs than the file seems to contain.
+ * @returns the problem, worded to follow the file's name in a sentence, or undefined
  */
 export function pemProblem(pem: Pem, kind: PemKind): string | undefined {
   const text = Buffer.from(pem).toString("latin1");
@@ -52,7 +53,7 @@ export interface Validity {
   readonly to: Date;
 }
 
-/** When each certificate of a PEM text without a problem is valid. The first is that of its owner. */
+/** The validity period of each certificate in valid PEM content. The first one is the leaf certificate. */
 export function validitiesIn(pem: Pem): Validity[] {
   const blocks = [...Buffer.from(pem).toString("latin1").matchAll(BLOCK)];
   return blocks
@@ -63,13 +64,13 @@ export function validitiesIn(pem: Pem): Validity[] {
     });
 }
 
-/** Why a certificate cannot be used at this time: the rest of a sentence. Undefined when it can. */
+/** Why a certificate is not valid at this time, worded to follow its name in a sentence. Undefined if it is valid. */
 export function dateProblem({ from, to }: Validity, now: number): string | undefined {
   if (now > to.getTime()) return `expired on ${dayOf(to)}`;
   return now < from.getTime() ? `is not valid before ${dayOf(from)}` : undefined;
 }
 
-/** `2026-12-24`. */
+/** Formats a date as `2026-12-24`. */
 export function dayOf(date: Date): string {
   return date.toISOString().slice(0, 10);
 }

@@ -7,7 +7,7 @@ import { isMissing, readCookie } from "./config/cookie.ts";
 /** Calls a function of the node, `call("application", "get_all_env", [atom("shop")])`. */
 export type CallNode = (module: string, name: string, args: readonly Term[]) => Promise<Term>;
 
-/** The variable with the cookie for commands that ask a node. An argument could be read by every user of the machine. */
+/** The environment variable with the cookie for commands that connect to a node. An argument would be visible to every local user. */
 export const COOKIE_VARIABLE = "ISTHMUS_COOKIE";
 
 /**
@@ -29,7 +29,7 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
 }
 
 /**
- * Connects to a running node for as long as `use` takes. Our node is hidden and has a name that the other one assigns.
+ * Connects to a running node for as long as `use` takes. Our node is hidden, and the other node assigns its name.
  * @throws IsthmusError the codes of connections, and what `use` throws
  */
 export async function withNode<T>(

@@ -3,7 +3,7 @@ import { bytesFrom, type Peer, same } from "./peer.ts";
 import { chars, list, type Part, tuple } from "./terms.ts";
 import { Deviation } from "./wire.ts";
 
-/** What rpc finds out about a BEAM. */
+/** The facts about a BEAM that the kit reads over rpc. */
 export interface Beam {
   readonly release: string;
   /** The version of erts. */
@@ -52,7 +52,7 @@ end)().`;
 
 /**
  * Starts the echo process by rpc. It lives as long as the connection of `peer`.
- * @returns undefined for a node that is no BEAM
+ * @returns undefined for a node that is not a BEAM
  */
 export async function startEcho(peer: Peer, name: string): Promise<Beam | undefined> {
   if (!peer.has("SPAWN")) return undefined;
@@ -65,7 +65,7 @@ export async function startEcho(peer: Peer, name: string): Promise<Beam | undefi
     const result = await peer.call("rex", tuple("call", module, function_, list(args), "user"));
     if (result instanceof Tuple && result.size > 1 && same(result.elements[0], tag))
       return result.elements[1]!;
-    throw new Deviation("It runs no Erlang.");
+    throw new Deviation("The node cannot run Erlang code.");
   };
   try {
     const tokens = await rpc("erl_scan", "string", [chars(ECHO)], "ok");

@@ -1,14 +1,14 @@
 import type { Trial } from "./trial.ts";
 
-/** One question to a node. */
+/** One test case of the conformance kit. */
 export interface Case {
-  /** `section.case`. A number is never used for another case. */
+  /** `section.case`. Numbers are stable and never reused, because users refer to them in `--skip`. */
   readonly number: string;
   /** What OTP does. */
   readonly says: string;
-  /** The OTP release since which it does; {@link ALWAYS} when all do that the kit can connect to. */
+  /** The first OTP release that behaves this way, or {@link ALWAYS} if every release that the kit supports does. */
   readonly since: string;
-  /** `slow`: it waits for a timer of the node. `dangerous`: it is known to end some nodes. */
+  /** `slow`: it waits for a timer of the node. `dangerous`: it is known to crash some nodes. */
   readonly onRequest?: "slow" | "dangerous";
   readonly fault?: Fault;
   /** @throws Deviation, NotAsked */
@@ -17,13 +17,13 @@ export interface Case {
 
 /** BEAMs that are known to fail a case. */
 export interface Fault {
-  /** Versions of erts: from the first, and before the second. */
+  /** Ranges of erts versions, each including the first and excluding the second. */
   readonly erts: readonly (readonly [string, string])[];
-  /** The patch that mends it, as a sentence. */
-  readonly mended: string;
+  /** A sentence that names the release with the fix. */
+  readonly fixed: string;
 }
 
-/** Cases of one subject. */
+/** The cases on one topic. */
 export interface Section {
   /** For `--only` and `--skip`. */
   readonly name: string;
@@ -47,5 +47,5 @@ export function define(
 /** Whether a BEAM with this version of erts has the fault. */
 export function hasFault({ erts }: Fault, version: string): boolean {
   const order = (other: string) => version.localeCompare(other, "en", { numeric: true });
-  return erts.some(([first, mended]) => order(first) >= 0 && order(mended) < 0);
+  return erts.some(([first, fixed]) => order(first) >= 0 && order(fixed) < 0);
 }

@@ -2,7 +2,7 @@ import type { FLAG } from "@isthmus/dist-handshake";
 
 export type FlagName = keyof typeof FLAG;
 
-/** What a control message means, whatever its form is. */
+/** What a control message means, regardless of which variant carries it. */
 export type Kind =
   | "send"
   | "link"
@@ -39,7 +39,7 @@ export interface Control {
   readonly kind: Kind;
   /** The elements after the operation. */
   readonly fields: readonly Field[];
-  /** Whether the body is a term of its own, behind the control message. */
+  /** Whether the body is a term of its own that follows the control message. */
   readonly hasPayload: boolean;
   /** The flag that both nodes must have. */
   readonly flag: FlagName | undefined;

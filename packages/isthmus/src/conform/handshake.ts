@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import { raw, u16, u32, u64 } from "./terms.ts";
 import { Deviation, type Wire } from "./wire.ts";
 
-/** What a node says of itself in the handshake. */
+/** What a node says about itself in the handshake. */
 export interface Identity {
   readonly name: string;
   readonly flags: bigint;
@@ -89,7 +89,7 @@ async function read(wire: Wire, tag: string, what: string, leastBytes: number): 
   const message = await wire.next(what);
   if (message.toString("latin1", 0, 1) !== tag || message.length < leastBytes)
     throw new Deviation(
-      `The node sent something else than ${what}: tag "${tag}", ${leastBytes} bytes or more.`,
+      `The node sent something other than ${what}: tag "${tag}", ${leastBytes} bytes or more.`,
     );
   return message;
 }

@@ -8,7 +8,7 @@ import { Closed, Deviation, type Wire, wakeable } from "./wire.ts";
 
 export type Fields = Partial<Record<Field, Part>>;
 
-/** A case cannot be asked of this node. The message says why. */
+/** Thrown when a case cannot run against this node. The message says why. */
 export class NotAsked extends Error {}
 
 /** A distribution header without atoms. */
@@ -20,7 +20,7 @@ export function termOf(part: Part): Term {
   return decode(raw(131, bytesOf(part)));
 }
 
-/** Whether a term that was received is this one. */
+/** Whether a received term equals the expected one. */
 export function same(term: Term | undefined, part: Part): boolean {
   return term !== undefined && equals(term, termOf(part));
 }
@@ -30,12 +30,12 @@ export function expectSame(what: string, term: Term | undefined, part: Part): vo
   if (!same(term, part)) throw new Deviation(`${what} is ${shown(term)}, not ${shown(termOf(part))}.`);
 }
 
-/** A term that was received, to send it back. */
+/** Encodes a received term, so that it can be sent back. */
 export function bytesFrom(term: Term): Buffer {
   return Buffer.from(encode(term).subarray(1));
 }
 
-/** @throws Deviation for another term than a pid */
+/** @throws Deviation if the term is not a pid */
 export function pidIn(what: string, term: Term | undefined): Buffer {
   if (term instanceof Pid) return bytesFrom(term);
   throw new Deviation(`${what} is ${shown(term)}, not a pid.`);
@@ -46,12 +46,12 @@ export class Peer {
   readonly wire: Wire;
   readonly local: Identity;
   readonly node: Identity;
-  /** The flags that both have. */
+  /** The flags that both nodes announced. */
   readonly flags: bigint;
   /** Our process. */
   readonly self: Buffer;
   answersTicks = true;
-  /** Ticks of the node so far. */
+  /** The number of ticks received from the node. */
   ticks = 0;
   readonly #waiting: Signal[] = [];
   #end: Deviation | undefined;
@@ -97,9 +97,18 @@ export class Peer {
   elements(name: ControlName, fields: Fields): Part[] {
     const { self } = this;
     const all: Record<Field, Part> = {
-      ...{ from: self, to: this.missing, ref: this.newRef(), id: 1, flags: 0, unused: "", body: NIL },
-      ...{ token: tuple(0, 1, 1, self, 0), leader: self, function: tuple("erlang", "node", 0) },
-      ...{ options: NIL, result: self },
+      from: self,
+      to: this.missing,
+      ref: this.newRef(),
+      id: 1,
+      flags: 0,
+      unused: "",
+      body: NIL,
+      token: tuple(0, 1, 1, self, 0),
+      leader: self,
+      function: tuple("erlang", "node", 0),
+      options: NIL,
+      result: self,
       ...fields,
     };
     return [CONTROLS[name].op, ...CONTROLS[name].fields.map((field) => all[field])];
@@ -154,12 +163,12 @@ export class Peer {
     return signal;
   }
 
-  /** Whether such a signal has come, and was not taken. */
+  /** Whether such a signal has arrived and has not been taken yet. */
   got(matches: (signal: Signal) => boolean): boolean {
     return this.#waiting.some(matches);
   }
 
-  /** @throws Deviation when the connection closes, or the time is over */
+  /** @throws Deviation when the connection closes, or the time runs out */
   async take(awaited: string, matches: (signal: Signal) => boolean): Promise<Signal> {
     const { timeoutMs } = this.wire;
     for (const end = Date.now() + timeoutMs; ; ) {
@@ -194,7 +203,7 @@ export class Peer {
         if (this.answersTicks) this.wire.frame();
       }
     }
-    throw new Deviation(`The node sent ${MAX_WAITING} signals that were not asked for.`);
+    throw new Deviation(`The node sent ${MAX_WAITING} unexpected signals.`);
   }
 }
 

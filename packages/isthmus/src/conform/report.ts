@@ -10,7 +10,7 @@ const MARKS: Readonly<Record<Outcome, string>> = {
   "not asked": "-",
 };
 const INDENT = " ".repeat(14);
-/** Of a failed case, the last messages are printed. */
+/** How many of a failed case's last messages are printed. */
 const LAST_LINES = 4;
 const BYTES_IN_ROW = 32;
 
@@ -18,7 +18,7 @@ export function describeNode({ node, otp, erts, process, flags }: NodeFacts): st
   const kind =
     otp !== undefined
       ? `OTP ${otp}, erts ${erts}; the echo process was started by rpc`
-      : `no BEAM; ${process === undefined ? "no echo process" : `the echo process is ${process}`}`;
+      : `not a BEAM; ${process === undefined ? "no echo process" : `the echo process is ${process}`}`;
   return `${printable(`${node}: ${kind}`)}\nflags: ${flags.join(" ")}`;
 }
 
@@ -26,7 +26,7 @@ export function describeCase({ number, says, since, onRequest }: Case): string {
   return `  ${number.padEnd(5)} ${says} (OTP ${since}+${onRequest === undefined ? "" : `, --${onRequest}`})`;
 }
 
-/** @param allBytes also those of a case that was passed */
+/** @param allBytes whether to print the bytes of a passed case too */
 export function describeResult(result: Result, allBytes: boolean): string {
   const { number, says, since, outcome, reason, bytes } = result;
   const lines = [`${MARKS[outcome].padEnd(7)} ${number.padEnd(5)} ${says} (OTP ${since}+)`];
@@ -36,7 +36,7 @@ export function describeResult(result: Result, allBytes: boolean): string {
   return lines.join("\n");
 }
 
-/** The end of the newest connection, and of the one that was used last. */
+/** The last messages of the newest connection and of the most recently used one. */
 function lastOf(bytes: readonly Line[]): readonly Line[] {
   const newest = Math.max(...bytes.map(({ connection }) => connection));
   const ends = [newest, bytes.at(-1)?.connection].flatMap((one) =>
@@ -66,13 +66,13 @@ export function summary({ node, results }: Report): string {
   const parts = [
     `${numbers(results, "passed").length} passed`,
     `${failed.length} failed${failed.length > 0 ? ` (${failed.join(", ")})` : ""}`,
-    ...(known.length > 0 ? [`${known.length} known of this release (${known.join(", ")})`] : []),
+    ...(known.length > 0 ? [`${known.length} known in this release (${known.join(", ")})`] : []),
     `${numbers(results, "not asked").length} not asked`,
   ];
   return `${node}: ${parts.join(", ")}`;
 }
 
-/** Markdown, with a row for each section and a column for each node: cases passed of those asked, and the numbers of the others. */
+/** A Markdown table with a row per section and a column per node. A cell shows how many cases passed, and lists the ones that did not. */
 export function table(sections: readonly Section[], reports: readonly Report[]): string {
   const cell = ({ cases }: Section, report: Report): string => {
     const results = report.results.filter(({ number }) => cases.some((one) => one.number === number));
@@ -92,7 +92,7 @@ export function table(sections: readonly Section[], reports: readonly Report[]):
     .join("\n");
 }
 
-/** Its number and name. */
+/** A section's number and name. */
 export function heading({ name, cases }: Section): string {
   return `${Number.parseInt(cases[0]!.number, 10)} ${name}`;
 }

@@ -11,12 +11,12 @@ import type { Line } from "./transcript.ts";
 import { type Access, homeFor, openSocket, PATIENCE_MS, type Subject, Trial } from "./trial.ts";
 import { Deviation } from "./wire.ts";
 
-/** Options of {@link runCases}. */
+/** Which cases to run against which node. */
 export interface RunOptions extends Access {
   readonly cases: readonly Case[];
-  /** The echo process of a node that is no BEAM. */
+  /** The echo process of a node that is not a BEAM. */
   readonly process: string | undefined;
-  /** `net_ticktime` of a node that is no BEAM. */
+  /** `net_ticktime` of a node that is not a BEAM. */
   readonly tickSeconds: number;
   readonly slow: boolean;
   readonly dangerous: boolean;
@@ -24,20 +24,20 @@ export interface RunOptions extends Access {
   readonly onResult?: (result: Result) => void;
 }
 
-/** What the kit knows of the node before the first case. */
+/** What the kit knows about the node before the first case. */
 export interface NodeFacts {
   readonly node: string;
   readonly flags: readonly string[];
-  /** Of a BEAM: its release, and the version of erts. */
+  /** For a BEAM, its OTP release and erts version. */
   readonly otp?: string;
   readonly erts?: string;
   readonly process?: string;
 }
 
-/** `known`: a BEAM fails as its version is known to. */
+/** `known` means that the failure is a known bug of this BEAM version. */
 export type Outcome = "passed" | "failed" | "known" | "not asked";
 
-/** What came of one case. */
+/** The result of one case. */
 export interface Result extends Pick<Case, "number" | "says" | "since"> {
   readonly outcome: Outcome;
   /** What the node did, or why it was not asked. */
@@ -45,18 +45,18 @@ export interface Result extends Pick<Case, "number" | "says" | "since"> {
   readonly bytes: readonly Line[];
 }
 
-/** What came of a run. */
+/** The results of all cases for one node. */
 export interface Report extends NodeFacts {
-  /** The case after which the node answered no more. */
+  /** The case after which the node stopped answering. */
   readonly endedBy?: string;
   readonly results: readonly Result[];
 }
 
-/** So many runs can ask one BEAM at the same time. */
+/** How many runs can test one BEAM at the same time. */
 const SLOTS = 8;
 
 /**
- * Asks a node one case after the other.
+ * Runs the cases against a node, one after the other.
  * @throws IsthmusError `CONFORM_UNREACHABLE`, whose `context.bytes` are those of the attempt; the codes of TLS
  */
 export async function runCases(options: RunOptions): Promise<Report> {
@@ -69,21 +69,21 @@ export async function runCases(options: RunOptions): Promise<Report> {
       const { number, says, since, onRequest, fault } = one;
       const trial = new Trial(subject, number);
       let verdict: Pick<Result, "outcome" | "reason">;
-      if (endedBy !== undefined) verdict = notAsked(`The node answers no more since ${endedBy}.`);
+      if (endedBy !== undefined) verdict = notAsked(`The node stopped answering after ${endedBy}.`);
       else if (onRequest === "slow" && !options.slow)
-        verdict = notAsked("It waits for a timer: give --slow.");
+        verdict = notAsked("This case waits for a timer. Run it with --slow.");
       else if (onRequest === "dangerous" && !options.dangerous)
-        verdict = notAsked("It ends some nodes: give --dangerous.");
+        verdict = notAsked("This case crashes some nodes. Run it with --dangerous.");
       else {
         verdict = await judge(trial, one.ask).finally(() => trial.end());
         // a node that has crashed has closed the connection, too
         const after = await tidyUp(subject, trial.workers);
         if (after !== undefined) {
           endedBy = number;
-          verdict = { outcome: "failed", reason: `After this case the node answers no more. ${after}` };
+          verdict = { outcome: "failed", reason: `The node stopped answering after this case. ${after}` };
         }
         if (verdict.outcome === "failed" && fault && beam && hasFault(fault, beam.erts))
-          verdict = { outcome: "known", reason: `${verdict.reason} ${fault.mended}` };
+          verdict = { outcome: "known", reason: `${verdict.reason} ${fault.fixed}` };
       }
       const result = { number, says, since, ...verdict, bytes: trial.transcript.lines };
       results.push(result);
@@ -111,7 +111,7 @@ async function judge(trial: Trial, ask: Case["ask"]): Promise<Pick<Result, "outc
   }
 }
 
-/** Stops the processes of a case. @returns what is wrong, if the node answers no more */
+/** Stops the processes of a case. @returns the problem, if the node has stopped answering */
 async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<string | undefined> {
   const trial = new Trial({ ...subject, timeoutMs: Math.max(subject.timeoutMs, PATIENCE_MS) }, "after");
   const attempt = () =>
@@ -122,18 +122,18 @@ async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<str
       if (subject.process !== undefined) await trial.answers(peer);
       await peer.close();
     });
-  // once more, with another name: the node may be busy, or keep the last connection
+  // Retry under another name, because the node may be busy or may still hold the last connection.
   const verdict = (await attempt()).outcome === "passed" ? undefined : await attempt();
   await trial.end();
   return verdict?.reason;
 }
 
-/** The first connection: finds out what the node is. On a BEAM it stays open, and the echo process lives as long. */
+/** Makes the first connection and finds out what kind of node this is. On a BEAM the connection stays open, to keep the echo process alive. */
 async function meet(
   options: RunOptions,
 ): Promise<{ subject: Subject; facts: NodeFacts; beam: Beam | undefined; first: Trial }> {
   let first: Trial | undefined;
-  let cure = "Check its address, and that it runs.";
+  let advice = "Check its address, and that it is running.";
   try {
     for (let slot = 1; ; slot++) {
       const socket = await openSocket(options);
@@ -145,7 +145,7 @@ async function meet(
       };
       first = new Trial(base, "first");
       const [wire, local] = [first.adopt(socket), first.local()];
-      cure = "Check that it speaks the handshake of OTP 23, and whether it needs --tls-ca.";
+      advice = "Check that it speaks the handshake of OTP 23, and whether it needs --tls-ca.";
       wire.frame(nameMessage(local));
       const status = await readStatus(wire);
       if ((status === "alive" || status === "nok") && slot < SLOTS) {
@@ -153,9 +153,9 @@ async function meet(
         await first.end();
         continue;
       }
-      cure = `Check the cookie, and that the node allows names such as ${local.name}.`;
+      advice = `Check the cookie, and that the node allows names such as ${local.name}.`;
       const peer = new Peer(wire, local, await proceed(wire, local, status));
-      cure = "Give that name.";
+      advice = "Use that name instead.";
       if (peer.node.name !== options.node)
         throw new Deviation(`The node at this address is ${peer.node.name}.`);
 
@@ -166,7 +166,7 @@ async function meet(
       if (beam === undefined) {
         // a simple node serves one connection at a time
         await peer.close();
-        cure = `The process "${process}" must answer gen_server:call with the request.`;
+        advice = `The process "${process}" must answer gen_server:call with the request.`;
         first = new Trial(subject, "echo");
         await first.answers(await first.connect()).catch((error: unknown) => {
           if (process !== undefined) throw error;
@@ -187,7 +187,7 @@ async function meet(
     if (!(error instanceof Deviation)) throw error;
     throw isthmusError(
       "CONFORM_UNREACHABLE",
-      printable(`${options.node} cannot be asked. ${error.message} ${cure}`),
+      printable(`${options.node} cannot be tested. ${error.message} ${advice}`),
       {
         context: { node: options.node, bytes: first?.transcript.lines ?? [] },
       },

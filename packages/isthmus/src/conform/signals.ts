@@ -11,7 +11,7 @@ export interface Signal extends Partial<Record<Field, Term>> {
 /** With one of these flags, frames start with a distribution header. */
 export const HEADER_FLAGS = FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS;
 
-/** A message of which fragments are missing. */
+/** A message whose remaining fragments have not arrived yet. */
 interface Sequence {
   readonly atoms: readonly Atom[];
   readonly parts: Buffer[];
@@ -94,16 +94,16 @@ export class SignalDecoder {
     const term = (): Term => {
       if (atoms === undefined && bytes[reader.offset++] !== 131)
         throw new Error("A term must start with 131.");
-      if (bytes[reader.offset] === 80) throw new Error("OTP reads no compressed term here.");
+      if (bytes[reader.offset] === 80) throw new Error("OTP does not accept a compressed term here.");
       return reader.term();
     };
     const message = term();
     const [op, ...elements] = message instanceof Tuple ? message.elements : [];
     const control = Object.values(CONTROLS).find((one) => one.op === op);
-    if (control === undefined) throw new Error(`${shown(message)} is no control message.`);
+    if (control === undefined) throw new Error(`${shown(message)} is not a control message.`);
     const { name, fields, flag, hasPayload } = control;
     if (flag !== undefined && (this.#flags & FLAG[flag]) === 0n)
-      throw new Error(`${name} needs the flag ${flag} of both nodes.`);
+      throw new Error(`${name} requires that both nodes announce the flag ${flag}.`);
     if (name === "ALTACT_SIG_SEND" ? elements.length < fields.length : elements.length !== fields.length)
       throw new Error(`${name} must have ${fields.length + 1} elements: ${shown(message)}`);
     const named = Object.fromEntries(fields.map((field, index) => [field, elements[index]]));

@@ -1,4 +1,5 @@
-// Terms as their bytes in the external format, without the leading 131. An encoder would choose the tags, and refuse invalid terms.
+// Builds terms directly as bytes in the external format, without the leading 131. A normal encoder would choose the tags itself and
+// refuse invalid terms, and the cases need control over both.
 
 /** The bytes of a term; or an integer, or the text of an atom. */
 export type Part = Buffer | number | bigint | string;

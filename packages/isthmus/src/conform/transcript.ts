@@ -10,7 +10,7 @@ export interface Line {
   /** What it means, as far as it is valid. */
   readonly meaning: string;
   readonly length: number;
-  /** Its first bytes, with the length in front. A digest is `xx`: with its challenge, the cookie could be found by trying. */
+  /** Its first bytes, with the length in front. Digests are shown as `xx`, because a digest and its challenge allow brute-forcing the cookie. */
   readonly hex: string;
 }
 
@@ -26,7 +26,7 @@ export class Transcript {
   connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
     const connection = ++this.#connections;
     let flags = -1n;
-    /** Whether the node has something to make a digest of. */
+    /** Whether the node has received a challenge, so that its messages may contain a digest. */
     let isChallenged = false;
     /** Who sent the first message. "N" is its name, and the challenge of the other. */
     let dialler: Line["from"] | undefined;
@@ -39,7 +39,7 @@ export class Transcript {
         const tag = message.toString("latin1", 0, 1);
         isChallenged ||= from === "kit" && (tag === "r" || (tag === "N" && flags !== -1n));
         if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
-        // a node with a fault may send a digest with another tag or length
+        // a faulty node may send a digest with another tag or length
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
         dialler ??= from;

@@ -34,7 +34,7 @@ export interface Access {
 
 /** The node that is asked. */
 export interface Subject extends Access {
-  /** Our nodes have the same names in each run, because a name stays an atom in a BEAM. They start with this. */
+  /** The prefix of our node names. Every run uses the same names, because a BEAM keeps each one as an atom forever. */
   readonly prefix: string;
   /** The host part of our names, and the address at which the node finds it. */
   readonly home: { readonly name: string; readonly address: string };
@@ -54,15 +54,15 @@ const MAX_FRAME_BYTES = 16 * 1024 * 1024;
 /** How long a node may take to close a connection on which it has just answered. */
 const GRACE_MS = 250;
 
-/** The least time after which a node counts as gone, or unable to reach us. */
+/** The minimum wait before a node counts as down, or as unable to reach us. */
 export const PATIENCE_MS = 5000;
 
-/** The host for our names, by a connection to the node. */
+/** Chooses the host part of our node names from a connection to the node. */
 export function homeFor(node: string, { localAddress = "", remoteAddress = "" }: Socket): Subject["home"] {
   const { host } = parseNodeName(node);
   if (localAddress === remoteAddress || remoteAddress.startsWith("127."))
     return { name: host, address: remoteAddress };
-  // a node with a short name connects to no host with a dot
+  // A node with a short name refuses to connect to a host that contains a dot.
   return { name: /[.:]/.test(host) ? localAddress : hostname().split(".")[0]!, address: localAddress };
 }
 
@@ -91,7 +91,7 @@ export class Trial {
   readonly #cleanUps: (() => unknown)[] = [];
   #names = 0;
 
-  /** @param label tells the names of its nodes from those of other cases */
+  /** @param label makes this case's node names differ from those of other cases */
   constructor(subject: Subject, label: string) {
     this.subject = subject;
     this.#label = label.replaceAll(".", "_");
@@ -100,7 +100,7 @@ export class Trial {
   /** @throws NotAsked without an echo process */
   get process(): string {
     if (this.subject.process !== undefined) return this.subject.process;
-    throw new NotAsked("It needs an echo process: give --process.");
+    throw new NotAsked("This case needs an echo process. Name one with --process.");
   }
 
   /** A node of ours with a new name. */
@@ -129,7 +129,7 @@ export class Trial {
     return new Peer(wire, local, await initiate(wire, local));
   }
 
-  /** Asks for each variant, until one fails. Variants that cannot be asked are left out. */
+  /** Runs each variant until one fails, and skips those that cannot run against this node. */
   async each<T>(variants: Readonly<Record<string, T>>, ask: (variant: T) => Promise<void>): Promise<void> {
     const leftOut: NotAsked[] = [];
     for (const [name, variant] of Object.entries(variants)) {
@@ -141,7 +141,7 @@ export class Trial {
     if (leftOut.length === Object.keys(variants).length) throw leftOut[0];
   }
 
-  /** The echo process returns `term`. @param expected its value, if the term is written in an unusual way */
+  /** Checks that the echo process returns `term`. @param expected its value, if the term is written in an unusual way */
   async echoes(peer: Peer, term: Part, expected = term): Promise<void> {
     expectSame("The echo", await peer.call(this.process, term), expected);
   }
@@ -178,7 +178,7 @@ export class Trial {
   }
 
   /**
-   * The node answers on this connection, so it has read all that was sent before.
+   * Waits for a reply on this connection, which proves that the node has read everything sent before.
    * @throws NotAsked when it answers nothing
    */
   async answers(peer: Peer): Promise<void> {
@@ -187,7 +187,7 @@ export class Trial {
     else await this.echoes(peer, "still_there");
   }
 
-  /** The node closes a new connection on what `send` sends. */
+  /** Checks that the node closes a new connection after receiving what `send` sends. */
   async closesOn(send: (peer: Peer) => unknown, changes: Partial<Identity> = {}): Promise<void> {
     const peer = await this.connect(changes);
     await send(peer);
@@ -201,7 +201,7 @@ export class Trial {
     if (!(await peer.wire.closesWithin(GRACE_MS))) throw new Deviation("The node kept the connection.");
   }
 
-  /** The node ends a handshake: it closes the connection, and sends nothing but a status before. */
+  /** Checks that the node aborts the handshake by closing the connection, after sending at most a status. */
   async refuses(wire: Wire): Promise<void> {
     try {
       while ((await wire.next("the end of the connection"))[0] === "s".charCodeAt(0));
@@ -220,7 +220,7 @@ export class Trial {
     const { home, epmdPort, tls, timeoutMs } = this.subject;
     const [process, asker] = [this.process, await this.connect()];
     if (tls !== undefined && tls.cert === undefined)
-      throw new NotAsked("It needs a certificate: give --tls-cert.");
+      throw new NotAsked("This case needs a certificate. Pass one with --tls-cert.");
     const server = createServer({ noDelay: true }, (socket) => {
       this.#cleanUps.push(() => socket.destroy());
       socket.on("error", () => undefined);

@@ -7,23 +7,23 @@ export class Deviation extends Error {}
 /** The node has closed the connection. */
 export class Closed extends Deviation {
   constructor(awaited: string) {
-    super(`The node closed the connection in place of ${awaited}.`);
+    super(`The node closed the connection instead of sending ${awaited}.`);
   }
 }
 
-/** Options of a {@link Wire}. */
+/** The framing and limits of a {@link Wire}. */
 export interface WireOptions {
   /** Bytes of the length before each message of the handshake: 4 over TLS. @default 2 */
   readonly lengthBytes?: 2 | 4;
   /** How long the node may take for an answer. @default without limit */
   readonly timeoutMs?: number;
-  /** Longer messages are a {@link Deviation}. @default without limit */
+  /** A larger message is a {@link Deviation}. @default without limit */
   readonly maxBytes?: number;
   /** Gets all bytes, message by message. */
   readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
 }
 
-/** A socket as messages that start with their length. */
+/** Reads and writes length-prefixed messages on a socket. */
 export class Wire {
   readonly socket: Socket;
   /** Resolves when the connection is closed. */
@@ -90,7 +90,7 @@ export class Wire {
   /**
    * The next message, without its length.
    * @param awaited what it should be, for the error
-   * @throws Deviation when the connection closes, or the time is over
+   * @throws Deviation when the connection closes, or the time runs out
    */
   async next(
     awaited = "a message",
@@ -109,10 +109,10 @@ export class Wire {
           return all.subarray(head, needed);
         }
       }
-      const isLong = needed > (this.#options.maxBytes ?? Infinity);
-      if (isLong || this.socket.destroyed || Date.now() >= end) {
+      const isTooLarge = needed > (this.#options.maxBytes ?? Infinity);
+      if (isTooLarge || this.socket.destroyed || Date.now() >= end) {
         if (this.#size > 0) this.#options.record?.("node", this.#joined(), this.isHandshake);
-        if (isLong) throw new Deviation(`The node announced a message of ${needed - head} bytes.`);
+        if (isTooLarge) throw new Deviation(`The node announced a message of ${needed - head} bytes.`);
         if (this.socket.destroyed) throw new Closed(awaited);
         throw new Deviation(`The node did not send ${awaited} in ${timeoutMs / 1000} s.`);
       }
@@ -137,7 +137,7 @@ export class Wire {
 /** Waits until the time `end`, or until the function that `keep` gets is called. */
 export function wakeable(end: number, keep: (wake: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
-    // what arrived while this process was held up is read first
+    // If this process was stalled, first read what arrived in the meantime.
     const late = () => setImmediate(resolve);
     const timer = end === Infinity ? undefined : setTimeout(late, end - Date.now());
     keep(() => {

@@ -142,7 +142,7 @@ describe("what stops a run", () => {
 });
 
 it("knows a fault by all parts of the version", () => {
-  const has = (version: string) => hasFault({ erts: [["16.0", "17.0.6"]], mended: "" }, version);
+  const has = (version: string) => hasFault({ erts: [["16.0", "17.0.6"]], fixed: "" }, version);
   expect(["15.2.7", "16.0", "16.10", "17.0", "17.0.6", "17.0.10"].filter(has)).toEqual([
     "16.0",
     "16.10",

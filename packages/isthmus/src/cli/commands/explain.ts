@@ -12,7 +12,7 @@ import { EXIT } from "../exit-status.ts";
 /** Width of a terminal. */
 const WIDTH = 100;
 
-/** What has a name: codes, log messages, metrics and reasons, by this name in lower case. */
+/** The explanations of error codes, log messages, metrics and exit reasons, by their name in lower case. */
 function namedTopics(): ReadonlyMap<string, string> {
   const topics = new Map<string, string>();
   const add = (name: string, facts: Iterable<{ meaning: string; cure?: string }>): void => {
@@ -30,7 +30,7 @@ function namedTopics(): ReadonlyMap<string, string> {
   return topics;
 }
 
-/** The key at a place such as `clusters.shop.node`, or else all keys with this name; each with those within it. */
+/** Finds the key at a path such as `clusters.shop.node`, or else all keys with this name, together with their nested keys. */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
   const keys = [...keyFacts(wholeSchema), ...keyFacts(formSchema), ...strategyKeys()];
@@ -68,7 +68,7 @@ export function explainTopic(words: readonly string[]): number {
   const text =
     textOf(named, topic) ??
     textOf(named, strategyPlace(words.join("."))) ??
-    // of a key that does not exist, the part of the file where it is
+    // For an unknown key, explain the section that it is in.
     textOf(named, topic.split(/[.[]/)[0]!);
   if (text !== undefined) {
     console.log(text);
@@ -77,7 +77,7 @@ export function explainTopic(words: readonly string[]): number {
   const names = keyFacts(wholeSchema).map(({ path }) => path.split(".").at(-1)!);
   const guess = nearest(topic, [...named.keys(), ...names]);
   console.error(
-    `isthmus: Nothing explains ${topic}. ${guess === undefined ? "Give the code of an error, a key of a configuration, a strategy, or a log message." : `Did you mean ${guess}?`}`,
+    `isthmus: There is no explanation for ${topic}. ${guess === undefined ? "Give an error code, a configuration key, a strategy, or a log message." : `Did you mean ${guess}?`}`,
   );
   return EXIT.USAGE;
 }

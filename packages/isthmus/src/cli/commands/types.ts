@@ -21,6 +21,8 @@ export async function types(sources: readonly string[], options: TypesOptions): 
         );
   process.stdout.write(text);
   if (without.length > 0)
-    console.error(`isthmus: left out, because they have no debug information: ${without.join(", ")}`);
+    console.error(
+      `isthmus: these modules were left out because they have no debug information: ${without.join(", ")}`,
+    );
   return EXIT.OK;
 }

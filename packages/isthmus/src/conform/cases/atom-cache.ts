@@ -12,10 +12,10 @@ type Entry = readonly [slot: number, text?: string | Buffer];
 /** The atoms of a distribution header, from their number on. */
 export function atoms(entries: readonly Entry[]): Buffer {
   const texts = entries.map(([, text]) => (typeof text === "string" ? Buffer.from(text) : text));
-  const isLong = texts.some((text) => text !== undefined && text.length > 255);
+  const isTooLarge = texts.some((text) => text !== undefined && text.length > 255);
   const nibbles = [
     ...entries.map(([slot, text]) => (text === undefined ? 0 : 8) | (slot >> 8)),
-    Number(isLong),
+    Number(isTooLarge),
   ];
   const flags = Buffer.alloc((entries.length >> 1) + 1);
   for (const [index, nibble] of nibbles.entries()) flags[index >> 1]! |= nibble << (4 * (index & 1));
@@ -23,7 +23,7 @@ export function atoms(entries: readonly Entry[]): Buffer {
     const text = texts[index];
     return text === undefined
       ? raw(slot & 255)
-      : raw(slot & 255, isLong ? u16(text.length) : text.length, text);
+      : raw(slot & 255, isTooLarge ? u16(text.length) : text.length, text);
   });
   return raw(entries.length, flags, ...references);
 }
@@ -121,7 +121,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.5",
       ALWAYS,
-      "Takes cached atoms in control messages, and as the node of a pid.",
+      "Accepts cached atoms in control messages, and as the node of a pid.",
       async (trial) => {
         const peer = await connect(trial);
         const self = raw(88, cached(0), u32(1), u32(0), u32(peer.local.creation));
@@ -133,7 +133,7 @@ export const ATOM_CACHE: Section = {
         expectSame("The echo", await peer.answer("tag"), peer.self);
       },
     ),
-    define("5.6", ALWAYS, "Keeps the atoms of a message that no process gets.", async (trial) => {
+    define("5.6", ALWAYS, "Keeps the atoms of a message that no process receives.", async (trial) => {
       const peer = await connect(trial);
       peer.wire.frame(raw(131, 68), atoms([[9, "a"]]), peer.controlTo("isthmus_conform_missing"), cached(0));
       await expectAtoms(trial, peer, [[9]], ["a"]);
@@ -168,7 +168,7 @@ export const ATOM_CACHE: Section = {
     ),
     define("5.9", ALWAYS, "Closes the connection on an atom in a header that is not valid.", (trial) => {
       const texts = {
-        "text that is no UTF-8": raw(0xff, 0xfe),
+        "text that is not UTF-8": raw(0xff, 0xfe),
         "half of a surrogate pair": raw(0xed, 0xa0, 0x80),
         "256 letters": "a".repeat(256),
       };

@@ -1,4 +1,4 @@
-// The number of a case is that of its control message. Those from 50 on are about several.
+// The number of a case is that of its control message. Cases from 50 on involve several control messages.
 import type { Term } from "@isthmus/etf";
 import { ALWAYS, type Case, define, type Section } from "../case.ts";
 import { CONTROLS, type ControlName } from "../controls.ts";
@@ -101,7 +101,7 @@ export const CONTROL: Section = {
     about(
       "LINK",
       ALWAYS,
-      "when the process ends, its reason is sent to the linked one.",
+      "when the process ends, its reason is sent to the linked process.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { to });
@@ -109,8 +109,8 @@ export const CONTROL: Section = {
         await peer.expect("exit", { from: to }, { to: peer.self, body: REASON });
       },
     ),
-    about("SEND", ALWAYS, "delivers to a pid, also when both nodes have SEND_SENDER.", toPid),
-    about("EXIT", ALWAYS, "delivers the exit of a linked process, also when both have EXIT_PAYLOAD.", exit),
+    about("SEND", ALWAYS, "delivers to a pid, even when both nodes have SEND_SENDER.", toPid),
+    about("EXIT", ALWAYS, "delivers the exit of a linked process, even when both have EXIT_PAYLOAD.", exit),
     about("REG_SEND", ALWAYS, "delivers to a registered name.", toName),
     about("GROUP_LEADER", ALWAYS, "sets the group leader of a process.", async (trial, peer) => {
       const to = await trial.worker(peer);
@@ -140,7 +140,7 @@ export const CONTROL: Section = {
       peer.signal("DEMONITOR_P", { to, ref });
       await onlySecondIsSignalled(trial, peer, to, "down");
     }),
-    about("MONITOR_P_EXIT", ALWAYS, "delivers 'DOWN', also when both nodes have EXIT_PAYLOAD.", down),
+    about("MONITOR_P_EXIT", ALWAYS, "delivers 'DOWN', even when both nodes have EXIT_PAYLOAD.", down),
     about("SEND_SENDER", "21", "delivers to a pid.", toPid),
     about("SEND_SENDER_TT", "21", `as SEND_SENDER, ${TRACED}`, toPid),
     about("PAYLOAD_EXIT", "22", "delivers the exit of a linked process.", exit),
@@ -155,7 +155,7 @@ export const CONTROL: Section = {
       spawnRequest,
     ),
     about("SPAWN_REQUEST_TT", "23", `as SPAWN_REQUEST, ${TRACED}`, spawnRequest),
-    about("SPAWN_REPLY", "23", "takes the pid, and the monitor that the flags confirm.", spawnReply),
+    about("SPAWN_REPLY", "23", "accepts the pid, and the monitor that the flags confirm.", spawnReply),
     about("SPAWN_REPLY_TT", "23", `as SPAWN_REPLY, ${TRACED}`, spawnReply),
     about("ALIAS_SEND", "24", "delivers to an alias.", toAlias),
     about("ALIAS_SEND_TT", "24", `as ALIAS_SEND, ${TRACED}`, toAlias),
@@ -242,11 +242,11 @@ export const CONTROL: Section = {
         await peer.expect("down", { ref }, { from: to, to: peer.self, body: "noproc" });
       }),
     ),
-    rule(55, "23.3", "Acknowledges UNLINK_ID also for a pid without a process.", async (_trial, peer) => {
+    rule(55, "23.3", "Acknowledges UNLINK_ID even for a pid without a process.", async (_trial, peer) => {
       peer.signal("UNLINK_ID", { to: peer.missing, id: 7 });
       await peer.expect("unlink_ack", {}, { id: 7, from: peer.missing, to: peer.self });
     }),
-    rule(56, ALWAYS, "Ignores EXIT of a process that is not linked.", async (trial, peer) => {
+    rule(56, ALWAYS, "Ignores EXIT from a process that is not linked.", async (trial, peer) => {
       const to = await trial.worker(peer);
       peer.signal("EXIT", { to, body: "not_linked" });
       peer.signal("LINK", { to });
@@ -256,7 +256,7 @@ export const CONTROL: Section = {
     rule(
       57,
       ALWAYS,
-      "Ends a process on EXIT2 with kill, although it traps exits: its reason is killed.",
+      "Ends a process on EXIT2 with kill, even if it traps exits. The exit reason is killed.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { from: peer.pid(2), to });
@@ -267,7 +267,7 @@ export const CONTROL: Section = {
     rule(
       58,
       ALWAYS,
-      "Sends LINK when its process links, and the exit when that ends.",
+      "Sends LINK when its process links, and the exit signal when that process ends.",
       async (trial, peer) => {
         const from = await trial.worker(peer);
         await trial.ask(peer, from, "link", peer.self);
@@ -289,15 +289,20 @@ export const CONTROL: Section = {
       peer.signal("SPAWN_REQUEST", { ref, options: list(["isthmus_conform"]) });
       await peer.expect("spawned", { ref }, { flags: 0, result: "badopt" });
     }),
-    rule(61, ALWAYS, "Delivers in order, also messages that arrive in one segment.", async (trial, peer) => {
-      const tags = Array.from({ length: 100 }, (_, n) => n);
-      const call = (tag: number) => peer.frameOf(peer.controlTo(trial.process), peer.request(tag, 1));
-      peer.wire.write(raw(...tags.map((tag) => peer.wire.framed(call(tag)))));
-      for (const tag of tags) {
-        const signal = await peer.take("the answer to a call", matching("send", { to: peer.self }));
-        if (!isAnswer(signal, tag)) throw new Deviation(`Answer ${tag} is not the next one.`);
-      }
-    }),
+    rule(
+      61,
+      ALWAYS,
+      "Delivers in order, including messages that arrive in one segment.",
+      async (trial, peer) => {
+        const tags = Array.from({ length: 100 }, (_, n) => n);
+        const call = (tag: number) => peer.frameOf(peer.controlTo(trial.process), peer.request(tag, 1));
+        peer.wire.write(raw(...tags.map((tag) => peer.wire.framed(call(tag)))));
+        for (const tag of tags) {
+          const signal = await peer.take("the answer to a call", matching("send", { to: peer.self }));
+          if (!isAnswer(signal, tag)) throw new Deviation(`Answer ${tag} is not the next one.`);
+        }
+      },
+    ),
     rule(
       62,
       ALWAYS,

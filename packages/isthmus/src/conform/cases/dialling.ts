@@ -84,12 +84,17 @@ export const DIALLING: Section = {
         throw new Deviation('The node never answered "true".');
       },
     ),
-    define("11.4", ALWAYS, "Gives up when the challenge has another name than it wanted.", async (trial) => {
-      const { wire } = await attempt(trial);
-      wire.frame(raw("sok"));
-      wire.frame(challengeMessage(trial.local(), 1));
-      await trial.refuses(wire);
-    }),
+    define(
+      "11.4",
+      ALWAYS,
+      "Gives up when the challenge has a different name than the one it dialed.",
+      async (trial) => {
+        const { wire } = await attempt(trial);
+        wire.frame(raw("sok"));
+        wire.frame(challengeMessage(trial.local(), 1));
+        await trial.refuses(wire);
+      },
+    ),
     define("11.5", "25", "Gives up when the challenge lacks the mandatory flags.", async (trial) => {
       const { wire, local } = await attempt(trial);
       wire.frame(raw("sok"));

@@ -12,7 +12,7 @@ export const TICKS: Section = {
   name: "ticks",
   title: "connections without messages",
   cases: [
-    define("9.1", ALWAYS, "Takes empty frames as ticks, anywhere between signals.", async (trial) => {
+    define("9.1", ALWAYS, "Treats empty frames as ticks, anywhere between signals.", async (trial) => {
       const peer = await trial.connect();
       peer.answersTicks = false;
       peer.wire.write(raw(u32(0), u32(0), u32(0)));
@@ -21,7 +21,7 @@ export const TICKS: Section = {
     define(
       "9.2",
       ALWAYS,
-      "Keeps a connection with nothing but ticks beyond the tick time, and sends ticks itself.",
+      "Keeps a connection that carries only ticks open beyond the tick time, and sends ticks itself.",
       async (trial) => {
         const [peer, ms] = [await trial.connect(), trial.subject.tickSeconds * 1000];
         peer.answersTicks = false;
@@ -76,31 +76,35 @@ export const DISCONNECTS: Section = {
   name: "disconnects",
   title: "links and monitors when a connection ends",
   cases: [
-    define("10.1", ALWAYS, "A process to which the lost node has linked gets noconnection.", (trial) =>
+    define("10.1", ALWAYS, "A process that the disconnected node linked to gets noconnection.", (trial) =>
       losesConnection(trial, link),
     ),
-    define("10.2", ALWAYS, "A process that has linked to the lost node gets noconnection.", (trial) =>
+    define("10.2", ALWAYS, "A process that linked to the disconnected node gets noconnection.", (trial) =>
       losesConnection(trial, (peer, worker) => trial.ask(peer, worker, "link", peer.self)),
     ),
     define(
       "10.3",
       ALWAYS,
-      "A process that monitors one of the lost node gets 'DOWN' with noconnection.",
+      "A process that monitors a process of the disconnected node gets 'DOWN' with noconnection.",
       (trial) => losesConnection(trial, (peer, worker) => trial.ask(peer, worker, "monitor", peer.self)),
     ),
-    define("10.4", ALWAYS, "A connection that ends within a frame is lost like any other.", (trial) =>
-      losesConnection(trial, link, (peer) => {
-        peer.wire.write(raw(u32(100), 112, 131));
-        return peer.close();
-      }),
+    define(
+      "10.4",
+      ALWAYS,
+      "A connection that ends within a frame counts as an ordinary disconnect.",
+      (trial) =>
+        losesConnection(trial, link, (peer) => {
+          peer.wire.write(raw(u32(100), 112, 131));
+          return peer.close();
+        }),
     ),
-    define("10.5", "25", "A connection that is replaced is lost like any other.", (trial) =>
+    define("10.5", "25", "A connection that is replaced counts as an ordinary disconnect.", (trial) =>
       losesConnection(trial, link, (peer) => trial.connect(peer.local)),
     ),
     define(
       "10.6",
       ALWAYS,
-      "Links and monitors of a lost node do not come back with its next connection.",
+      "Links and monitors of a disconnected node do not come back with its next connection.",
       async (trial) => {
         const before = await trial.connect();
         const to = await trial.worker(before);
@@ -114,7 +118,7 @@ export const DISCONNECTS: Section = {
         await peer.expect("exit", { to: peer.pid(2) });
         await trial.answers(peer);
         if ((["exit", "down"] as const).some((kind) => peer.got(matching(kind, { to: peer.self }))))
-          throw new Deviation("The node sent the end of its process to one of the earlier connection.");
+          throw new Deviation("The node reported an exit to a process from the earlier connection.");
       },
     ),
   ],

@@ -60,15 +60,15 @@ function closesOn(
 
 export const FRAGMENTS: Section = {
   name: "fragments",
-  title: "long signals in parts",
+  title: "large signals in fragments",
   cases: [
-    reads("6.1", "Joins fragments, wherever the payload is cut.", (control, payload) =>
+    reads("6.1", "Reassembles fragments, wherever the payload is cut.", (control, payload) =>
       fragments(1n, control, payload, 1),
     ),
-    reads("6.2", "Takes a first fragment that is also the last.", (control, payload) => [
+    reads("6.2", "Accepts a first fragment that is also the last.", (control, payload) => [
       raw(first(1n, 1), control, payload),
     ]),
-    reads("6.3", "Takes fragments without payload, and ticks between fragments.", (control, payload) => [
+    reads("6.3", "Accepts fragments without payload, and ticks between fragments.", (control, payload) => [
       ...[raw(first(1n, 4), control), next(1n, 3), raw()],
       ...[raw(next(1n, 2), payload), next(1n, 1)],
     ]),
@@ -96,14 +96,14 @@ export const FRAGMENTS: Section = {
         for (const n of ids.keys()) expectSame("The echo", await peer.answer(n), long(100 + n));
       },
     ),
-    reads("6.5", "Takes the id of a finished sequence for another one.", (control, payload) => [
+    reads("6.5", "Allows the id of a finished sequence to be reused.", (control, payload) => [
       ...fragments(1n, control, long(20), 10),
       ...fragments(1n, control, payload, 10),
     ]),
     define(
       "6.6",
       "22",
-      "Reads all fragments with the atoms of the first, also when their slots have changed.",
+      "Reads all fragments with the atoms of the first, even when their slots have changed.",
       async (trial) => {
         const peer = await connect(trial);
         peer.needs("DIST_HDR_ATOM_CACHE");
@@ -122,13 +122,13 @@ export const FRAGMENTS: Section = {
     define(
       "6.7",
       "22",
-      "Reads a long message in one frame, and writes valid fragments, with and without atom cache.",
+      "Reads a large message in one frame, and writes valid fragments, with and without atom cache.",
       (trial) =>
         trial.each({ "an atom cache": WITH_FRAGMENTS, "no atom cache": WITHOUT_CACHE }, async (flags) =>
           trial.echoes(await connect(trial, flags), long(4 * SIZE)),
         ),
     ),
-    define("6.8", "22", "Joins the fragments of an exit reason.", async (trial) => {
+    define("6.8", "22", "Reassembles the fragments of an exit reason.", async (trial) => {
       const peer = await connect(trial);
       peer.needs("EXIT_PAYLOAD");
       const to = await trial.worker(peer);
@@ -163,7 +163,7 @@ export const FRAGMENTS: Section = {
         for (let n = 0; n < 20; n++) send(peer, fragments(1n, control, long(16 * SIZE), SIZE));
         await trial.ask(peer, worker, "exits");
       },
-      { onRequest: "dangerous", fault: { erts: [["14.0", "14.2"]], mended: "OTP 26.2 mends it." } },
+      { onRequest: "dangerous", fault: { erts: [["14.0", "14.2"]], fixed: "OTP 26.2 fixes it." } },
     ),
     define(
       "6.11",
@@ -180,7 +180,7 @@ export const FRAGMENTS: Section = {
           expectSame("The echo", await peer.answer(n), long(2 * SIZE));
         }
       },
-      { onRequest: "dangerous", fault: { erts: [["16.0", "17.0.6"]], mended: "OTP 29.0.6 mends it." } },
+      { onRequest: "dangerous", fault: { erts: [["16.0", "17.0.6"]], fixed: "OTP 29.0.6 fixes it." } },
     ),
   ],
 };

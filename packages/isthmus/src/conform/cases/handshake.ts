@@ -58,15 +58,19 @@ export const HANDSHAKE: Section = {
         if (name !== trial.subject.node) throw new Deviation(`The name in the challenge is ${name}.`);
       },
     ),
-    define("1.2", ALWAYS, "Makes its digest of the challenge as an unsigned decimal number.", (trial) =>
-      trial.each({ 0: 0, "2^31": 2 ** 31, "2^32-1": 2 ** 32 - 1 }, async (challenge) => {
-        const local = trial.local();
-        const wire = await greeted(trial, local);
-        await prove(wire, local, challenge);
-        wire.socket.destroy();
-      }),
+    define(
+      "1.2",
+      ALWAYS,
+      "Computes its digest from the challenge written as an unsigned decimal number.",
+      (trial) =>
+        trial.each({ 0: 0, "2^31": 2 ** 31, "2^32-1": 2 ** 32 - 1 }, async (challenge) => {
+          const local = trial.local();
+          const wire = await greeted(trial, local);
+          await prove(wire, local, challenge);
+          wire.socket.destroy();
+        }),
     ),
-    define("1.3", ALWAYS, "Has another challenge for each connection.", async (trial) => {
+    define("1.3", ALWAYS, "Uses a new challenge for each connection.", async (trial) => {
       const seen = new Set<number>();
       for (let n = 1; n <= 4; n++) {
         const wire = await greeted(trial, trial.local());
@@ -99,13 +103,13 @@ export const HANDSHAKE: Section = {
         return refusesFirst(trial, nameMessage(trial.local({ flags })));
       }),
     ),
-    define("1.9", "25", "Takes MANDATORY_25_DIGEST for the flags that it stands for.", (trial) =>
+    define("1.9", "25", "Accepts MANDATORY_25_DIGEST in place of the flags that it stands for.", (trial) =>
       trial.connect({ flags: (PLAIN_FLAGS & ~MANDATORY_25) | FLAG.HANDSHAKE_23 }),
     ),
     define("1.10", "23", "Ignores flags that it does not know.", (trial) =>
       trial.connect({ flags: PLAIN_FLAGS | (0xffn << 48n) }),
     ),
-    define("1.11", "23", "Ignores bytes behind the name, which a later release may send.", async (trial) => {
+    define("1.11", "23", "Ignores bytes after the name, which a later release may send.", async (trial) => {
       const [wire, local] = [await trial.open(), trial.local()];
       wire.frame(nameMessage(local), raw("more"));
       await expectStatus(wire, "ok");
@@ -131,9 +135,9 @@ export const HANDSHAKE: Section = {
         wire.frame(raw("r", u32(1), local.digest(challenge)));
         await readAcknowledgement(wire, local, 1);
       },
-      { fault: { erts: [["13.0", "13.2"]], mended: "OTP 25.3 mends it." } },
+      { fault: { erts: [["13.0", "13.2"]], fixed: "OTP 25.3 fixes it." } },
     ),
-    define("1.14", ALWAYS, "Closes the connection on a first message that is no name.", (trial) => {
+    define("1.14", ALWAYS, "Closes the connection on a first message that is not a name.", (trial) => {
       const name = nameMessage(trial.local());
       const variants = {
         "an unknown tag": raw("X", name.subarray(1)),

@@ -69,7 +69,7 @@ export const INVALID: Section = {
         (peer, op) => peer.send(tuple(op, peer.self, peer.missing), NIL),
       ),
     ),
-    closes("8.2", ALWAYS, "a control message that is no tuple with an operation", () =>
+    closes("8.2", ALWAYS, "a control message that is not a tuple with an operation", () =>
       mapped(
         { "{}": tuple(), "a list": list([6, 1]), "a number": int(6), "no term": raw(255) },
         (peer, control) => peer.send(control, NIL),
@@ -78,7 +78,7 @@ export const INVALID: Section = {
     closes("8.3", ALWAYS, "a control message that lacks its last element", () =>
       changed(NAMES, (elements) => elements.slice(0, -1)),
     ),
-    closes("8.4", ALWAYS, "a control message with one more element, but for ALTACT_SIG_SEND", () =>
+    closes("8.4", ALWAYS, "a control message with an extra element, except for ALTACT_SIG_SEND", () =>
       changed(
         NAMES.filter((name) => name !== "ALTACT_SIG_SEND"),
         (elements) => [...elements, 1],
@@ -87,7 +87,7 @@ export const INVALID: Section = {
     closes("8.5", ALWAYS, "a message for a process without its payload", (trial) => ({
       REG_SEND: (peer) => peer.send(peer.controlTo(trial.process)),
     })),
-    closes("8.6", ALWAYS, "a receiver that is a number, but for LINK", () =>
+    closes("8.6", ALWAYS, "a receiver that is a number, except for LINK", () =>
       having(
         NAMES.filter((name) => name !== "LINK" && CONTROLS[name].fields.includes("to")),
         "to",
@@ -111,9 +111,9 @@ export const INVALID: Section = {
     closes("8.11", ALWAYS, "a distribution header, unless both nodes have its flags", () => ({
       "a header without atoms": (peer) => peer.wire.frame(HEADER, peer.controlTo(MISSING), NIL),
     })),
-    closes("8.12", ALWAYS, "a message for a process that is no term", (trial) => {
+    closes("8.12", ALWAYS, "a message for a process that is not a term", (trial) => {
       const terms = {
-        "an atom that is no UTF-8": raw(119, 2, 0xff, 0xfe),
+        "an atom that is not UTF-8": raw(119, 2, 0xff, 0xfe),
         "an atom of 256 letters": raw(118, u16(256), "a".repeat(256)),
         "a float that is not a number": raw(70, 127, 248, Buffer.alloc(6)),
         "a map with a key twice": raw(116, u32(2), ...[1, 1, 1, 2].map(bytesOf)),

@@ -37,7 +37,7 @@ export const NAMES: Section = {
       const { home, prefix } = trial.subject;
       const names = {
         "nothing before the @": `@${home.name}`,
-        "nothing behind the @": `${prefix}@`,
+        "nothing after the @": `${prefix}@`,
         "two @": `${prefix}@a@${home.name}`,
       };
       return trial.each(names, (name) => refusesFirst(trial, nameMessage(trial.local({ name }))));
@@ -62,7 +62,7 @@ export const NAMES: Section = {
         if (name === first.local.name) throw new Deviation(`Both got the name ${name}.`);
       },
     ),
-    define("2.6", "23", "Assigns a name again only with another creation.", async (trial) => {
+    define("2.6", "23", "Reuses a name only with a new creation.", async (trial) => {
       const seen: Identity[] = [];
       while (seen.length < 4) {
         const peer = await named(trial).catch(notNamed);
@@ -92,7 +92,7 @@ async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
 
 export const CREATIONS: Section = {
   name: "creations",
-  title: "each start of a node has its own pids",
+  title: "each incarnation of a node has its own pids",
   cases: [
     define("3.1", "23", "Has a creation other than 0 in its challenge.", async (trial) => {
       if ((await trial.connect()).node.creation === 0) throw new Deviation("Its creation is 0.");
@@ -109,20 +109,21 @@ export const CREATIONS: Section = {
         tuple(pid("a@b", 1, 2, creation), ref("a@b", creation, [1, 2, 3]), port("a@b", 1n, creation));
       await trial.each({ 4: 4, "2^32-1": 2 ** 32 - 1 }, (creation) => trial.echoes(peer, all(creation)));
     }),
-    define("3.4", ALWAYS, "Returns a pid of an earlier start of itself unchanged.", async (trial) => {
+    define("3.4", ALWAYS, "Returns a pid from its own earlier incarnation unchanged.", async (trial) => {
       const peer = await trial.connect();
       await trial.echoes(peer, await earlier(trial, peer));
     }),
-    define("3.5", ALWAYS, "Delivers no message to a pid of an earlier start of itself.", async (trial) => {
+    define("3.5", ALWAYS, "Delivers no message to a pid from its own earlier incarnation.", async (trial) => {
       const peer = await trial.connect();
       peer.signal("SEND", { to: await earlier(trial, peer), body: peer.request("old", 1) });
       await trial.answers(peer);
-      if (peer.got((signal) => isAnswer(signal, "old"))) throw new Deviation("The living process got it.");
+      if (peer.got((signal) => isAnswer(signal, "old")))
+        throw new Deviation("The current process received it.");
     }),
     define(
       "3.6",
       ALWAYS,
-      "Answers a link to a pid of an earlier start of itself with noproc.",
+      "Answers a link to a pid from its own earlier incarnation with noproc.",
       async (trial) => {
         const peer = await trial.connect();
         const to = await earlier(trial, peer);
@@ -133,7 +134,7 @@ export const CREATIONS: Section = {
     define(
       "3.7",
       ALWAYS,
-      "Answers a monitor of a pid of an earlier start of itself with noproc.",
+      "Answers a monitor of a pid from its own earlier incarnation with noproc.",
       async (trial) => {
         const peer = await trial.connect();
         const monitor = peer.newRef();
@@ -141,7 +142,7 @@ export const CREATIONS: Section = {
         await peer.expect("down", { ref: monitor }, { to: peer.self, body: "noproc" });
       },
     ),
-    define("3.8", ALWAYS, "Answers a node that has started again with another creation.", async (trial) => {
+    define("3.8", ALWAYS, "Answers a node that has restarted with a new creation.", async (trial) => {
       const before = await trial.connect();
       await trial.echoes(before, 1);
       await before.close();

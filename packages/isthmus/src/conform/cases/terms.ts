@@ -27,7 +27,7 @@ function float(value: number): Buffer {
   return raw(70, bytes);
 }
 
-/** A case in which the echo process returns terms. They are made when it is asked. */
+/** A case in which the echo process must return terms unchanged. The terms are built only when the case runs. */
 function returns(
   number: string,
   since: string,
@@ -47,24 +47,38 @@ export const TERMS: Section = {
   title: "the external term format, through the echo process",
   cases: [
     returns("4.1", ALWAYS, "integers of every size", () => ({
-      ...{ 255: 255, 256: 256, "-1": -1, "-2^31": -(2 ** 31), "2^31": 2 ** 31, "2^63": 2n ** 63n },
-      ...{ "-2^64": -(2n ** 64n), "2^2048": 2n ** 2048n },
+      255: 255,
+      256: 256,
+      "-1": -1,
+      "-2^31": -(2 ** 31),
+      "2^31": 2 ** 31,
+      "2^63": 2n ** 63n,
+      "-2^64": -(2n ** 64n),
+      "2^2048": 2n ** 2048n,
     })),
     returns("4.2", ALWAYS, "floats", () => ({
-      ...{ "1.0": float(1), "-0.0": float(-0) },
-      ...{ "the smallest": float(Number.MIN_VALUE), "the largest": float(Number.MAX_VALUE) },
+      "1.0": float(1),
+      "-0.0": float(-0),
+      "the smallest": float(Number.MIN_VALUE),
+      "the largest": float(Number.MAX_VALUE),
     })),
     returns("4.3", "20", "atoms of up to 255 characters of Unicode", () => ({
-      ...{ "an empty one": "", "Latin-1": "é", "255 letters": "a".repeat(255) },
+      "an empty one": "",
+      "Latin-1": "é",
+      "255 letters": "a".repeat(255),
       "255 characters of four bytes": "\u{1d11e}".repeat(255),
     })),
     returns("4.4", ALWAYS, "binaries and bit strings", () => ({
-      ...{ "an empty one": binary(""), "three bits": raw(77, u32(1), 3, 0xa0) },
+      "an empty one": binary(""),
+      "three bits": raw(77, u32(1), 3, 0xa0),
       "a megabyte": binary(Buffer.alloc(2 ** 20, "conform")),
     })),
     returns("4.5", ALWAYS, "lists and tuples", () => ({
-      ...{ "[]": NIL, "{}": tuple(), "a string": raw(107, u16(3), 0, 128, 255) },
-      ...{ "an improper list": list([1], int(2)), "a tuple of 256": tuple(...numbers(256)) },
+      "[]": NIL,
+      "{}": tuple(),
+      "a string": raw(107, u16(3), 0, 128, 255),
+      "an improper list": list([1], int(2)),
+      "a tuple of 256": tuple(...numbers(256)),
       "a list of 65536 bytes": list(numbers(65_536).map((n) => n & 255)),
       "500 tuples within each other": raw(Buffer.alloc(1000, raw(104, 1)), NIL),
     })),
@@ -102,8 +116,10 @@ export const TERMS: Section = {
       "24",
       "ports with 64 bits of id",
       () => ({
-        ...{ "2^28": port("a@b", 2n ** 28n, 4), "2^40": port("a@b", 2n ** 40n, 4) },
-        ...{ "2^40 + 2^31": port("a@b", 2n ** 40n + 2n ** 31n, 4), "2^64-1": port("a@b", 2n ** 64n - 1n, 4) },
+        "2^28": port("a@b", 2n ** 28n, 4),
+        "2^40": port("a@b", 2n ** 40n, 4),
+        "2^40 + 2^31": port("a@b", 2n ** 40n + 2n ** 31n, 4),
+        "2^64-1": port("a@b", 2n ** 64n - 1n, 4),
       }),
       "V4_NC",
     ),
@@ -122,7 +138,8 @@ export const TERMS: Section = {
       "NATIVE_RECORDS",
     ),
     returns("4.12", ALWAYS, "the values of older tags", () => ({
-      ...{ ATOM_EXT: raw(100, u16(1), 0xe9), SMALL_ATOM_EXT: raw(115, 1, 0xe9) },
+      ATOM_EXT: raw(100, u16(1), 0xe9),
+      SMALL_ATOM_EXT: raw(115, 1, 0xe9),
       FLOAT_EXT: raw(99, "1.50000000000000000000e+00".padEnd(31, "\0")),
       PID_EXT: raw(103, NODE, u32(1), u32(2), 3),
       NEW_PORT_EXT: raw(89, NODE, u32(1), u32(4)),
