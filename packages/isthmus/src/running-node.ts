@@ -34,7 +34,7 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
  */
 export async function withNode<T>(
   name: string,
-  access: Pick<NodeOptions, "cookie" | "resolver" | "tls">,
+  access: Pick<NodeOptions, "cookie" | "resolver" | "tls" | "showValuesInErrors">,
   use: (node: HiddenNode, call: CallNode) => Promise<T>,
 ): Promise<T> {
   const node = await startNode({ name: { from: name }, ...access });

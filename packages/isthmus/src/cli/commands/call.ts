@@ -92,5 +92,6 @@ function connected<T>(
   const cookie = userCookie(options.cookieFile);
   const tls = tlsOf(options);
   const access = { cookie, resolver: resolverOf(options), ...(tls && { tls: { dial: tls, accept: tls } }) };
-  return withNode(node, access, use);
+  // The error goes only to the person who typed the call.
+  return withNode(node, { ...access, showValuesInErrors: true }, use);
 }
