@@ -85,14 +85,19 @@ export function nodeOptions(
       return lookUp({ ...node, host }, within);
     },
     ...(cluster.tls === undefined ? {} : { tls: cluster.tls }),
-    ...(cluster.tickTimeSeconds === undefined ? {} : { tickTimeSeconds: cluster.tickTimeSeconds }),
+    ...nodeSettings(cluster),
   };
 }
 
 /** What decides about a node that runs. All else in the options of a cluster can change without a new node. */
 export function fixedOptions(cluster: OwnClusterOptions): unknown {
-  const { node, listen, epmd, embeddedEpmd, tickTimeSeconds, tls } = cluster;
-  return { node, listen, epmd, embeddedEpmd, tickTimeSeconds, isEncrypted: tls !== undefined };
+  const { node, listen, epmd, embeddedEpmd, tls } = cluster;
+  return { node, listen, epmd, embeddedEpmd, ...nodeSettings(cluster), isEncrypted: tls !== undefined };
+}
+
+/** The settings of a cluster that are passed to our nodes unchanged. */
+function nodeSettings({ tickTimeSeconds }: OwnClusterOptions): Pick<NodeOptions, "tickTimeSeconds"> {
+  return tickTimeSeconds === undefined ? {} : { tickTimeSeconds };
 }
 
 /** The part of {@link MembershipOptions} that can change. */

@@ -1,3 +1,4 @@
+// The schema of form.yaml, and how it or the environment of a release becomes a `FormConfig`.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { NodeTls } from "@isthmus/core";
@@ -9,26 +10,23 @@ import {
   type MfaHooksOptions,
   type TopologySpecification,
 } from "@isthmus/strategies";
+import { about, flag, port, textOf } from "@isthmus/strategies/internal";
 import { parseNodeName } from "@isthmus/wire";
 import * as v from "valibot";
-import { readTls, tlsSideSchema } from "../config/cluster.ts";
 import { cookieSchema } from "../config/cookie.ts";
-import { readConfigFile } from "../config/named-file.ts";
-import { type ConfigReader, type ReadConfigOptions, readConfig } from "../config/reader.ts";
+import { type LoadedFile, type LoadOptions, loadFile, readConfig } from "../config/load.ts";
+import { type NodeSettings, nodeSettingEntries, nodeSettings } from "../config/node-settings.ts";
+import type { ConfigReader, ReadConfigOptions } from "../config/reader.ts";
 import {
-  about,
   either,
-  flag,
   log,
   map,
   mapOf,
   nodeName,
-  port,
   shutdownEntries,
-  text,
-  whole,
   withoutUndefined,
 } from "../config/schema-types.ts";
+import { readTls, tlsSideSchema } from "../config/tls.ts";
 import { readTopology, type TopologyConfig, topologyEntries } from "../config/topology.ts";
 import { isthmusError } from "../errors.ts";
 import type { LogOptions } from "../log.ts";
@@ -36,31 +34,33 @@ import { releaseHost, withReleaseDefaults } from "./release.ts";
 
 // Each message continues a sentence that starts with the key, as in config/schema.ts.
 
-const epmd = { port: about("Port of its epmd. Default: `ERL_EPMD_PORT`, or 4369.", v.optional(port(1))) };
+const epmd = {
+  port: about("The port of the node's epmd. Default: `ERL_EPMD_PORT`, or 4369.", v.optional(port)),
+};
 const node = {
   name: about(
     "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and it has no host, this machine's is added, as the release does.",
     either((raw) => typeof raw === "string" && /^[\w-]+$/.test(raw), v.string(), nodeName),
   ),
-  cookie: about("Its cookie: text, `{ file: PATH }`, or `{ home: true }`.", cookieSchema),
+  cookie: about("The node's cookie: a string, `{ file: PATH }`, or `{ home: true }`.", cookieSchema),
   host: about(
-    "Address of the node and its epmd, such as `127.0.0.1`. Default: the host of its name.",
-    v.optional(text("an address")),
+    "The address of the node and its epmd, such as `127.0.0.1`. Default: the host in the node's name.",
+    v.optional(textOf("an address")),
   ),
   port: about(
     "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: `ERL_DIST_PORT` unless `epmd` is given; otherwise epmd is asked.",
-    v.optional(port(1)),
+    v.optional(port),
   ),
-  epmd: about("The node's epmd.", v.optional(map(epmd))),
+  epmd: about("Where to ask for the node's port.", v.optional(map(epmd))),
   tls: about(
-    "Certificates, for a node with `-proto_dist inet_tls`. Default: plain TCP.",
+    "Certificates for a node that runs with `-proto_dist inet_tls`. Default: plain TCP.",
     v.optional(tlsSideSchema),
   ),
   as: about(
-    "Name of our hidden node. Two `isthmus form` for one BEAM node need different names. Swarm and libring count a name that does not start with `remsh` as a member. Default: `remsh-isthmus-form-` and its name.",
+    "The name of the hidden node that `isthmus form` connects as. Two processes for the same BEAM node need different names. Keep the prefix `remsh`, or Swarm and libring count it as a member. Default: `remsh-isthmus-form-` followed by the local node's name.",
     v.optional(nodeName),
   ),
-  tick_time: about("Its `net_ticktime`, in seconds. Default: `60`.", v.optional(whole("seconds", 1, 86_400))),
+  ...nodeSettingEntries,
 };
 
 const FUNCTION = "must be [module, function] or [module, function, [arguments]].";
@@ -75,30 +75,28 @@ const mfa = v.custom<readonly [string, string, (readonly unknown[])?]>(
 const topology = {
   ...topologyEntries,
   connect: about(
-    "Function on the local node that connects: `[module, function, [first arguments]]`. The node name is the last argument. Default: `[net_kernel, connect_node]`.",
+    "The function on the local node that connects to another node, as `[module, function, [arguments]]`. The node's name is appended to the arguments. Default: `[net_kernel, connect_node]`.",
     v.optional(mfa),
   ),
   disconnect: about(
-    "Function that disconnects. With your own function nodes are removed without the checks for running ones. Default: `[erlang, disconnect_node]`.",
+    "The function that disconnects a node. With your own function, a removed node is disconnected even if it is still running. Default: `[erlang, disconnect_node]`.",
     v.optional(mfa),
   ),
   list_nodes: about(
-    'Function that lists connected nodes. `":connected"` is an atom, `connected` would be a binary. Default: `[erlang, nodes, [":connected"]]`.',
+    'The function that lists the connected nodes. Write an atom as `":connected"`, because `connected` would be a binary. Default: `[erlang, nodes, [":connected"]]`.',
     v.optional(mfa),
   ),
 };
 
-/** One topology. */
 const topologySchema = map(topology);
 
-/** The local BEAM node. */
 const nodeSchema = map(node);
 type NodeInput = v.InferOutput<typeof nodeSchema>;
 
 const formShutdown = map({
   ...shutdownEntries,
   leave: about(
-    "`true`: the local node then leaves its cluster, and the other nodes stay connected to each other. `false`: it keeps its connections.",
+    "Whether the local node leaves its cluster when `isthmus form` stops. The other nodes stay connected to each other.",
     v.optional(flag, false),
   ),
 });
@@ -107,44 +105,43 @@ const formShutdown = map({
 export const wholeSchema = map({
   node: about("The local BEAM node.", nodeSchema),
   topologies: about(
-    "How to find the other nodes: strategies by names of your choice.",
+    "How to find the other nodes: a map from names of your choice to strategies.",
     mapOf(topologySchema, "must be a map of names to topologies."),
   ),
   watch_config: about(
-    "`true`: reload this file when it changes, not only on SIGHUP.",
+    "Whether to reload this file when it changes. SIGHUP always reloads it.",
     v.optional(flag, false),
   ),
-  log: about("The log, on standard output.", v.optional(log, {})),
+  log: about("The log, which goes to standard output.", v.optional(log, {})),
   shutdown: about("What happens on SIGTERM and SIGINT.", v.optional(formShutdown, {})),
 });
 
 /** The local BEAM node, and how to connect to it. */
-export interface LocalNodeConfig {
+export interface LocalNodeConfig extends NodeSettings {
   /** The BEAM's name. */
   readonly name: string;
   readonly cookie: Cookie;
   readonly resolver: NodeResolver;
-  /** Port of the epmds in its cluster; undefined for that of the environment. */
+  /** The epmd port of the node's cluster; undefined to use `ERL_EPMD_PORT`. */
   readonly epmdPort: number | undefined;
   /** Undefined for plain TCP. */
   readonly tls: NodeTls | undefined;
-  /** Our own name. */
+  /** The name of our hidden node. */
   readonly as: string;
-  readonly tickTimeSeconds: number | undefined;
 }
 
-/** Functions of the local node that replace those that connect, disconnect and list nodes. */
+/** Functions on the local node to call instead of OTP's own, for a replacement of Erlang distribution. */
 export type FormFunctions = Pick<MfaHooksOptions, "connect" | "disconnect" | "listNodes">;
 
 /** A topology of `isthmus form`. */
 export interface FormTopology extends TopologyConfig, FormFunctions {}
 
 /** A checked configuration of `isthmus form`. */
-export interface FormConfig {
+export interface FormConfig extends Partial<LoadedFile> {
   readonly node: LocalNodeConfig;
   /** By name, in the order of the file. */
   readonly topologies: Readonly<Record<string, FormTopology>>;
-  /** The file and those that it names, if `watch_config` is set. Absolute paths. */
+  /** The absolute paths of the file and of the files that it names. Empty unless `watch_config` is set. */
   readonly watched: readonly string[];
   readonly log: Pick<LogOptions, "level" | "format">;
   readonly shutdown: { readonly drainSeconds: number; readonly leave: boolean };
@@ -154,21 +151,28 @@ const DEFAULT_FILE = "form.yaml";
 
 /**
  * Reads the configuration file of `isthmus form`.
- * @param file without it `form.yaml`, or if there is none, the environment of an Elixir release: `RELEASE_NODE`, `RELEASE_COOKIE`,
- * and `LIBCLUSTER_*` or `DNS_CLUSTER_QUERY`
+ * @param file defaults to `form.yaml`. If that does not exist, the configuration comes from the environment of an Elixir release:
+ * `RELEASE_NODE`, `RELEASE_COOKIE`, and `LIBCLUSTER_*` or `DNS_CLUSTER_QUERY`.
  * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` with every problem of the file; `ENVIRONMENT_INVALID`
  */
-export async function loadFormConfig(file?: string, env: Environment = process.env): Promise<FormConfig> {
+export async function loadFormConfig(
+  file?: string,
+  env: Environment = process.env,
+  { onRead }: Pick<LoadOptions, "onRead"> = {},
+): Promise<FormConfig & LoadedFile> {
   const path = file ?? DEFAULT_FILE;
   if (file !== undefined || existsSync(path))
-    return parseFormConfig(readConfigFile(path), { file: path, env });
+    return loadFile(path, { env, ...(onRead && { onRead }) }, parseFormConfig);
   const topology = environmentTopology(env);
   if (topology !== undefined) return environmentConfig(topology, env);
-  const message = `There is no ${DEFAULT_FILE} here, and DNS_CLUSTER_QUERY is not set. Name a file, or set the variable.`;
+  const message = `There is no ${DEFAULT_FILE} here, and DNS_CLUSTER_QUERY is not set. Pass a configuration file, or set that variable.`;
   throw isthmusError("CONFIG_UNREADABLE", message, { context: { file: path } });
 }
 
-function environmentConfig(topology: TopologySpecification, env: Environment): Promise<FormConfig> {
+function environmentConfig(
+  topology: TopologySpecification,
+  env: Environment,
+): Promise<FormConfig & LoadedFile> {
   const { RELEASE_NODE, RELEASE_COOKIE, RELEASE_ROOT } = withReleaseDefaults(env);
   const problem = !RELEASE_NODE
     ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
@@ -179,7 +183,7 @@ function environmentConfig(topology: TopologySpecification, env: Environment): P
     throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
   }
   const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
-  // all JSON is YAML, and variables in it are expanded; those of the topology are not
+  // JSON is valid YAML. The topology's values are escaped, so that only the node's variables are expanded.
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
   const text = `{ "node": ${JSON.stringify(node)}, "topologies": ${literal} }`;
   return parseFormConfig(text, { file: "the environment", env });
@@ -189,7 +193,10 @@ function environmentConfig(topology: TopologySpecification, env: Environment): P
  * Parses the text of a configuration file. It reads cookie files, and starts no strategy.
  * @throws IsthmusError `CONFIG_INVALID` with every problem of the file
  */
-export async function parseFormConfig(text: string, options: ReadConfigOptions): Promise<FormConfig> {
+export async function parseFormConfig(
+  text: string,
+  options: ReadConfigOptions,
+): Promise<FormConfig & LoadedFile> {
   const env = withReleaseDefaults(options.env ?? process.env);
   return readConfig(
     text,
@@ -211,7 +218,7 @@ function completeNode(reader: ConfigReader, node: NodeInput, env: Environment): 
   const { ERL_DIST_PORT } = env;
   const usesVariable =
     node.port === undefined && node.epmd === undefined && ERL_DIST_PORT && ERL_DIST_PORT !== "0";
-  const fixed = usesVariable ? v.safeParse(port(1), Number(ERL_DIST_PORT)) : undefined;
+  const fixed = usesVariable ? v.safeParse(port, Number(ERL_DIST_PORT)) : undefined;
   if (fixed?.success === false)
     reader.add([], "The environment variable ERL_DIST_PORT must be a port number from 1 to 65535.");
   return { ...node, name: fullName(reader, node.name, env), port: fixed?.success ? fixed.output : node.port };
@@ -248,7 +255,7 @@ async function readForm(
 function localNode(reader: ConfigReader, node: NodeInput): LocalNodeConfig {
   const cookie = reader.cookie(node.cookie, ["node", "cookie"]);
   const { name, host } = parseNodeName(node.name);
-  // Swarm and libring leave names with this start out of their rings
+  // Swarm and libring ignore nodes with this prefix
   const as = node.as ?? `remsh-isthmus-form-${name}@${host}`;
   if (as === node.name) reader.add(["node", "as"], "is the name of the local node; this one needs its own.");
   if (node.port !== undefined && node.epmd !== undefined) {
@@ -257,7 +264,7 @@ function localNode(reader: ConfigReader, node: NodeInput): LocalNodeConfig {
   const tls = node.tls && readTls(reader, node.tls, node.name, ["node", "tls"], false);
   const resolver = resolverOf(reader, node);
   const epmdPort = node.epmd?.port;
-  return { name: node.name, cookie, as, resolver, epmdPort, tls, tickTimeSeconds: node.tick_time };
+  return { name: node.name, cookie, as, resolver, epmdPort, tls, ...nodeSettings(node) };
 }
 
 function resolverOf(reader: ConfigReader, { name, host, port, epmd }: NodeInput): NodeResolver {

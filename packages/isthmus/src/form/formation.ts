@@ -58,10 +58,15 @@ export function startLink(
   { node }: Pick<FormConfig, "node">,
   { logger, clock }: Required<FormationOptions>,
 ): Promise<HiddenNode> {
-  const { as: name, cookie, resolver, tls, tickTimeSeconds } = node;
+  const { as: name, name: _local, epmdPort: _epmdPort, tls, ...settings } = node;
   return startNode({
-    ...{ name, cookie, listen: false, epmd: false, resolver, logger, clock },
-    ...withoutUndefined({ tls, tickTimeSeconds }),
+    ...withoutUndefined({ tls, ...settings }),
+    cookie: node.cookie,
+    name,
+    listen: false,
+    epmd: false,
+    logger,
+    clock,
   });
 }
 

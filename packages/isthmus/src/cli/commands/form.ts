@@ -1,4 +1,6 @@
 import { type Logger, systemClock } from "@isthmus/wire";
+import type { LoadedFile } from "../../config/load.ts";
+import { logWarnings } from "../../config/problem.ts";
 import { type FormConfig, loadFormConfig } from "../../form/config.ts";
 import { type Formation, type FormationStatus, startFormation } from "../../form/formation.ts";
 import { makePlan, type Plan } from "../../form/plan.ts";
@@ -10,13 +12,13 @@ import { type LogChoice, serviceLogger } from "../service-logger.ts";
 import { shareLookups } from "../share-lookups.ts";
 import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
 
-/** Options of the command line. */
+/** The flags of `isthmus form`. */
 export interface FormOptions extends LogChoice {
   readonly dryRun?: boolean;
   readonly once?: boolean;
-  /** As `once`, until so many nodes are connected. */
+  /** Like `once`, but it is enough that this many nodes are connected. */
   readonly waitFor?: number;
-  /** Seconds, for `--dry-run`, `--once` and `--wait-for`. */
+  /** The time limit in seconds for `--dry-run`, `--once` and `--wait-for`. */
   readonly timeout?: number;
 }
 
@@ -32,8 +34,9 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   // started from env.sh, every `bin/shop rpc` would leave one more process behind
   if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
+  if (runsOnce) logWarnings(warnings(options), config);
   const { as } = config.node;
-  // beside a running `isthmus form`: two nodes with one name would disconnect each other
+  // another `isthmus form` may be running, and two nodes cannot share a name
   const beside = { ...config, node: { ...config.node, as: as.replace("@", `-${process.pid}@`) } };
   const timeoutMs = (options.timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000;
   // without an open connection the process would exit
@@ -53,7 +56,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   }
 }
 
-/** Says why a node is not found or not connected. */
+/** A logger for standard error, which explains why a node is not found or not connected. */
 function warnings({ logLevel: level = "warn", logFormat: format = "pretty" }: FormOptions): Logger {
   return createLogger({ level, format, stream: process.stderr });
 }
@@ -79,9 +82,13 @@ async function once(config: FormConfig, timeoutMs: number, options: FormOptions)
   }
 }
 
-async function run(file: string | undefined, config: FormConfig, options: FormOptions): Promise<number> {
+async function run(
+  file: string | undefined,
+  config: FormConfig & LoadedFile,
+  options: FormOptions,
+): Promise<number> {
   const logger = serviceLogger(options, config.log);
-  let current = config;
+  let current: FormConfig = config;
   let formation: Formation | undefined;
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
@@ -92,8 +99,8 @@ async function run(file: string | undefined, config: FormConfig, options: FormOp
     logger.configure(next.log);
     reloads.watch(next.watched);
   };
-  const reload = async () => {
-    const next = await loadFormConfig(file);
+  const reload = async (onRead: (path: string) => void) => {
+    const next = await loadFormConfig(file, process.env, { onRead });
     // the local node keeps its connections meanwhile
     await formation?.stop();
     try {
@@ -102,6 +109,7 @@ async function run(file: string | undefined, config: FormConfig, options: FormOp
       await start(current);
       throw error;
     }
+    logWarnings(logger, next);
     return summaryOf(next);
   };
   const reloads = new Reloads({ reload, logger, clock: systemClock });
@@ -111,6 +119,7 @@ async function run(file: string | undefined, config: FormConfig, options: FormOp
   const superfluous = new Promise((resolve) => duplicate.signal.addEventListener("abort", resolve))
     .then(() => reloads.stop(() => formation!.stop()))
     .then(() => EXIT.OK);
+  logWarnings(logger, config);
   await start(config);
   logger.info(summaryOf(config), "isthmus form started");
   const status = await Promise.race([stopped, superfluous]);
