@@ -1,9 +1,11 @@
-// Writes the table of docs/what-happens-when.md: a service with two nodes gets 100 calls a second through a bridge, while something is
-// stopped. The bridge has its defaults. Build first. Needs Linux with erl, epmd, ip, nft and unshare: all runs in namespaces of its own.
+// Writes the table of docs/what-happens-when.md: a service gets 100 calls a second through a bridge while something fails. Build first.
+// Needs Linux with erl, mix, epmd, ip, nft and unshare. Everything runs in namespaces of its own.
 //
-//   node bench/what-happens-when.mjs [--rounds 3] [--only lease]      with --only it prints some rows
+//   node bench/what-happens-when.mjs [--rounds 3] [--only "rolling deploy"]
+//
+// With --only, it prints the rows whose title contains that string, and leaves the page alone.
 import { spawn, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -47,17 +49,22 @@ spawn(fun() -> Start(), (fun Again() -> case io:get_line("") of
   "stop\\n" -> exit(whereis(orders), kill), Again();
   "start\\n" -> Start(), Again();
   _ -> halt() end end)() end).`;
-const CALLER = `
+const TO = `'to_billing@${BRIDGE}'`;
+const REQUEST = "erlang:unique_integer([positive, monotonic])";
+const SERVER_CALL = `gen_server:call({orders, ${TO}}, ${REQUEST}, ${TIMEOUT_MS})`;
+const FUNCTION_CALL = `erpc:call(${TO}, 'Elixir.Billing.Invoices', create, [${REQUEST}], ${TIMEOUT_MS})`;
+const caller = (call) => `
 Call = fun() -> At = os:system_time(millisecond),
-  Result = try gen_server:call({orders, 'to_billing@${BRIDGE}'}, get, ${TIMEOUT_MS})
-    catch exit:{{nodedown, _}, _} -> nodedown; exit:{Reason, _} when is_atom(Reason) -> Reason end,
+  Result = try ${call} catch
+    exit:{{nodedown, _}, _} -> nodedown; error:{erpc, Reason} -> Reason; exit:{exception, _} -> exception;
+    exit:{Reason, _} when is_atom(Reason) -> Reason; _:_ -> other end,
   printer ! {Result, At, os:system_time(millisecond)} end,
 Print = fun Loop() -> receive {Result, From, To} -> io:format("~p ~b ~b~n", [Result, From, To]), Loop() end end,
 register(printer, spawn(Print)),
 io:format("ready~n"),
 spawn(fun Again() -> spawn(Call), timer:sleep(10), Again() end).`;
 
-/** What stops and starts again. Each function returns when all is as before. */
+/** Events with two plain Erlang nodes. Each function returns when everything is as it was before. */
 const EVENTS = {
   "a process stops; another node has it, too": async ({ service }) => {
     service.tell("stop");
@@ -78,15 +85,15 @@ const EVENTS = {
     await Promise.all([service.start(), other.start()]);
   },
   "the network to a node is cut; another one has the process": async ({ cut }) => {
-    const mend = cut(HOSTS["billing1.internal"]);
+    const restore = cut(HOSTS["billing1.internal"]);
     // longer than it can take to notice, which is 5/4 of tick_time
     await sleep(80 * SECONDS);
-    mend();
+    restore();
   },
   "the network to the callers is cut for 2 s": async ({ cut }) => {
-    const mend = cut(SHOP);
+    const restore = cut(SHOP);
     await sleep(2 * SECONDS);
-    mend();
+    restore();
   },
   "DNS is down while a node restarts": async ({ names, service }) => {
     names.isSilent = true;
@@ -116,6 +123,70 @@ const EVENTS = {
   "lease: its service is down for 10 s": async ({ leases }) => away(leases, 10),
 };
 
+const RELEASES = ["billing1@10.0.1.11", "billing2@10.0.1.12", "billing3@10.0.1.13"];
+const ORDERS = { from: "shop", to: "billing", name: "orders", nodes: "billing*" };
+const CREATE = { ...ORDERS, name: undefined, function: "Billing.Invoices.create/1", balance: "round_robin" };
+const START_GLOBAL = "GenServer.start(Billing.Server, [], name: {:global, :ledger})";
+
+/** Events with three nodes of the release in bench/billing, whose application takes a second to start. */
+const RELEASE_EVENTS = {
+  "release: rolling deploy, function calls, with `ready`": {
+    routes: [{ ...CREATE, ready: "Billing.Endpoint" }],
+    event: rollingDeploy,
+  },
+  "release: rolling deploy, function calls, without `ready`": { routes: [CREATE], event: rollingDeploy },
+  "release: the preferred node is frozen for 10 s": {
+    routes: [ORDERS],
+    async event([first]) {
+      first.child.kill("SIGSTOP");
+      await sleep(10 * SECONDS);
+      first.child.kill("SIGCONT");
+    },
+  },
+  "release: the preferred node is cut off for 10 s": {
+    routes: [ORDERS],
+    async event() {
+      const restore = cut(RELEASES[0].split("@")[1]);
+      await sleep(10 * SECONDS);
+      restore();
+    },
+  },
+  "release: one of three servers is overloaded for 30 s, `least_busy`": {
+    routes: [{ ...ORDERS, balance: "least_busy" }],
+    async event([first]) {
+      await first.tell("GenServer.call(:orders, {:take, 200})");
+      await sleep(30 * SECONDS);
+      await first.tell("GenServer.call(:orders, {:take, 5}, :infinity)");
+    },
+  },
+  "release: the preferred cluster's process ends; another cluster has it": {
+    clusters: { billing: RELEASES.slice(0, 1), standby: RELEASES.slice(1) },
+    routes: [ORDERS, { ...ORDERS, to: "standby", priority: 1 }],
+    async event([first]) {
+      await first.tell("Supervisor.terminate_child(Billing.Supervisor, :orders)");
+      await sleep(2 * SECONDS);
+      await first.tell("Supervisor.restart_child(Billing.Supervisor, :orders)");
+    },
+  },
+  "release: a `global` server ends and is started on another node": {
+    routes: [{ ...ORDERS, name: "{:global, :ledger}", as: "orders" }],
+    prepare: ([first]) =>
+      first.tell(`for n <- ~w(${RELEASES.join(" ")})a, do: Node.connect(n); :global.sync(); ${START_GLOBAL}`),
+    async event(nodes) {
+      nodes.push(nodes.shift());
+      await nodes[0].tell(`GenServer.stop({:global, :ledger}); :global.unregister_name(:ledger); ${START_GLOBAL}`);
+    },
+  },
+};
+
+async function rollingDeploy(nodes) {
+  for (const node of nodes) {
+    await node.end("SIGTERM");
+    await node.start();
+    await sleep(2 * SECONDS);
+  }
+}
+
 async function takeover({ bridges }, signal) {
   const [active] = bridges;
   await active.end(signal);
@@ -131,7 +202,7 @@ async function away(leases, seconds) {
   leases.isAway = false;
 }
 
-/** A program that is started again and again. */
+/** A program that can be stopped and started again. */
 class Program {
   constructor(command, args, options = {}) {
     Object.assign(this, { command, args, options });
@@ -142,7 +213,7 @@ class Program {
     const child = spawn(this.command, this.args, {
       stdio: ["pipe", "pipe", "inherit"],
       ...this.options,
-      env: { ...process.env, HOME: folder },
+      env: { ...process.env, HOME: folder, ...this.options.env },
     });
     this.child = child;
     this.ended = new Promise((resolve) => child.once("exit", resolve));
@@ -152,7 +223,11 @@ class Program {
   }
 
   #ready() {
-    return new Promise((resolve) => this.lines.once("line", resolve));
+    const { lines } = this;
+    return new Promise((resolve) => {
+      const check = (line) => line === "ready" && resolve(void lines.off("line", check));
+      lines.on("line", check);
+    });
   }
 
   tell(line) {
@@ -188,13 +263,36 @@ class Bridge extends Program {
   }
 }
 
+/** A node of the release. `executed` gets the number of every request that it runs. */
+class Release extends Program {
+  constructor(node, executed) {
+    const env = { RELEASE_NODE: node, RELEASE_DISTRIBUTION: "name", RELEASE_COOKIE: "biscuit" };
+    super(join(folder, "release/bin/billing"), ["start"], { env });
+    this.executed = executed;
+  }
+
+  start() {
+    const ready = super.start();
+    this.lines.on("line", (line) => line.startsWith("ran ") && this.executed.push(line));
+    return ready;
+  }
+}
+
 const beam = (name, code) =>
   new Program("erl", ["-noshell", "-name", name, "-setcookie", "biscuit", "-eval", code]);
 
 /** The calls of one BEAM, 100 a second. */
 class Calls {
   #calls = [];
-  #program = beam(`shop1@${SHOP}`, CALLER);
+  #program;
+
+  constructor(call) {
+    this.#program = beam(`shop1@${SHOP}`, caller(call));
+  }
+
+  stop() {
+    return this.#program.end("SIGKILL");
+  }
 
   async start() {
     await this.#program.start();
@@ -205,7 +303,7 @@ class Calls {
     });
   }
 
-  /** All calls of the last second were answered, and none waits any more. */
+  /** Waits until all calls of the last second were answered, and then until earlier ones have timed out. */
   async steady() {
     for (const end = Date.now() + 120 * SECONDS; ; await sleep(50)) {
       const last = this.#calls.filter(({ to }) => to > Date.now() - SECONDS);
@@ -248,8 +346,10 @@ async function startLeases() {
   return server;
 }
 
+const cluster = (node, ...hosts) => ({ node, cookie: "biscuit", discovery: { hosts } });
+const write = (more) => writeFileSync(file, JSON.stringify(configuration(more)), { mode: 0o600 });
+
 function configuration(more) {
-  const cluster = (node, ...hosts) => ({ node, cookie: "biscuit", discovery: { hosts } });
   const nodes = Object.keys(HOSTS).map((host) => `${host.split(".")[0]}@${host}`);
   return {
     clusters: {
@@ -283,7 +383,7 @@ function cut(address) {
 
 async function measure() {
   run("ip", "link", "set", "lo", "up");
-  for (const address of [BRIDGE, SHOP, ...Object.values(HOSTS)])
+  for (const address of [BRIDGE, SHOP, ...RELEASES.map((node) => node.split("@")[1])])
     run("ip", "address", "add", `${address}/32`, "dev", "lo");
   mkdirSync(disk);
   run("mount", "-t", "tmpfs", "-o", "size=16M", "tmpfs", disk);
@@ -292,18 +392,26 @@ async function measure() {
   run("epmd", "-daemon");
   const names = new NameServer("127.0.0.1", HOSTS);
   await names.start();
+  const rows = [...(await plainRows(names)), ...(await releaseRows())];
+  if (rows.length === 0) throw new Error(`No row's title contains "${values.only}".`);
+  const head = ["", "failed calls", "callers get", "for s", "slowest answer, s"];
+  return `${table(head, rows)}\n\n${values.rounds} rounds; ${disturbance()}`;
+}
+
+const selected = (events) => Object.entries(events).filter(([title]) => title.includes(values.only));
+
+async function plainRows(names) {
+  if (selected(EVENTS).length === 0) return [];
   const leases = await startLeases();
   const [service, other] = Object.keys(HOSTS).map((host) => beam(`${host.split(".")[0]}@${host}`, SERVICE));
   await Promise.all([service.start(), other.start()]);
-  const calls = new Calls();
+  const calls = new Calls(SERVER_CALL);
   await calls.start();
 
-  const write = (more) => writeFileSync(file, JSON.stringify(configuration(more)), { mode: 0o600 });
   const bridges = [new Bridge("one"), new Bridge("two")];
   const rows = [];
   let isLeased;
-  for (const [title, event] of Object.entries(EVENTS)) {
-    if (!title.includes(values.only)) continue;
+  for (const [title, event] of selected(EVENTS)) {
     const needsLease = title.startsWith("lease");
     if (needsLease !== isLeased) {
       if (isLeased !== undefined) await bridges[0].end("SIGTERM");
@@ -313,19 +421,50 @@ async function measure() {
       await bridges[0].until("isthmus started");
       if (needsLease) bridges[1].start();
     }
-    const rounds = [];
-    for (let round = 0; round < Number(values.rounds); round++) {
-      await calls.steady();
-      const start = Date.now();
-      await event({ service, other, bridges, names, leases, cut });
-      await calls.steady();
-      rounds.push(calls.since(start));
-    }
-    console.error(title, JSON.stringify(rounds.map(({ reasons, ...all }) => all)));
-    rows.push([title, ...rowOf(rounds)]);
+    rows.push(await row(title, calls, () => event({ service, other, bridges, names, leases, cut })));
   }
-  const head = ["", "failed calls", "callers get", "for s", "slowest answer, s"];
-  return `${table(head, rows)}\n\n${values.rounds} rounds; ${disturbance()}`;
+  const running = [service, other, ...bridges].filter(({ child }) => child !== undefined);
+  await Promise.all([calls.stop(), ...running.map((program) => program.end("SIGKILL"))]);
+  return rows;
+}
+
+async function releaseRows() {
+  if (selected(RELEASE_EVENTS).length === 0) return [];
+  const project = join(folder, "billing");
+  cpSync(new URL("billing", import.meta.url), project, { recursive: true });
+  run("env", "-C", project, `HOME=${folder}`, "MIX_ENV=prod", "mix", "release", "--path", join(folder, "release"));
+  const rows = [];
+  for (const [title, { clusters = { billing: RELEASES }, routes, prepare, event }] of selected(RELEASE_EVENTS)) {
+    const executed = [];
+    const nodes = RELEASES.map((node) => new Release(node, executed));
+    await Promise.all(nodes.map((node) => node.start()));
+    await prepare?.(nodes);
+    const targets = Object.entries(clusters).map(([id, hosts]) => [id, cluster(`to_shop_${id}@${BRIDGE}`, ...hosts)]);
+    write({ clusters: { shop: configuration().clusters.shop, ...Object.fromEntries(targets) }, routes });
+    const bridge = new Bridge("one");
+    bridge.start();
+    await bridge.until("isthmus started");
+    const calls = new Calls(routes[0].function === undefined ? SERVER_CALL : FUNCTION_CALL);
+    await calls.start();
+    rows.push(await row(title, calls, () => event(nodes)));
+    await Promise.all([calls.stop(), ...[bridge, ...nodes].map((program) => program.end("SIGKILL"))]);
+    const twice = executed.length - new Set(executed).size;
+    if (twice > 0) throw new Error(`${title}: ${twice} calls were executed twice`);
+  }
+  return rows;
+}
+
+async function row(title, calls, event) {
+  const rounds = [];
+  for (let round = 0; round < Number(values.rounds); round++) {
+    await calls.steady();
+    const start = Date.now();
+    await event();
+    await calls.steady();
+    rounds.push(calls.since(start));
+  }
+  console.error(title, JSON.stringify(rounds.map(({ reasons, ...all }) => all)));
+  return [title, ...rowOf(rounds)];
 }
 
 function rowOf(rounds) {
@@ -347,6 +486,6 @@ try {
 } finally {
   run("umount", "--lazy", disk);
   rmSync(folder, { recursive: true, force: true });
-  // ends all that was started: it is the first process of its namespace
+  // this is the first process of its namespace, so its exit ends everything that it started
   process.exit();
 }
