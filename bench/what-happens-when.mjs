@@ -174,7 +174,9 @@ const RELEASE_EVENTS = {
       first.tell(`for n <- ~w(${RELEASES.join(" ")})a, do: Node.connect(n); :global.sync(); ${START_GLOBAL}`),
     async event(nodes) {
       nodes.push(nodes.shift());
-      await nodes[0].tell(`GenServer.stop({:global, :ledger}); :global.unregister_name(:ledger); ${START_GLOBAL}`);
+      await nodes[0].tell(
+        `GenServer.stop({:global, :ledger}); :global.unregister_name(:ledger); ${START_GLOBAL}`,
+      );
     },
   },
 };
@@ -432,14 +434,29 @@ async function releaseRows() {
   if (selected(RELEASE_EVENTS).length === 0) return [];
   const project = join(folder, "billing");
   cpSync(new URL("billing", import.meta.url), project, { recursive: true });
-  run("env", "-C", project, `HOME=${folder}`, "MIX_ENV=prod", "mix", "release", "--path", join(folder, "release"));
+  run(
+    "env",
+    "-C",
+    project,
+    `HOME=${folder}`,
+    "MIX_ENV=prod",
+    "mix",
+    "release",
+    "--path",
+    join(folder, "release"),
+  );
   const rows = [];
-  for (const [title, { clusters = { billing: RELEASES }, routes, prepare, event }] of selected(RELEASE_EVENTS)) {
+  for (const [title, { clusters = { billing: RELEASES }, routes, prepare, event }] of selected(
+    RELEASE_EVENTS,
+  )) {
     const executed = [];
     const nodes = RELEASES.map((node) => new Release(node, executed));
     await Promise.all(nodes.map((node) => node.start()));
     await prepare?.(nodes);
-    const targets = Object.entries(clusters).map(([id, hosts]) => [id, cluster(`to_shop_${id}@${BRIDGE}`, ...hosts)]);
+    const targets = Object.entries(clusters).map(([id, hosts]) => [
+      id,
+      cluster(`to_shop_${id}@${BRIDGE}`, ...hosts),
+    ]);
     write({ clusters: { shop: configuration().clusters.shop, ...Object.fromEntries(targets) }, routes });
     const bridge = new Bridge("one");
     bridge.start();

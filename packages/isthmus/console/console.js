@@ -225,6 +225,13 @@ function show(status, readiness) {
   list(byId("clusters"), cards, clusterCard);
   const line = (text, note, isBad = false) => ({ text, note, isBad });
   const lines = {
+    pool: (bridge?.pool?.clusters ?? []).map(({ cluster, others, listedOn, seats, unready }) =>
+      line(
+        `${cluster}: ${others.length === 0 ? "no other bridge" : `together with ${others.join(", ")}`}`,
+        unready ?? `listed on ${counted(listedOn, "node")}, ${counted(seats, "seat")}`,
+        unready !== undefined || others.length === 0,
+      ),
+    ),
     sites: (bridge?.sites ?? []).map(({ peer, link, state: now, outgoingBytes }) =>
       line(`${peer} (${link})`, `${now}, ${size(outgoingBytes)} queued`, now !== "up"),
     ),

@@ -74,7 +74,7 @@ groups:
       - alert: IsthmusRouteDegraded
         expr: |
           isthmus_route_nodes{state="up"} > 0
-            and isthmus_route_nodes{state="up"} < max_over_time(isthmus_route_nodes{state="up"}[1h])
+            and isthmus_route_nodes{state="up"} < floor(quantile_over_time(0.75, isthmus_route_nodes{state="up"}[1h]))
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -177,6 +177,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps losing its lease"
           description: The lease service is slow or unreachable.
+      - alert: IsthmusPoolShrunk
+        # a rolling update adds a bridge for a moment, so the largest size of the last hour would be too high
+        expr: isthmus_pool_bridges < floor(quantile_over_time(0.75, isthmus_pool_bridges[1h]))
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The pool {{ $labels.pool }} has shrunk to {{ $value }} bridges"
+          description: The others have taken over the calls. If you have scaled down on purpose, this alert ends within an hour.
+      - alert: IsthmusPoolAlone
+        expr: isthmus_pool_bridges < 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is the only bridge of the pool {{ $labels.pool }}"
+          description: Calls will fail when it stops or is upgraded. Start another bridge.
       - alert: IsthmusBusy
         expr: nodejs_eventloop_lag_p99_seconds > 0.2 and on (job, instance) isthmus_build_info
         for: 5m

@@ -47,6 +47,11 @@ export const METRICS = {
   isthmus_spans_exported_total: "Spans that the collector has accepted.",
   isthmus_spans_lost_total:
     "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
+  isthmus_pool_bridges: "The bridges of the pool that accept new work, including this one.",
+  isthmus_pool_evictions_total: "How often this bridge has told a node to disconnect a frozen bridge.",
+  isthmus_pool_listed_nodes: "The cluster's nodes on which this bridge is listed.",
+  isthmus_pool_seats:
+    "Seats that this bridge holds in the cluster. The holder of a seat forwards a node's broadcasts.",
   isthmus_mirrors: "Running mirrors.",
   isthmus_mirrors_failed: "Mirrors that failed to start or are missing a connection.",
   isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
@@ -148,6 +153,7 @@ export class Metrics {
       this.#add("isthmus_spans_lost_total", spans, { reason });
     this.#add("isthmus_state_saved", Number(bridge.stateProblem === undefined));
     this.#routes(bridge);
+    if (bridge.pool !== undefined) this.#pool(bridge.pool);
     this.#add("isthmus_direct_connections", bridge.directConnections.length);
     for (const { from, to, name, messages, bytes, answerBytes, failures } of bridge.traffic) {
       const labels = { from, to, name };
@@ -184,6 +190,15 @@ export class Metrics {
       }
       for (const { node, inFlight } of nodes)
         this.#add("isthmus_node_calls_in_flight", inFlight, { cluster: to, node });
+    }
+  }
+
+  #pool({ name: pool, size, evictions, clusters }: NonNullable<BridgeStatus["pool"]>): void {
+    this.#add("isthmus_pool_bridges", size, { pool });
+    this.#add("isthmus_pool_evictions_total", evictions, { pool });
+    for (const { cluster, listedOn, seats } of clusters) {
+      this.#add("isthmus_pool_listed_nodes", listedOn, { cluster });
+      this.#add("isthmus_pool_seats", seats, { cluster });
     }
   }
 

@@ -33,7 +33,7 @@ export function describeStatus(status: DaemonStatus, { ready, reasons }: Readine
   if (bridge !== undefined) {
     for (const cluster of bridge.clusters) lines.push(...describeCluster(cluster));
     for (const site of bridge.sites) lines.push(...describeTrunk(site));
-    lines.push(...describeTraffic(bridge));
+    lines.push(...describePool(bridge), ...describeTraffic(bridge));
   }
   return lines.map(printable).join("\n");
 }
@@ -75,6 +75,15 @@ function describeTrunk(trunk: TrunkStatus): string[] {
   ];
   if (lastReason !== undefined) lines.push(`  last error  ${lastReason.message} (${lastReason.code})`);
   return lines;
+}
+
+export function describePool({ pool }: BridgeStatus): string[] {
+  if (pool === undefined) return [];
+  const clusters = pool.clusters.map(
+    ({ cluster, others, listedOn, seats }) =>
+      `  ${cluster.padEnd(11)} other bridges: ${listed(others)}; listed on ${counted(listedOn, "node")}, ${counted(seats, "seat")}`,
+  );
+  return [`pool ${pool.name}, ${counted(pool.size, "bridge")}`, ...clusters];
 }
 
 function describeTraffic(bridge: BridgeStatus): string[] {

@@ -97,6 +97,10 @@ tests:
         }
       - { series: 'isthmus_lease_losses_total{job="isthmus", instance="a"}', values: "0x60" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="isthmus", instance="a"}', values: "0.01x60" }
+      - {
+          series: 'isthmus_pool_bridges{job="isthmus", instance="a", pool="default"}',
+          values: "3x20 4x3 3x37",
+        }
       - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="a:b/1", kind="function", state="up"}'
         values: "1x60"
       - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="orders", kind="name", state="up"}'
@@ -159,6 +163,7 @@ tests:
         }
       - { series: 'isthmus_lease_losses_total{job="isthmus", instance="a"}', values: "0+1x60" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="isthmus", instance="a"}', values: "0.5x60" }
+      - { series: 'isthmus_pool_bridges{job="isthmus", instance="a", pool="default"}', values: "3x20 1x40" }
       - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="a:b/1", kind="function", state="up"}'
         values: "0x60"
       - series: 'isthmus_route_nodes{job="isthmus", instance="a", name="orders", kind="name", state="up"}'
@@ -187,6 +192,8 @@ tests:
           - { labels: '{alertname="IsthmusStateNotSaved"}', value: 1 }
           - { labels: '{alertname="IsthmusTrunkSessionLost"}', value: 1 }
           - { labels: '{alertname="IsthmusTrunkUnstable"}', value: 1 }
+          - { labels: '{alertname="IsthmusPoolShrunk"}', value: 1 }
+          - { labels: '{alertname="IsthmusPoolAlone"}', value: 1 }
           - { labels: '{alertname="IsthmusFunctionWithoutNode"}', value: 1 }
           - { labels: '{alertname="IsthmusNodeSilent"}', value: 1 }
           - { labels: '{alertname="IsthmusNodeMissing"}', value: 1 }

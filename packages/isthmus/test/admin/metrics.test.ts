@@ -31,6 +31,8 @@ describe("the metrics", () => {
       'isthmus_route_nodes{from="shop",to="billing",name="Billing.Api.*",kind="function",state="starting"} 1',
       'isthmus_node_calls_in_flight{cluster="billing",node="billing1@h"} 4',
       'isthmus_node_silent{cluster="shop",node="shop1@10.0.0.11"} 0',
+      'isthmus_pool_bridges{pool="default"} 2',
+      'isthmus_pool_seats{cluster="shop"} 2',
       "isthmus_lease_losses_total 1",
       'isthmus_cluster_connections{cluster="shop",kind="visible"} 1',
       'isthmus_cluster_connections{cluster="shop",kind="hidden"} 1',

@@ -128,6 +128,12 @@ export const RUNNING: DaemonStatus = {
       },
       { from: "shop", to: "audit", name: "a2@10.0.0.5", of: "a2@10.0.2.2", port: undefined, missing: [] },
     ],
+    pool: {
+      name: "default",
+      size: 2,
+      evictions: 1,
+      clusters: [{ cluster: "shop", others: ["bridge@10.0.0.6"], listedOn: 1, seats: 2, unready: undefined }],
+    },
     policyMode: "log",
     rules: [{ rule: "routes[0]", allowed: 9, denied: 0 }],
     denied: 5,

@@ -208,6 +208,8 @@ trunk to south (shop billing)
   state       suspended, wss://south.example/trunk; 512 bytes to send, 0 to deliver
   resumed     4 times, lost once
   last error  The server forbids it. (TRUNK_DENIED)
+pool default, 2 bridges
+  shop        other bridges: bridge@10.0.0.6; listed on 1 node, 2 seats
 between clusters
   DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, past the bridge
   route       shop -> billing orders: billing1@h

@@ -13,7 +13,7 @@ import {
 import type { Readiness } from "../../admin/readiness.ts";
 import type { DaemonStatus } from "../../admin/status.ts";
 import { printable } from "../../log.ts";
-import { describeShared, indented } from "../describe-status.ts";
+import { describePool, describeShared, indented } from "../describe-status.ts";
 import { EXIT } from "../exit-status.ts";
 import { askState } from "./status.ts";
 
@@ -103,6 +103,7 @@ export function describeTop(
     ...indented(problems),
     ...["", line(heads), ...rows.map(line), "", ...clusters, ...sites],
     ...(bridge === undefined ? [] : describeShared(bridge).map((one) => one.trim())),
+    ...(bridge === undefined ? [] : describePool(bridge)),
     ...["", ...denials],
     ...describeSlowest(bridge?.tracing?.slowest ?? []),
   ]
