@@ -1,33 +1,11 @@
-import type { Connection, HiddenNode, PgScope, Process } from "@isthmus/core";
+import type { Connection, PgScope, Process } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
-import { SIZES } from "@isthmus/core/internal";
 import { Atom, atom, Pid, type Term } from "@isthmus/etf";
-import { endWork, isTurnOver, runInTurns, runNow, startWork } from "@isthmus/wire/internal";
-import { MAX_BACKLOG_BYTES } from "../plan/options.ts";
-import { RESERVED_NAMES } from "../policy/reserved-names.ts";
-import { egressOf } from "../router/delivery.ts";
-import type { GroupMessage, Router } from "../router/router.ts";
+import { RESERVED_NAMES } from "../plan/reserved-names.ts";
+import type { Router } from "../router/router.ts";
 import type { MemberList } from "./member-list.ts";
 
 const SHUTDOWN = atom("shutdown");
-/** Cost of a message besides its bytes: of its memory while it waits, and of each copy. */
-const MESSAGE_BYTES = 1024;
-/** Cost of the copies between two looks at the clock. */
-const STEP_BYTES = 64 * 1024;
-/** Room in the backlog of a node that is left to others. */
-const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
-/** Memory of messages of one connection that may wait before it is paused: many members must not delay its other signals. */
-const MAX_WAITING_BYTES = 1024 * 1024;
-const waitingBytes = new WeakMap<Connection, number>();
-
-/** A message to all members, with its progress. */
-interface FanOutMessage extends GroupMessage {
-  readonly members: readonly Pid[];
-  /** The index of the next member. */
-  next: number;
-  /** Whether its sender's connection is paused for it. */
-  readonly isPaused?: boolean;
-}
 
 /** What {@link FanOut} needs. */
 export interface FanOutOptions {
@@ -53,8 +31,8 @@ export class FanOut {
   readonly #options: FanOutOptions;
   #process: Process | undefined;
   readonly #unsubscribes: (() => void)[] = [];
-  /** Messages that are on their way to all members, in order. */
-  readonly #waiting: FanOutMessage[] = [];
+  /** The members by node, kept until the list changes. */
+  #byNode: { readonly of: readonly Pid[]; readonly members: Map<Atom, Pid[]> } | undefined;
 
   constructor(options: FanOutOptions) {
     this.#options = options;
@@ -94,72 +72,34 @@ export class FanOut {
   }
 
   #forward(source: Connection, signal: Signal): void {
-    const { to, members } = this.#options;
-    const message = { source, signal, to, members: members.pids(), next: 0, decided: new Map() };
-    if (this.#waiting.length === 0 && !isTurnOver()) {
-      const start = startWork();
-      const isDone = runNow({ waits: () => this.#mustWait(message), step: () => this.#send(message) });
-      endWork(start);
-      if (isDone) return;
-    }
-    const isPaused =
-      addWaiting(source, MESSAGE_BYTES + signal.bodyEnd - signal.bodyStart) > MAX_WAITING_BYTES;
-    if (isPaused) source.pause();
-    this.#waiting.push({ ...message, signal: signal.detach(), isPaused });
-    if (this.#waiting.length > 1) return;
-    runInTurns(source.room, {
-      waits: () => this.#mustWait(this.#waiting[0]!),
-      step: () => this.#forwardWaiting(),
+    const { from, to } = this.#options;
+    from.forwardToGroup({
+      source,
+      signal,
+      direction: from.direction(to),
+      members: this.#receivers(source, signal),
     });
   }
 
-  /** Forwards to the next members, as far as their nodes have room. @returns whether all have the message */
-  #send(message: FanOutMessage): boolean {
-    const { from, to } = this.#options;
-    const { source, signal, members } = message;
-    const isIsolated = from.connected.direct.size + to.connected.direct.size === 0;
-    const sender = signal.from instanceof Pid ? from.nodeOf(signal.from) : source.peer;
-    const egress = this.#egressOf(message);
-    let cost = 0;
-    for (; message.next < members.length && cost < STEP_BYTES; message.next++) {
-      if (this.#mustWait(message, egress)) break;
-      const member = members[message.next]!;
-      cost += MESSAGE_BYTES + signal.bodyEnd - signal.bodyStart;
-      // these get the message from its sender
-      if (!isIsolated && from.isDirect(sender, to, to.nodeOf(member))) continue;
-      if (!from.forwardToMember(message, member)) message.next = members.length;
+  /** Members whose node is connected directly to the sender's node get the message from the sender, so they are left out. */
+  #receivers(source: Connection, signal: Signal): Map<Atom, Pid[]> {
+    const { from, to, members } = this.#options;
+    const all = members.pids();
+    if (from.connected.direct.size + to.connected.direct.size > 0) {
+      const sender = signal.from instanceof Pid ? from.nodeOf(signal.from) : source.peer;
+      return byNode(all.filter((member) => !from.isDirect(sender, to, to.nodeOf(member))));
     }
-    return message.next >= members.length;
-  }
-
-  /** Whether the next member's node has no room, or another long copy is being made. */
-  #mustWait(message: FanOutMessage, egress = this.#egressOf(message)): boolean {
-    const { from } = this.#options;
-    const { source, signal, members, next } = message;
-    const size = signal.bodyEnd - signal.bodyStart;
-    if (size > SIZES.largeTermBytes && from.isCopying(source)) return true;
-    return from.delays(egress.connection(members[next]!.node), size + RESERVED_BYTES);
-  }
-
-  #egressOf({ source, signal }: FanOutMessage): HiddenNode {
-    const { from, to } = this.#options;
-    return egressOf(from.direction(to), source, signal.from);
-  }
-
-  /** @returns whether no message waits any more */
-  #forwardWaiting(): boolean {
-    const message = this.#waiting[0]!;
-    if (!this.#send(message)) return false;
-    this.#waiting.shift();
-    const { source, signal, isPaused } = message;
-    addWaiting(source, signal.bodyStart - signal.bodyEnd - MESSAGE_BYTES);
-    if (isPaused) source.resume();
-    return this.#waiting.length === 0;
+    if (this.#byNode?.of !== all) this.#byNode = { of: all, members: byNode(all) };
+    return this.#byNode.members;
   }
 }
 
-function addWaiting(source: Connection, bytes: number): number {
-  const sum = (waitingBytes.get(source) ?? 0) + bytes;
-  waitingBytes.set(source, sum);
-  return sum;
+function byNode(members: readonly Pid[]): Map<Atom, Pid[]> {
+  const nodes = new Map<Atom, Pid[]>();
+  for (const member of members) {
+    const known = nodes.get(member.node);
+    if (known === undefined) nodes.set(member.node, [member]);
+    else known.push(member);
+  }
+  return nodes;
 }

@@ -35,8 +35,12 @@ export interface RemoteNode<Cluster> {
   readonly creation: number;
   /** The node name in its proxies: the mirror's while there is one, otherwise the bridge's. */
   exportedAs: Atom;
-  /** The last mirror. Older proxies may still have its name. */
-  mirror: Atom | undefined;
+  /** The names of all the mirrors that it has had. Older proxies still have them. */
+  readonly mirrors: Set<Atom>;
+  /** Whether its mirror is running. With full trust, `exportedAs` stays the mirror's name after the mirror has stopped. */
+  isMirrored?: boolean;
+  /** Set while a mirror is starting or stopping. Signals that come from this node or mention it wait for this. */
+  settling?: Promise<unknown> | undefined;
   /** False with full trust. */
   sealed: boolean;
   /**
@@ -64,8 +68,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   limit: number;
   #self: Atom;
   readonly #byIndex = new Map<number, RemoteNode<Cluster>>();
-  /** Entries whose proxies have the mirror's name and the node's own creation, by that name. */
-  readonly #unchanged = new Map<Atom, RemoteNode<Cluster>>();
+  /** Entries whose proxies have the node's own name and creation, by that name and {@link creationKey}. */
+  readonly #unchanged = new Map<Atom, Map<number, RemoteNode<Cluster>>>();
   /** By cluster, node and {@link creationKey}. */
   readonly #byNode = new Map<Cluster, Map<Atom, Map<number, RemoteNode<Cluster>>>>();
   /** How many incarnations a cluster or node has only mentioned. */
@@ -73,6 +77,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   readonly #listeners = new Set<(remote: RemoteNode<Cluster>) => void>();
   /** Counts the changes of names, and what was forgotten. */
   version = 0;
+  /** How many changes entries are waiting for. While it is 0, no signal needs to look. */
+  settlingCount = 0;
   /** The last index that was given. */
   lastIndex: number;
 
@@ -95,8 +101,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
 
   /** The entry that a proxy with this node name and creation belongs to. */
   get(node: Atom, creation: number): RemoteNode<Cluster> | undefined {
-    const unchanged = node === this.#self ? undefined : this.#unchanged.get(node);
-    return unchanged?.word === creation ? unchanged : this.#byIndex.get(creation);
+    const unchanged = node === this.#self ? undefined : this.#unchanged.get(node)?.get(creationKey(creation));
+    return unchanged ?? this.#byIndex.get(creation);
   }
 
   /** All entries, for the state file. */
@@ -183,8 +189,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
         this.#byIndex.set(index, remote);
         continue;
       }
-      if (remote.mirror !== undefined && this.#unchanged.get(remote.mirror) === remote)
-        this.#unchanged.delete(remote.mirror);
+      this.#forgetUnchanged(remote);
       const nodes = this.#byNode.get(cluster);
       const creations = nodes?.get(node);
       creations?.delete(creationKey(creation));
@@ -195,10 +200,16 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     return false;
   }
 
+  #forgetUnchanged(remote: RemoteNode<Cluster>): void {
+    const creations = this.#unchanged.get(remote.exportedAs);
+    if (creations?.get(creationKey(remote.word)) === remote) creations.delete(creationKey(remote.word));
+    if (creations?.size === 0) this.#unchanged.delete(remote.exportedAs);
+  }
+
   /** Adds an entry with a known index. */
-  restore(entry: Omit<RemoteNode<Cluster>, "exportedAs" | "mirror" | "word">): RemoteNode<Cluster> {
+  restore(entry: Omit<RemoteNode<Cluster>, "exportedAs" | "mirrors" | "word">): RemoteNode<Cluster> {
     const { index: word } = entry;
-    const remote: RemoteNode<Cluster> = { ...entry, word, exportedAs: this.#self, mirror: undefined };
+    const remote: RemoteNode<Cluster> = { ...entry, word, exportedAs: this.#self, mirrors: new Set() };
     const nodes = this.#byNode.get(remote.cluster) ?? new Map<Atom, Map<number, RemoteNode<Cluster>>>();
     this.#byNode.set(remote.cluster, nodes);
     const creations = nodes.get(remote.node) ?? new Map<number, RemoteNode<Cluster>>();
@@ -212,12 +223,24 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
    * @param word the mirror's creation: `index`, or the node's own if nothing is sealed and the mirror has the node's name
    */
   rename(remote: RemoteNode<Cluster>, mirror: Atom | undefined, word = remote.index): void {
+    this.#forgetUnchanged(remote);
     remote.exportedAs = mirror ?? this.#self;
     remote.word = word;
-    if (mirror !== undefined && word !== remote.index) this.#unchanged.set(mirror, remote);
-    if (mirror !== undefined) remote.mirror = mirror;
+    if (mirror !== undefined && word !== remote.index)
+      this.#unchanged.set(mirror, (this.#unchanged.get(mirror) ?? new Map()).set(creationKey(word), remote));
+    if (mirror !== undefined) remote.mirrors.add(mirror);
     this.version++;
     for (const listener of [...this.#listeners]) listener(remote);
+  }
+
+  /** Lets the signals that come from a node or mention it wait until `change` has resolved, besides what they already wait for. */
+  settle(remote: RemoteNode<Cluster>, change: Promise<unknown>): void {
+    this.settlingCount++;
+    const settling = Promise.all([remote.settling, change]).then(() => {
+      this.settlingCount--;
+      if (remote.settling === settling) remote.settling = undefined;
+    });
+    remote.settling = settling;
   }
 
   /** Calls `listener` after each {@link CreationMap.rename}. @returns a function that unsubscribes */

@@ -13,6 +13,8 @@ export interface ClusterNames {
   creationOf(node: Atom): number;
   /** Whether there is full trust between it and `other`. */
   trusts(other: ClusterNames): boolean;
+  /** Connects to a node that is only known from a pid. @returns undefined when there is nothing to wait for */
+  meet?(node: Atom): Promise<unknown> | undefined;
 }
 
 /**
@@ -22,6 +24,8 @@ export interface ClusterNames {
 export class Translator implements IdentifierTranslator {
   /** The node of the first cluster whose signal is being translated, unless others are behind it. What it makes up counts for it. */
   sender: Atom | undefined;
+  /** Set when an identifier was translated whose node is about to get or lose a mirror. The caller resets it. */
+  unsettled: Promise<unknown> | undefined;
   readonly #from: ClusterNames;
   readonly #to: ClusterNames;
   // the result for the last node: most messages name the same one
@@ -54,7 +58,9 @@ export class Translator implements IdentifierTranslator {
       this.#find(identifier);
     const proxied = this.#proxied;
     if (proxied === undefined) {
-      to.map.toProxy(identifier, this.#exported as RemoteNode<ClusterNames>);
+      const exported = this.#exported as RemoteNode<ClusterNames>;
+      if (exported.settling !== undefined && exported.isMirrored !== true) this.unsettled = exported.settling;
+      to.map.toProxy(identifier, exported);
       return;
     }
     const { high, low } = identifier;
@@ -92,6 +98,19 @@ export class Translator implements IdentifierTranslator {
     return this.#to.map.find(from, node, creation === 0 ? from.creationOf(node) : creation);
   }
 
+  /** What the signals of a process must wait for while the mirror of its node starts or stops. */
+  settling(
+    source: { readonly peer: Atom; readonly peerCreation: number },
+    sender: unknown,
+  ): Promise<unknown> | undefined {
+    if (this.#to.map.settlingCount === 0) return undefined;
+    const entry =
+      sender instanceof Pid
+        ? this.entry(sender.node, sender.creation)
+        : this.entry(source.peer, source.peerCreation);
+    return entry?.isMirrored === true ? undefined : entry?.settling;
+  }
+
   /** The sender of a signal from an unknown process of `source`: the creation word of its proxies. */
   unknownSender(source: { readonly peer: Atom; readonly peerCreation: number }): number | undefined {
     return this.entry(source.peer, source.peerCreation)?.word;
@@ -104,7 +123,7 @@ export class Translator implements IdentifierTranslator {
     this.#lastNode = undefined;
     this.#proxied = undefined;
     const remote = from.map.get(node, creation);
-    if (remote !== undefined && (node === from.self || remote.mirror === node)) this.#proxied = remote;
+    if (remote !== undefined && (node === from.self || remote.mirrors.has(node))) this.#proxied = remote;
     // the bridge's own processes and unknown creations: no process for the second cluster
     else if (node === from.self) this.#exported = this.export(from, from.self, 0);
     // creation 0 means any incarnation: foreign nodes use it until epmd has answered
@@ -123,7 +142,11 @@ export class Translator implements IdentifierTranslator {
     if (known !== undefined) return known;
     const isConnected = node === cluster.self || cluster.creationOf(node) === creation;
     const by = isConnected ? undefined : ([this.#from, this.sender] as const);
-    return to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
+    const added = to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
+    // With full trust a pid must never change, so its node gets its mirror, if it will have one, before the first pid crosses.
+    const meeting = isConnected || added.sealed ? undefined : cluster.meet?.(node);
+    if (meeting !== undefined) to.map.settle(added, meeting);
+    return added;
   }
 }
 

@@ -11,9 +11,11 @@ import {
   type OwnClusterOptions,
 } from "../plan/options.ts";
 import { anyMatches, type Pattern, pattern } from "../plan/pattern.ts";
+import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 import { BRIDGE_FLAGS, nodeOptions } from "../runtime/membership.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
+import { Announcement } from "./announcement.ts";
 import { hold } from "./hold.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";
 import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
@@ -57,8 +59,11 @@ export interface MirrorEntryContext {
 const HOST_RETRY_MS = 10_000;
 
 /** A mirror, or the announcement of a node to another site. */
-type NodeMirror = Pick<Mirror, "name" | "of" | "port" | "leave" | "flushed" | "close"> &
-  Partial<Pick<Mirror, "starting" | "failed">>;
+type NodeMirror = Pick<
+  Mirror,
+  "name" | "of" | "port" | "starting" | "leave" | "flushed" | "retire" | "close"
+> &
+  Partial<Pick<Mirror, "failed">>;
 
 /** One entry of `mirrors`: starts and stops the mirrors of its nodes. */
 export class MirrorEntry {
@@ -69,7 +74,7 @@ export class MirrorEntry {
   readonly #mirrors = new Map<string, NodeMirror>();
   /** Names of the mirrors by their ports. */
   readonly #ports = new Map<number, string>();
-  readonly #stopping = new Set<Promise<void>>();
+  readonly #stopping = new Map<NodeMirror, Promise<void>>();
   readonly #unsubscribes: readonly (() => void)[];
   /** Nodes that are not at the host in their name, until they are looked at again. */
   readonly #elsewhere = new Set<string>();
@@ -86,6 +91,7 @@ export class MirrorEntry {
       to.isRemote && siteNodes !== undefined
         ? siteNodes.onNode((type, node) => this.#onNode(type, node))
         : to.node.onNodeEvent(({ type, node }) => this.#onNode(type, node)),
+      to.node.onNodeEvent(({ type, node }) => type === "up" && to.isRemote && this.#awaitAnnouncements(node)),
     ];
     this.#mirrorAll();
   }
@@ -132,21 +138,43 @@ export class MirrorEntry {
     await Promise.all(Array.from(this.#mirrors.values(), (mirror) => mirror.flushed(timeoutMs)));
   }
 
-  /** Stops all mirrors and closes their connections. */
-  async close(): Promise<void> {
+  /** Stops all mirrors, each after the signals that its node has already sent. */
+  async retire(): Promise<void> {
+    const { from, to } = this.#context;
     this.#leaving = true;
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
-    for (const node of [...this.#mirrors.keys()]) this.#stop(node);
-    await Promise.all(this.#stopping);
+    for (const node of [...this.#mirrors.keys()]) this.#stop(node, (mirror) => mirror.retire(false));
+    // Lost nodes have kept their own names for as long as they could get a mirror again.
+    for (const remote of from.map.entries)
+      if (remote.cluster === to && remote.isMirrored === false && remote.exportedAs !== from.self)
+        from.map.rename(remote, undefined);
+    await Promise.all(this.#stopping.values());
+  }
+
+  /** Stops all mirrors and closes their connections at once. */
+  async close(): Promise<void> {
+    const mirrors = [...this.#mirrors.values(), ...this.#stopping.keys()];
+    await Promise.all([...mirrors.map((mirror) => mirror.close()), this.retire()]);
+  }
+
+  /** The other site announces its nodes when we ask, which we have just done. Their signals wait for the answer. */
+  #awaitAnnouncements(bridge: string): void {
+    const { to, clock } = this.#context;
+    const connection = to.node.connection(internWeakly(bridge));
+    if (connection === undefined) return;
+    const settling = atMost(clock, SETTLE_MS, to.confirmed(connection)).then(() => {
+      if (to.settling === settling) to.settling = undefined;
+    });
+    to.settling = settling;
   }
 
   #onNode(type: NodeEvent["type"], node: string): void {
     if (type === "up") {
-      this.#mirror(node, false);
+      this.#mirror(node);
       return;
     }
     if (!this.#mirrors.has(node)) return;
-    this.#stop(node);
+    this.#stop(node, (mirror) => mirror.retire(true));
     // a node that was over the limit may get a mirror now
     this.#mirrorAll();
   }
@@ -155,22 +183,21 @@ export class MirrorEntry {
   #freeName(name: string): void {
     for (const mirror of [...this.#mirrors.values()]) {
       if (mirror.name !== name) continue;
-      this.#stop(mirror.of);
-      this.#mirror(mirror.of, true);
+      this.#stop(mirror.of, () => mirror.close());
+      this.#mirror(mirror.of);
     }
   }
 
   #mirrorAll(): void {
     const { to, siteNodes } = this.#context;
     const nodes = (to.isRemote && siteNodes?.names()) || to.node.nodes().map(({ node }) => node);
-    for (const node of nodes) this.#mirror(node, true);
+    for (const node of nodes) this.#mirror(node);
   }
 
   /**
    * Mirrors a node if the entry matches it. Bridges and their mirrors are never mirrored, hidden nodes only by a pattern.
-   * @param late see {@link MirrorContext.late}
    */
-  #mirror(node: string, late: boolean): void {
+  #mirror(node: string): void {
     const { from, to, siteNodes, visible, names, onNode, logger, clock } = this.#context;
     // another site can announce any text
     if (!isNodeName(node)) return;
@@ -200,7 +227,7 @@ export class MirrorEntry {
       logger.error({ ...about, address, code: "MIRROR_HOST_INVALID" }, "mirror start failed");
       clock.after(HOST_RETRY_MS, () => {
         this.#elsewhere.delete(node);
-        this.#mirror(node, true);
+        this.#mirror(node);
       });
       return;
     }
@@ -210,18 +237,36 @@ export class MirrorEntry {
       return;
     }
     if (from.isRemote) {
-      this.#mirrors.set(node, this.#announce(connection));
+      this.#mirrors.set(
+        node,
+        new Announcement({
+          from,
+          to,
+          connection,
+          siteNodes: siteNodes!,
+          previous: names.stopping(from.id, name),
+          clock,
+        }),
+      );
       return;
     }
-    // signals of a node of another site may always be on their way
     const remote = announced && { name: node, creation: announced.id, word: announced.creation };
     const dials = this.#dials;
     const startMirrorNode: MirrorContext["startMirrorNode"] = (...own) => this.#startMirrorNode(name, ...own);
     this.#mirrors.set(
       node,
       new Mirror({
-        ...{ from, to, connection, remote, name, dials, visible, startMirrorNode, onNode, logger, clock },
-        late: late || remote !== undefined,
+        from,
+        to,
+        connection,
+        remote,
+        name,
+        dials,
+        visible,
+        startMirrorNode,
+        onNode,
+        logger,
+        clock,
       }),
     );
   }
@@ -238,31 +283,16 @@ export class MirrorEntry {
     return remoteAddress.replace(/^::ffff:/, "") === host || to.dials(peer.text);
   }
 
-  /** Announces a node to another site, whose bridge starts the mirror. */
-  #announce({ peer, peerCreation }: Connection): NodeMirror {
-    const { from, to, siteNodes } = this.#context;
-    const { index } = to.direction(from).translator.export(to, peer, peerCreation);
-    const mirrored = { name: peer, cluster: to, node: peer };
-    from.announced.set(mirrored);
-    const withdraw = siteNodes!.announce(peer.text, peerCreation, index);
-    const done = async (): Promise<void> => undefined;
-    const close = async (): Promise<void> => {
-      withdraw();
-      from.announced.delete(mirrored);
-    };
-    return { name: peer.text, of: peer.text, port: 0, leave: done, flushed: done, close };
-  }
-
-  #stop(node: string): void {
+  #stop(node: string, how: (mirror: NodeMirror) => Promise<void>): void {
     const mirror = this.#mirrors.get(node);
     if (mirror === undefined) return;
     this.#mirrors.delete(node);
     this.#isFull = false;
-    const stopped = mirror.close().then(() => {
+    const stopped = how(mirror).then(() => {
       for (const [port, name] of this.#ports) if (name === mirror.name) this.#ports.delete(port);
-      this.#stopping.delete(stopped);
+      this.#stopping.delete(mirror);
     });
-    this.#stopping.add(stopped);
+    this.#stopping.set(mirror, stopped);
     this.#context.names.release(this.#context.from.id, mirror.name, stopped);
   }
 
@@ -278,7 +308,7 @@ export class MirrorEntry {
     ...[router, creation, replaced]: Parameters<MirrorContext["startMirrorNode"]>
   ): Promise<HiddenNode> {
     const { from, to, visible, limits, names, logger, clock } = this.#context;
-    await names.free(from.id, name);
+    await names.stopping(from.id, name);
     const cluster = this.#context.cluster()!;
     // also while that node is down: a mirror would receive its messages, and keep it from coming back
     if (

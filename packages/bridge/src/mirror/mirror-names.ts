@@ -34,7 +34,7 @@ export class MirrorNames {
   readonly #stopping = new Map<string, Promise<void>>();
 
   /**
-   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.free} before its use.
+   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.stopping} before its use.
    * @returns false when another mirror has it, or one of another cluster had it
    */
   take(cluster: string, name: string, of: string): boolean {
@@ -48,16 +48,16 @@ export class MirrorNames {
     return true;
   }
 
-  /** Resolves when the previous node of this name is gone from epmd. */
-  async free(cluster: string, name: string): Promise<void> {
-    await this.#stopping.get(`${cluster} ${name}`);
+  /** Resolves when the previous mirror of this name is gone. Undefined if it already is. */
+  stopping(cluster: string, name: string): Promise<void> | undefined {
+    return this.#stopping.get(`${cluster} ${name}`);
   }
 
   /** @param stopped resolves when the node of this name is gone */
   release(cluster: string, name: string, stopped: Promise<void>): void {
     const key = `${cluster} ${name}`;
     this.#taken.delete(key);
-    const done = stopped.finally(() => {
+    const done: Promise<void> = Promise.all([this.#stopping.get(key), stopped]).then(() => {
       if (this.#stopping.get(key) === done) this.#stopping.delete(key);
     });
     this.#stopping.set(key, done);

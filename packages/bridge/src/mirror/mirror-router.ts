@@ -1,19 +1,33 @@
 import type { Connection, SignalRouter } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
+import type { Atom } from "@isthmus/etf";
 import type { MirroredNode } from "../router/cluster.ts";
-import { egressOf } from "../router/delivery.ts";
+import { egressOf } from "../router/flow/egress.ts";
 import type { Router } from "../router/router.ts";
 
 /** The router of a mirror: forwards all signals to the mirrored node. */
 export class MirrorRouter implements SignalRouter {
+  /** The nodes that have read everything from this mirror before it closed their connections. */
+  readonly confirmed = new Set<Atom>();
   readonly #cluster: Router;
+  readonly #creation: number;
   readonly #mirrored: MirroredNode;
   readonly #onNode: (connection: Connection) => void;
 
-  /** @param cluster the cluster that the mirror is in @param onNode called when a node has connected */
-  constructor(cluster: Router, mirrored: MirroredNode, onNode: (connection: Connection) => void) {
+  /**
+   * @param cluster the cluster that the mirror is in
+   * @param creation the creation in the pids of the mirrored node, as they reach this bridge
+   * @param onNode called when a node has connected
+   */
+  constructor(
+    cluster: Router,
+    mirrored: MirroredNode,
+    creation: number,
+    onNode: (connection: Connection) => void,
+  ) {
     this.#cluster = cluster;
     this.#mirrored = mirrored;
+    this.#creation = creation;
     this.#onNode = onNode;
   }
 
@@ -29,6 +43,8 @@ export class MirrorRouter implements SignalRouter {
   /** Two nodes that are mirrored to each other have a connection in each cluster. When one is lost, the other is closed. */
   down(connection: Connection): void {
     this.#cluster.down(connection);
+    if (this.confirmed.has(connection.peer)) return;
+    this.#cluster.mirrorLost(connection, this.#mirrored, this.#creation);
     const { cluster, node } = this.#mirrored;
     const back = egressOf(this.#cluster.direction(cluster), connection, undefined);
     if (back !== cluster.node) back.disconnect(node.text);

@@ -12,16 +12,20 @@ import {
 import { bridgeError } from "../errors.ts";
 import { FIRST_INDEX, type RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
+import { NamesAtNode } from "../router/announced-nodes.ts";
+import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
-import { NamesAtNode } from "../sites/node-names.ts";
-import { hold, holdForOthers } from "./hold.ts";
 import { MirrorDialler } from "./mirror-dialler.ts";
 import { MirrorRouter } from "./mirror-router.ts";
+import { retire } from "./retirement.ts";
 
 /** Delays between attempts to start, in milliseconds. */
 const RETRY = { firstMs: 250, maxMs: 30_000 };
 
-/** Options of {@link Mirror}. */
+/** Mirrors that are stopping, by their node. Its next mirror may have another name, and still has to wait. */
+const stopping = new WeakMap<RemoteNode<ClusterNames>, Promise<void>>();
+
+/** What a {@link Mirror} stands for, and where it runs. */
 export interface MirrorContext {
   /** The cluster that the mirror is in. */
   readonly from: Router;
@@ -33,8 +37,6 @@ export interface MirrorContext {
   readonly remote?: { readonly name: string; readonly creation: number; readonly word: number } | undefined;
   /** The mirror's name. */
   readonly name: string;
-  /** Whether the node was connected before: then signals of it may be on the way over the bridge's connections. */
-  readonly late: boolean;
   /** Whether the mirror connects to the nodes of `from`, which cannot find it. */
   readonly dials: boolean;
   /** Whether it is a visible node. */
@@ -69,9 +71,7 @@ export class Mirror {
   #node: HiddenNode | undefined;
   #dialler: MirrorDialler | undefined;
   #timer: Timer | undefined;
-  /** Set while the mirrored node is paused: resumes it. */
-  #resume: (() => void) | undefined;
-  #paused: Promise<void> = Promise.resolve();
+  #router: MirrorRouter | undefined;
   #attempts = 0;
   /** Resolves after the present attempt to start. */
   starting: Promise<void>;
@@ -83,7 +83,6 @@ export class Mirror {
     this.name = context.name;
     this.of = context.remote?.name ?? context.connection.peer.text;
     this.#atom = internWeakly(context.name);
-    if (!context.late) this.#pause(hold);
     this.starting = this.#start();
   }
 
@@ -108,6 +107,30 @@ export class Mirror {
     await this.#node?.flushed(timeoutMs).catch(() => undefined);
   }
 
+  /**
+   * Stops after the node's last signals have been delivered.
+   * @param isNodeLost false when the node is still there and only loses its mirror
+   */
+  async retire(isNodeLost: boolean): Promise<void> {
+    const [node, remote, router] = [this.#node, this.#remote, this.#router];
+    this.#leave();
+    if (node !== undefined && remote !== undefined && router !== undefined) {
+      const retired = retire({
+        ...this.#context,
+        remote,
+        outgoing: () => this.#context.from.connectionsOf(node),
+        onDrained: () => this.#detach(isNodeLost),
+        onConfirmed: ({ peer }) => {
+          router.confirmed.add(peer);
+          node.disconnect(peer.text);
+        },
+      });
+      stopping.set(remote, retired);
+      await Promise.all([node.deregister(), retired]);
+    }
+    await this.close();
+  }
+
   /** Closes all connections at once. Resolves when the name is free. */
   close(): Promise<void> {
     this.#closed ??= this.#stop();
@@ -118,87 +141,89 @@ export class Mirror {
     this.#leaving = true;
     this.#timer?.cancel();
     this.#dialler?.close();
-    this.#resume?.();
+  }
+
+  /** From now on the node's signals no longer leave from this mirror. */
+  #detach(isNodeLost: boolean): void {
+    const { from, logger } = this.#context;
+    const remote = this.#remote;
+    if (remote === undefined) return;
+    this.#remote = undefined;
+    remote.isMirrored = false;
+    from.mirrors.delete(this.#atom);
+    // With full trust, the pids of a lost node stay what they are in their own cluster.
+    if (!isNodeLost || remote.word === remote.index) from.map.rename(remote, undefined);
+    logger.info({ cluster: from.id, mirror: this.name, of: this.of }, "mirror stopped");
   }
 
   async #stop(): Promise<void> {
-    const { from, logger } = this.#context;
-    this.#leave();
     const node = this.#node;
-    if (node === undefined) {
-      await this.starting;
-      return;
-    }
+    this.#leave();
+    this.#detach(false);
     this.#node = undefined;
-    from.mirrors.delete(this.#atom);
-    if (this.#remote !== undefined) from.map.rename(this.#remote, undefined);
-    logger.info({ cluster: from.id, mirror: this.name, of: this.of }, "mirror stopped");
-    await node.close();
-  }
-
-  /** Pauses the mirrored node until `#resume` is called: its signals change from the bridge's connections to the mirror's. */
-  #pause(how: typeof holdForOthers): void {
-    const { connection, clock } = this.#context;
-    this.#paused = new Promise((resolve) => {
-      this.#resume = how(connection, clock, () => {
-        this.#resume = undefined;
-        resolve();
-      });
-    });
+    await (node === undefined ? this.starting : node.close());
   }
 
   async #start(): Promise<void> {
-    const { from, to, connection, remote: site, dials, visible, onNode, logger, clock } = this.#context;
-    const about = { cluster: from.id, mirror: this.name, of: this.of };
+    const { from, to, connection, remote: site, logger, clock } = this.#context;
     try {
-      const { peer, peerCreation } = connection;
-      const remote = to.direction(from).translator.export(to, peer, site?.word ?? peerCreation);
-      if (remote.exportedAs !== from.self) {
-        throw bridgeError(
-          "MIRROR_NAME_TAKEN",
-          `${this.of} already has the mirror ${remote.exportedAs.text}. Remove one of the entries.`,
-          { context: { node: this.of } },
-        );
-      }
-      const creation = site?.creation ?? peerCreation;
-      // with full trust the processes of a mirror are the same in both clusters, also inside binaries and files
-      const isSame = !remote.sealed && this.name === this.of && creation >= FIRST_INDEX;
-      const word = isSame ? creation : remote.index;
-      const names = site && new NamesAtNode(site.name);
-      const router = new MirrorRouter(from, { name: this.#atom, cluster: to, node: peer, names }, onNode);
-      const replaced = new Set<string>();
-      const node = await this.#context.startMirrorNode(router, word, replaced);
-      // signals over the mirror's connections must not overtake those on the bridge's
-      if (!this.#leaving && this.#resume === undefined) {
-        this.#pause(holdForOthers);
-        await Promise.race([this.#paused, from.settled()]);
-      }
-      if (this.#leaving) {
-        await node.close();
-        return;
-      }
-      this.#node = node;
-      this.#remote = remote;
-      from.mirrors.set(this.#atom, node);
-      from.map.rename(remote, this.#atom, word);
-      logger.info({ ...about, port: node.port }, "mirror started");
-      if (dials) this.#dialler = new MirrorDialler({ from, node, visible, replaced, logger, clock });
+      const remote = to
+        .direction(from)
+        .translator.export(to, connection.peer, site?.word ?? connection.peerCreation);
+      const started = this.#startNode(remote);
+      // Without this, the node's first pids would cross under the bridge's name.
+      if (this.#attempts === 0)
+        from.map.settle(remote, atMost(clock, SETTLE_MS, Promise.allSettled([started])));
+      await started;
     } catch (error) {
       if (this.#leaving) return;
       const delay = backoffDelay(this.#attempts++, RETRY, Math.random());
-      logger.error(
-        {
-          ...about,
-          retryMs: delay,
-          ...(isIsthmusError(error) ? { code: error.code, reason: this.#reasonOf(error) } : { err: error }),
-        },
-        "mirror start failed",
-      );
+      const about = { cluster: from.id, mirror: this.name, of: this.of, retryMs: delay };
+      const cause = isIsthmusError(error)
+        ? { code: error.code, reason: this.#reasonOf(error) }
+        : { err: error };
+      logger.error({ ...about, ...cause }, "mirror start failed");
       this.#timer = clock.after(delay, () => {
         this.starting = this.#start();
       });
     }
-    this.#resume?.();
+  }
+
+  async #startNode(remote: RemoteNode<ClusterNames>): Promise<void> {
+    const { from, to, connection, remote: site, dials, visible, onNode, logger, clock } = this.#context;
+    await stopping.get(remote);
+    if (remote.isMirrored === true) {
+      throw bridgeError(
+        "MIRROR_NAME_TAKEN",
+        `${this.of} already has the mirror ${remote.exportedAs.text}. Remove one of the entries.`,
+        { context: { node: this.of } },
+      );
+    }
+    const creation = site?.creation ?? connection.peerCreation;
+    // With full trust, a pid is the same in both clusters, even inside binaries and files.
+    const isSame = !remote.sealed && this.name === this.of && creation >= FIRST_INDEX;
+    const word = isSame ? creation : remote.index;
+    const mirrored = {
+      name: this.#atom,
+      cluster: to,
+      node: connection.peer,
+      names: site && new NamesAtNode(site.name),
+    };
+    const router = new MirrorRouter(from, mirrored, remote.creation, onNode);
+    const replaced = new Set<string>();
+    const node = await this.#context.startMirrorNode(router, word, replaced);
+    if (this.#leaving) {
+      await node.close();
+      return;
+    }
+    this.#node = node;
+    this.#remote = remote;
+    this.#router = router;
+    remote.isMirrored = true;
+    from.mirrors.set(this.#atom, node);
+    from.map.rename(remote, this.#atom, word);
+    logger.info({ cluster: from.id, mirror: this.name, of: this.of, port: node.port }, "mirror started");
+    if (dials) this.#dialler = new MirrorDialler({ from, node, visible, replaced, logger, clock });
   }
 
   /** epmd's own advice would stop the node that is mirrored. */

@@ -25,6 +25,8 @@ export interface MirrorsOptions {
 export class Mirrors {
   readonly #options: MirrorsOptions;
   readonly #names = new MirrorNames();
+  /** Entries that a reload has removed, until their mirrors have stopped. */
+  readonly #retiring = new Set<MirrorEntry>();
   /** By their options and trust. */
   #entries: ReadonlyMap<string, MirrorEntry> = new Map();
 
@@ -39,7 +41,11 @@ export class Mirrors {
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
     const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
     const before = this.#entries;
-    for (const [key, entry] of before) if (!wanted.has(key)) void entry.close();
+    for (const [key, entry] of before) {
+      if (wanted.has(key)) continue;
+      this.#retiring.add(entry);
+      void entry.retire().then(() => this.#retiring.delete(entry));
+    }
     this.#entries = new Map(Array.from(wanted, ([key, one]) => [key, before.get(key) ?? this.#entry(one)]));
   }
 
@@ -68,7 +74,7 @@ export class Mirrors {
 
   /** Stops all mirrors. May be called again. */
   async close(): Promise<void> {
-    await Promise.all(Array.from(this.#entries.values(), (entry) => entry.close()));
+    await Promise.all([...this.#entries.values(), ...this.#retiring].map((entry) => entry.close()));
   }
 
   #entry(options: MirrorOptions): MirrorEntry {

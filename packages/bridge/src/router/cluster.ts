@@ -1,8 +1,9 @@
-import type { HiddenNode, Process } from "@isthmus/core";
+import type { Connection, HiddenNode, Process } from "@isthmus/core";
 import { FragmentRoom } from "@isthmus/core/channel";
 import { type Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Endpoint } from "@isthmus/strategies";
+import { pause } from "@isthmus/wire";
 import type { CreationMap } from "../identity/creation-map.ts";
 import { type ClusterNames, Translator } from "../identity/translator.ts";
 import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
@@ -10,10 +11,15 @@ import type { DirectionPolicy, Policy } from "../policy/policy.ts";
 import type { UnnamedTraffic } from "../traffic/traffic.ts";
 import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
+import { atMost, SETTLE_MS } from "./flow/at-most.ts";
+import { SignalQueues } from "./flow/signal-queue.ts";
+import { WaitingRoom } from "./flow/waiting-room.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
 import type { HealthContext } from "./targets/health-context.ts";
 import { NodeHealth } from "./targets/node-health.ts";
+
+const MEET_AGAIN_MS = 100;
 
 /** The part of the common state that a {@link Cluster} needs. */
 interface Common extends HealthContext {
@@ -49,6 +55,10 @@ export class Cluster implements ClusterNames {
   readonly fragments: FragmentRoom;
   /** What may wait for all its nodes. */
   readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
+  /** What its signals may hold while they wait for a connection. */
+  readonly waitingRoom: WaitingRoom;
+  /** For a cluster of another site: set while that site has yet to announce its nodes. Its signals wait for this. */
+  settling: Promise<unknown> | undefined;
   readonly #common: Common;
   readonly #directions = new Map<Cluster, Direction>();
   #node: HiddenNode | undefined;
@@ -61,6 +71,7 @@ export class Cluster implements ClusterNames {
     this.#common = common;
     this.health = new NodeHealth(this, common);
     this.fragments = new FragmentRoom(common.limits.maxMessageBytes * 2);
+    this.waitingRoom = new WaitingRoom(common);
   }
 
   /** The bridge's own node there. */
@@ -77,6 +88,11 @@ export class Cluster implements ClusterNames {
       this.map.renameBridge(this.self);
     }
     this.isRemote = isRemote;
+  }
+
+  /** The open connections of one of our nodes in this cluster. */
+  connectionsOf(own: HiddenNode): Connection[] {
+    return own.nodes().flatMap(({ node }) => own.connection(internWeakly(node)) ?? []);
   }
 
   /** Whether a node's name is one of the bridge's own there, which no other node may take. */
@@ -107,6 +123,17 @@ export class Cluster implements ClusterNames {
     );
   }
 
+  /** Dials a node that a pid has mentioned. Discovery may learn of a new node a moment after its first pid, so it tries twice. */
+  meet(node: Atom): Promise<unknown> | undefined {
+    const own = this.#node;
+    if (own === undefined || this.isRemote || this.isOwnName(node.text) || own.connection(node))
+      return undefined;
+    const { clock } = this.#common;
+    const dial = (): Promise<unknown> => new Promise((resolve) => own.whenConnected(node, resolve));
+    const attempts = dial().then((connection) => connection ?? pause(clock, MEET_AGAIN_MS).then(dial));
+    return atMost(clock, SETTLE_MS, attempts);
+  }
+
   trusts(other: ClusterNames): boolean {
     return other !== this && this.#common.policy.direction((other as Cluster).id, this.id).trusted;
   }
@@ -125,7 +152,16 @@ export class Cluster implements ClusterNames {
       const [body, token] = [new CopiedTerm(translator), new CopiedTerm(translator)];
       const policy = this.#common.policy.direction(this.id, to.id);
       const traffic = this.#common.traffic.direction(this.id, to.id);
-      direction = { from: this, to, translator, body, token, policy, traffic };
+      direction = {
+        from: this,
+        to,
+        translator,
+        body,
+        token,
+        policy,
+        traffic,
+        queues: new SignalQueues(this),
+      };
       this.#directions.set(to, direction);
     }
     return direction;
@@ -147,10 +183,11 @@ export interface Direction {
   readonly from: Cluster;
   readonly to: Cluster;
   readonly translator: Translator;
-  /** The copied body and trace token of the present signal. A long copy keeps `body`, which is then replaced. */
+  /** The copied body and trace token of the present signal. A large copy keeps `body`, which is then replaced. */
   body: CopiedTerm;
   readonly token: CopiedTerm;
   readonly traffic: UnnamedTraffic;
+  readonly queues: SignalQueues;
   /** Replaced by a reload. */
   policy: DirectionPolicy;
 }

@@ -1,5 +1,5 @@
 import type { Connection } from "@isthmus/core";
-import { addJob, SIGNAL, targetOf } from "@isthmus/core/channel";
+import { SIGNAL, targetOf } from "@isthmus/core/channel";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers, type TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
@@ -8,8 +8,10 @@ import type { Cluster, Direction } from "./cluster.ts";
 import type { Delivery } from "./delivery.ts";
 import { Barriers } from "./flow/barriers.ts";
 import { FlowControl } from "./flow/flow-control.ts";
+import { Unconfirmed } from "./flow/unconfirmed.ts";
 import type { NameBudget } from "./name-budget.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
+import { MissingProcesses } from "./relations/missing-processes.ts";
 import type { Destination } from "./targets/destination.ts";
 import type { NameMonitor } from "./targets/registered-name.ts";
 
@@ -38,12 +40,16 @@ export class ConnectionState {
   readonly names = new Map<string, NameMonitor>();
   readonly barriers = new Barriers();
   readonly flowControl: FlowControl;
+  /** Used on the connections of mirrors. */
+  readonly unconfirmed = new Unconfirmed();
+  readonly missing: MissingProcesses;
   /** Links, monitors and requests that processes of this node have made. */
   relations = 0;
 
   /** @param isSite whether the node is the bridge of another site */
   constructor(connection: Connection, budget: NameBudget, clock: Clock, isSite = false) {
     this.budget = budget;
+    this.missing = new MissingProcesses(clock);
     this.flowControl = new FlowControl(connection, this.barriers, clock, isSite);
     this.decodes = { ...targetOf(connection), names: budget.names };
   }
@@ -120,28 +126,4 @@ export function relationKey({ signal, isRpc }: Delivery): string | undefined {
   const ofRexCall = isRpc && kind === SIGNAL.SEND ? callerMonitor(signal, OPERATION.CALL) : undefined;
   const monitor = kind === SIGNAL.MONITOR ? ref : ofRexCall;
   return monitor && referenceNumbers(monitor);
-}
-
-/** Calls `end` for relations of a lost connection, in slices. Those with a node that reads too slowly (`nodeOf`) wait for it. */
-export function endAll<T>(all: Iterable<T>, nodeOf: (one: T) => Connection, end: (one: T) => void): void {
-  const start = (some: Iterable<T>, slowNode?: Connection): void => {
-    const left = some[Symbol.iterator]();
-    const slow = new Map<Connection, T[]>();
-    const step = (units: number): boolean => {
-      // each is as much work as 256 units
-      for (let i = 0; i < units; i += 256) {
-        const { done, value } = left.next();
-        if (done) for (const [node, own] of slow) start(own, node);
-        if (done) return true;
-        const node = nodeOf(value);
-        if (!node.blocked) end(value);
-        else slow.get(node)?.push(value) ?? slow.set(node, [value]);
-      }
-      return false;
-    };
-    // a few end at once
-    if (slowNode !== undefined || !step(4096))
-      addJob({ bytes: 0, waits: () => slowNode?.blocked === true, step });
-  };
-  start(all);
 }

@@ -1,11 +1,13 @@
-import type { Connection, HiddenNode } from "@isthmus/core";
-import { SIGNAL, type Signal, signalName } from "@isthmus/core/channel";
-import { Atom, Pid, type Reference } from "@isthmus/etf";
-import { OPERATIONS } from "../policy/operation.ts";
+import type { Connection } from "@isthmus/core";
+import { SIGNAL, type Signal, type SignalKind, signalName } from "@isthmus/core/channel";
+import { Atom, type Pid, type Reference } from "@isthmus/etf";
+import type { Decision } from "../policy/decision.ts";
+import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
+import type { SignalQueue } from "./flow/signal-queue.ts";
 import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
 
@@ -27,13 +29,12 @@ export class Delivery {
   resolved: Direction | undefined;
   /** The receiver's address in its own cluster. */
   to!: Pid | Reference | Atom;
-  /** The receiver's node; undefined for a request to run a function, until `choose`. */
+  /** The receiver's node. */
   node: Atom | undefined;
   /** Where the routes send a signal to an exported name or function. */
   route: Destination | undefined;
-  /** Whether the message goes to many receivers: then a failure is not answered. */
-  isOneOfMany = false;
-
+  /** Set for a message to the members of a group: the decisions so far, so that it counts once against a rate. */
+  decided: Map<Decision, boolean> | undefined;
   /** Whether it is a request to run a function; see `forwarded-rpc.ts`. */
   isRpc = false;
 
@@ -42,6 +43,8 @@ export class Delivery {
   target: Connection | undefined;
   /** The copied body. */
   body!: CopiedTerm;
+  /** The unfinished copy of a large body. */
+  partial: CopiedTerm | undefined;
 
   // set by authorize
   /** One of `OPERATION`. */
@@ -51,8 +54,14 @@ export class Delivery {
   /** Whether the trace token is forwarded. */
   trace = false;
 
-  /** When a signal came that has waited for its node. */
+  /** Whether an error or a missing connection has ended it. */
+  hasFailed = false;
+
+  // set for a signal that waits
+  /** When it arrived. */
   since: number | undefined;
+  /** Its number among the waiting signals of its cluster; 0 if it has not waited. */
+  queued = 0;
   /** The exit of a process whose link still waits for the other node. */
   exit: Signal | undefined;
 
@@ -68,9 +77,10 @@ export class Delivery {
     this.to = signal.to!;
     this.node = undefined;
     this.route = undefined;
-    this.isOneOfMany = false;
     this.isRpc = false;
     this.target = undefined;
+    this.partial = undefined;
+    this.hasFailed = false;
     this.operation = -1;
     this.mfa = undefined;
     this.trace = false;
@@ -100,9 +110,14 @@ export class Delivery {
     return required(this.node, "the node of a receiver");
   }
 
-  /** Our node in the receiving cluster that forwards the signal. */
-  get egress(): HiddenNode {
-    return egressOf(this.direction, this.source, this.signal.from);
+  /** Whether the message goes to the members of a group. */
+  get isOneOfMany(): boolean {
+    return this.decided !== undefined;
+  }
+
+  /** The queue between the two nodes, if anything is waiting in it. */
+  get queue(): SignalQueue | undefined {
+    return this.direction.queues.find(this.source.peer, this.receiverNode);
   }
 
   /** The counters of what the signal belongs to; undefined before the receiver is known. */
@@ -126,27 +141,15 @@ export class Delivery {
   }
 }
 
-/**
- * The egress node: our node in the receiving cluster that forwards signals of `sender`. It is the mirror of the sender's node, or
- * the bridge's own node. A BEAM closes a connection on signals from a process of another node.
- */
-export function egressOf(
-  { to, translator }: Direction,
-  source: Connection,
-  sender: Pid | Atom | undefined,
-): HiddenNode {
-  if (to.mirrors.size === 0) return to.node;
-  const remote =
-    sender instanceof Pid
-      ? translator.entry(sender.node, sender.creation)
-      : translator.entry(source.peer, source.peerCreation);
-  return (remote && to.mirrors.get(remote.exportedAs)) ?? to.node;
-}
-
-/** Whether the sender's node is lost, and its signal with it. Messages and exits are still delivered; links and monitors are not. */
-export function isLate(source: Connection, { kind }: Signal): boolean {
-  return source.closeReason !== undefined && kind !== SIGNAL.SEND && kind !== SIGNAL.EXIT2;
-}
+/** The operation of each signal that takes the four steps. For messages and functions the body decides. The others are notices. */
+export const OPERATIONS_OF: Readonly<Partial<Record<SignalKind, number>>> = {
+  [SIGNAL.SEND]: OPERATION.INFO,
+  [SIGNAL.SPAWN_REQUEST]: OPERATION.SPAWN,
+  [SIGNAL.MONITOR]: OPERATION.MONITOR,
+  [SIGNAL.LINK]: OPERATION.LINK,
+  [SIGNAL.EXIT2]: OPERATION.EXIT,
+  [SIGNAL.GROUP_LEADER]: OPERATION.GROUP_LEADER,
+};
 
 /** Whether `id` belongs to the node of `source`. A node cannot send signals for processes of another. */
 export function belongsTo<T extends Pid | Reference>(source: Connection, id: T | Atom | undefined): id is T {

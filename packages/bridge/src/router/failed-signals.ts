@@ -1,6 +1,5 @@
-import type { Connection } from "@isthmus/core";
-import { SIGNAL, type Signal } from "@isthmus/core/channel";
-import { Pid, Reference } from "@isthmus/etf";
+import { SIGNAL } from "@isthmus/core/channel";
+import { type Atom, Pid, Reference } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
@@ -8,8 +7,10 @@ import type { Outcome } from "../tracing/span.ts";
 import type { Cluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import type { Delivery } from "./delivery.ts";
+import { notify } from "./flow/notices.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
+import type { Gaps } from "./relations/gaps.ts";
 import type { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn } from "./required.ts";
 
@@ -18,11 +19,13 @@ export class FailedSignals {
   readonly #cluster: Cluster;
   readonly #context: RouterContext;
   readonly #monitors: ClusterMonitors;
+  readonly #gaps: Gaps;
 
-  constructor(cluster: Cluster, context: RouterContext, monitors: ClusterMonitors) {
+  constructor(cluster: Cluster, context: RouterContext, monitors: ClusterMonitors, gaps: Gaps) {
     this.#cluster = cluster;
     this.#context = context;
     this.#monitors = monitors;
+    this.#gaps = gaps;
   }
 
   /**
@@ -42,7 +45,7 @@ export class FailedSignals {
     if (isOneOfMany) return;
     this.#context.calls.failed(delivery, outcome);
     if (signal.kind !== SIGNAL.SEND) {
-      answer(source, signal, reason);
+      this.#answerRelation(delivery, reason);
       return;
     }
     // the receiver of a reply is the waiting caller. Without a copy the operation is unknown: it may be a request or a reply
@@ -76,6 +79,7 @@ export class FailedSignals {
    * an unexpected error closes the connection.
    */
   denyAfter(error: unknown, delivery: Delivery): void {
+    delivery.hasFailed = true;
     if (!isIsthmusError(error)) {
       delivery.source.fail(error);
       return;
@@ -85,7 +89,12 @@ export class FailedSignals {
     else this.answer(delivery, NOPROC);
   }
 
-  /** Denies a message of which only the start was kept: it or its label is over a limit, or others needed the room. */
+  /** Drops a signal because its receiver's node cannot be connected. */
+  unreachable(delivery: Delivery): void {
+    this.#drop(delivery, NOCONNECTION);
+  }
+
+  /** Denies a message of which only the start was kept, because it or its label is over a limit, or others needed the room. */
   denyTooLong(delivery: Delivery): void {
     const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
     if (refusal !== undefined) {
@@ -100,17 +109,40 @@ export class FailedSignals {
   #overLimit(delivery: Delivery, code: string): void {
     const { overLimit } = this.#cluster.counters;
     overLimit.set(code, (overLimit.get(code) ?? 0) + 1);
-    this.answer(delivery, SYSTEM_LIMIT);
+    this.#drop(delivery, SYSTEM_LIMIT);
   }
-}
 
-function answer(source: Connection, signal: Signal, reason: Reason): void {
-  const { kind, from, to } = signal;
-  // a BEAM closes the connection when it gets an exit for an earlier incarnation
-  if (!(from instanceof Pid) || source.closeReason !== undefined || !source.hasCreation(from.creation))
-    return;
-  if (kind === SIGNAL.SPAWN_REQUEST) source.signals.spawnReply(referenceIn(signal), from, 0, reason.atom);
-  else if (kind === SIGNAL.LINK && to instanceof Pid) source.signals.exit(to, from, reason);
-  else if (kind === SIGNAL.MONITOR && to !== undefined && !(to instanceof Reference))
-    source.signals.down(to, from, referenceIn(signal), reason, 0);
+  /** Drops a signal that no rule has denied. The processes must be able to notice. */
+  #drop(delivery: Delivery, reason: Reason): void {
+    const { kind } = delivery.signal;
+    delivery.hasFailed = true;
+    if (!delivery.isRpc && (kind === SIGNAL.SEND || kind === SIGNAL.EXIT2))
+      this.#gaps.report(delivery, reason);
+    this.answer(delivery, reason);
+  }
+
+  /** Answers a monitor, link or spawn request. The answer follows what the receiver has already sent to this sender. */
+  #answerRelation({ source, signal, resolved, node, to: receiver }: Delivery, reason: Reason): void {
+    const { kind, from, to } = signal;
+    // A BEAM closes the connection when it gets an exit for an earlier incarnation.
+    if (!(from instanceof Pid) || source.closeReason !== undefined || !source.hasCreation(from.creation))
+      return;
+    if (kind === SIGNAL.SPAWN_REQUEST) {
+      source.signals.spawnReply(referenceIn(signal), from, 0, reason.atom);
+      return;
+    }
+    const ref = kind === SIGNAL.MONITOR && !(to instanceof Reference) ? referenceIn(signal) : undefined;
+    if (ref === undefined && !(kind === SIGNAL.LINK && to instanceof Pid)) return;
+    if (ref !== undefined && reason === NOPROC) this.#context.states.get(source)?.missing.add(ref);
+    const write = (): void => {
+      if (ref === undefined) source.signals.exit(to as Pid, from, reason);
+      else source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0);
+    };
+    const direction = resolved?.to.direction(resolved.from);
+    // The receiver's node may be gone while its last signals are still waiting here.
+    const other =
+      node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
+    if (direction === undefined || other === undefined || !(receiver instanceof Pid)) write();
+    else notify(this.#context, { direction, source: other, sender: receiver, target: source }, write);
+  }
 }

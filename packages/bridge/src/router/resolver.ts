@@ -11,7 +11,8 @@ import type { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
 import { NOCONNECTION, NOPROC } from "./reasons.ts";
 import { leaderOfLog } from "./relations/caller-monitor.ts";
-import { type ForwardedRpc, REX, readCall } from "./targets/forwarded-rpc.ts";
+import { type ForwardedRpc, REX } from "./targets/forwarded-rpc.ts";
+import { peekCall } from "./targets/peek-call.ts";
 import type { Routes } from "./targets/routes.ts";
 
 /** The process that gets the log events of functions whose group leader is on another node. */
@@ -107,7 +108,7 @@ export class Resolver {
     // at another site only the bridge itself may use processes of ours, such as scopes, and no node behind it
     const isBridge = !cluster.isRemote || (from instanceof Pid && from.creation === source.peerCreation);
     if (isBridge && processes.whereis(name) !== undefined) return "ours";
-    this.classify(delivery);
+    this.#classify(delivery);
     failed.deny(delivery);
     return "done";
   }
@@ -134,15 +135,16 @@ export class Resolver {
     const { kind, missingBytes } = delivery.signal;
     if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
       return kind === SIGNAL.MONITOR ? "done" : "ours";
-    if (this.#rpc.resolve(delivery)) return "found";
+    if (this.#rpc.resolve(delivery))
+      return delivery.node !== undefined || this.#rpc.choose(delivery) ? "found" : "done";
     if (missingBytes > 0) return "ours";
-    this.#rpc.deny(delivery, this.#read(delivery) ? readCall(delivery) : undefined);
+    this.#rpc.deny(delivery, peekCall(delivery.signal));
     return "done";
   }
 
   /** Leaves pings to our own node, and denies requests to run functions. */
   #netKernel(delivery: Delivery): Resolved {
-    this.classify(delivery);
+    this.#classify(delivery);
     if (delivery.operation !== OPERATION.SPAWN) return "ours";
     this.#failed.deny(delivery);
     return "done";
@@ -164,7 +166,7 @@ export class Resolver {
   }
 
   /** Sets the operation of a message that is not forwarded, for the log and the answer. */
-  classify(delivery: Delivery): void {
+  #classify(delivery: Delivery): void {
     if (delivery.signal.kind === SIGNAL.SEND && this.#read(delivery))
       delivery.operation = classify(delivery.body.out, false);
   }

@@ -152,7 +152,7 @@ it("a node without a mirror that another site withdraws costs no search for othe
   const from = { node: { onNodeEvent: vi.fn() } };
   const context = {
     from,
-    to: { isRemote: true },
+    to: { ...from, isRemote: true },
     siteNodes: { names, onNode },
   } as unknown as MirrorEntryContext;
   new MirrorEntry({ from: "shop", to: "billing" }, context);

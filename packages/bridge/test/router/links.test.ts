@@ -140,8 +140,7 @@ it("a link that is made after a reconnection outlives the end of earlier ones", 
   two.shop1.disconnect(BRIDGE);
   near.link(farHere);
   await two.settled();
-  expect(two.relations).toBeGreaterThan(1);
-  await expect.poll(() => two.relations).toBe(1);
+  expect(two.relations).toBe(1);
   near.exit(atom("gone"));
   await expect.poll(() => two.relations).toBe(0);
   await two.settled(two.clusters.node("shop2"));

@@ -24,7 +24,7 @@ export interface Sent {
   isWatched?: boolean;
   isOversized?: boolean;
   /** `by` is undefined when it reached a node that had no such process. */
-  readonly arrivals: { by: Actor | undefined; step: number }[];
+  readonly arrivals: { by: Actor | undefined; step: number; isUnregistered?: boolean }[];
 }
 
 /** A monitor, link, call or spawn request of a process. */

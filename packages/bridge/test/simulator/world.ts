@@ -129,6 +129,7 @@ export class World implements BeamHost {
     const sent = payload instanceof Tuple ? this.history.sent[payload.elements[0]] : undefined;
     sent?.arrivals.push({
       by: undefined,
+      isUnregistered: this.history.faults.some(({ kind }) => kind === "unregister"),
       step: this.history.note(() => `#${sent.id} finds no process`, sent.from),
     });
   }
@@ -153,7 +154,9 @@ export class World implements BeamHost {
 }
 
 /** Whether a living process still waits for something that must come. */
-export function isOverdue({ kind, owner, target, end }): boolean {
+export function isOverdue({ kind, owner, target, request, end }): boolean {
+  // As in one cluster, nothing ends a call whose server loses its name between the monitor and the request.
+  if (request?.arrivals[0]?.isUnregistered) return false;
   if (end !== undefined || !owner.process.isAlive) return false;
   return kind === "call" || kind === "spawn" || target?.process.isAlive === false;
 }

@@ -154,10 +154,11 @@ it("a site that takes nothing gets 64 MiB at most, and other clusters do not wai
   const stock1 = await all.node("stock", "stock1@127.0.0.1");
   stock1.serve("orders", { call: (request) => request });
   let sent = 0;
-  for (; site.nodes().length > 0 && sent < 100; sent++) {
+  for (; site.nodes().length > 0 && sent < 150; sent++) {
     shop1.send({ name: "feed", node: bridgeIn("shop") }, Buffer.alloc(MIB));
     expect(await shop1.call({ name: "orders", node: bridgeIn("shop") }, sent)).toBe(sent);
   }
   expect(sent).toBeGreaterThan(50);
-  expect(sent).toBeLessThan(80);
+  // Another 32 MiB may wait in the queue before their sender is paused.
+  expect(sent).toBeLessThan(110);
 });

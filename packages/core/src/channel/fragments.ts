@@ -301,7 +301,9 @@ export class Fragments {
     const charge = Math.max(size, LEAST_CHARGE) + atoms;
     const { maxFragmentBytes } = this.#limits;
     const most = this.#maxMessageBytes;
-    if (this.#held + charge <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
+    // A message that is alone may use the whole limit for its own bytes.
+    const held = this.#open.size === 1 && size >= LEAST_CHARGE ? sequence.size + size : this.#held + charge;
+    if (held <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
       this.#charge(sequence, charge);
       return;
     }

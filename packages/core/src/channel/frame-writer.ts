@@ -1,6 +1,6 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { type Atom, Pid, type TermWriter } from "@isthmus/etf";
-import { AtomReferences, pidKey } from "@isthmus/etf/raw";
+import { AtomReferences } from "@isthmus/etf/raw";
 import { DistHeaderWriter } from "./dist-header-writer.ts";
 import { usesDistHeader } from "./frame-reader.ts";
 import { SenderQueues } from "./sender-queues.ts";
@@ -237,7 +237,7 @@ export class FrameWriter {
   #enqueue(references: AtomReferences | undefined, isLong: boolean): boolean {
     const from = this.#from;
     const node = from instanceof Pid ? from.creation : from;
-    const process = from instanceof Pid ? pidKey(from) : this.#isLast ? "exited" : "any";
+    const process = from instanceof Pid ? laneOf(from) : this.#isLast ? "exited" : "any";
     if (!isLong && !this.#queues.delays(node, process)) return false;
     const frame = this.#detach(references);
     this.#queues.add(frame, node, process);
@@ -312,6 +312,11 @@ export class FrameWriter {
     const atoms = references?.atoms.slice(0, references.length) ?? [];
     return { atoms, terms, bytes, control, sequence: 0n, fragments: 0 };
   }
+}
+
+/** The node name is left out, because a bridge may send for one process under two names. */
+function laneOf({ id, serial, creation }: Pid): string {
+  return `${id}.${serial}.${creation}`;
 }
 
 /** Removes and returns the first `n` bytes of `parts`. */

@@ -1,4 +1,4 @@
-import { type Atom, type Pid, TermReader } from "@isthmus/etf";
+import { type Atom, Pid, TermReader } from "@isthmus/etf";
 import { skipTerm } from "@isthmus/etf/raw";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
@@ -254,7 +254,9 @@ export class SignalReader {
     signal.smallLabel = isSmallLabel(signal.bytes, reader.offset);
     if (!this.#skipped("A trace label")) return;
     const serial = reader.integer();
-    reader.pid();
+    // When a spawn fails, there is no process that could be the sender, and a BEAM puts an atom there.
+    if (signal.kind === SIGNAL.SPAWN_REPLY && !(signal.result instanceof Pid)) this.#pidOrAtom();
+    else reader.pid();
     const previous = reader.integer();
     if (typeof flags !== "number" || !isSerial(serial) || !isSerial(previous))
       throw malformed(signal.op, arity);

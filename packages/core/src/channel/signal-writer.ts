@@ -178,6 +178,7 @@ export class SignalWriter {
    * A monitored process exited. `from` is the name when it was monitored by name.
    * @param sender the process, as far as it is known; its earlier messages are sent first. Undefined waits for the
    * messages of all processes; 0, for a name without a process, waits for none.
+   * @param hasExited false when the process may still be alive. Its later signals then wait for this one
    */
   down(
     from: Pid | Atom,
@@ -185,6 +186,7 @@ export class SignalWriter {
     ref: Reference,
     reason: BodySource,
     sender: Sender = from instanceof Pid ? from : undefined,
+    hasExited = true,
   ): void {
     const { out } = this.frames;
     try {
@@ -194,7 +196,7 @@ export class SignalWriter {
         this.#exitPayload ? 4 : 5,
         sender,
         reason,
-        true,
+        hasExited,
       );
       out.term(from);
       out.pid(watcher);
@@ -239,14 +241,15 @@ export class SignalWriter {
   }
 
   /** @param flags 1 = linked, 2 = monitored; 0 with an error atom as result */
-  spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom): void {
+  spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom, token?: TokenSource): void {
     const { out } = this.frames;
     // a new process has sent nothing yet
-    this.frames.begin(OP.SPAWN_REPLY, 5, 0, undefined, true);
+    this.frames.begin(token ? OP.SPAWN_REPLY_TT : OP.SPAWN_REPLY, token ? 6 : 5, 0, undefined, true);
     out.reference(ref);
     out.pid(to);
     out.integer(flags);
     out.term(result);
+    token?.writeTo(out);
     this.frames.end();
   }
 

@@ -2,18 +2,15 @@ import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { atom, type Pid, Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
-import {
-  type ClusterLink,
-  type ConnectionState,
-  endAll,
-  type LinkEnd,
-  linkKey,
-} from "../connection-state.ts";
+import type { Direction } from "../cluster.ts";
+import { type ClusterLink, type ConnectionState, type LinkEnd, linkKey } from "../connection-state.ts";
 import { checkRoom, countRelation, type RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
-import { NOCONNECTION } from "../reasons.ts";
+import type { Hop } from "../flow/egress.ts";
+import { endAll, notify } from "../flow/notices.ts";
+import { NOCONNECTION, type Reason } from "../reasons.ts";
+import { forwardReason } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
-import { sendReason } from "./send-reason.ts";
 
 /** The third word of references for monitors of links. No proxy and no other reference of our node has it. */
 const LINK_WORD = 0x6c696e6b;
@@ -36,33 +33,52 @@ export class ClusterLinks {
   }
 
   /** Handles a link signal. */
-  link({ source, signal, direction, to, receiverNode }: Delivery, target: Connection): void {
+  link(delivery: Delivery, target: Connection): void {
+    const { source, signal, direction, to, receiverNode } = delivery;
     const here = this.#context.states.get(source);
-    if (here === undefined) return;
     const own = signal.from as Pid;
     const other = signal.to as Pid;
     const key = linkKey(own, other);
     // sent before our unlink arrived, which removes this link as well
-    if (here.unlinking.has(key)) return;
-    const known = here.links.get(key);
+    if (here?.unlinking.has(key) === true) return;
+    const ownThere = direction.translator.pid(own);
+    // When the sender's node has disconnected, only the other end still has the record.
+    const known =
+      here?.links.get(key) ?? this.#context.states.get(target)?.links.get(linkKey(to as Pid, ownThere));
     if (known !== undefined) {
-      if (known.first.connection === source) return;
-      known.isMutual = true;
-      this.#unwatch(known);
+      if (known.first.cluster !== direction.from) {
+        known.isMutual = true;
+        this.#unwatch(known);
+      }
+      this.#endAfterWaiting(known, delivery);
       return;
     }
     checkRoom(this.#context, direction.from, source);
     const { policy } = direction;
     const isMutual = policy.trusted || policy.pid(source.peer, receiverNode)[OPERATION.EXIT]!.allows;
-    const ownThere = direction.translator.pid(own);
     const first = { cluster: direction.from, connection: source, own, other };
     const second = { cluster: direction.to, connection: target, own: to as Pid, other: ownThere };
-    // the node may have reconnected while its earlier links are still being ended
-    const earlier = this.#context.states.get(target)?.links.get(linkKey(second.own, ownThere));
-    if (earlier !== undefined) this.#lose(earlier);
     const link = this.add(first, second, isMutual);
     if (isMutual) target.signals.link(ownThere, second.own);
     else this.#watch(link);
+    this.#endAfterWaiting(link, delivery);
+  }
+
+  /** The process has exited, or its node has disconnected, while its link was waiting. Its other signals are delivered first. */
+  #endAfterWaiting(link: ClusterLink, { cluster, source, exit }: Delivery): void {
+    if (exit === undefined && source.closeReason === undefined) return;
+    const hop = hopTo(link, link.first.cluster === cluster ? link.second : link.first);
+    const step = (): boolean => {
+      if (exit === undefined) this.#lose(link);
+      else if (!link.hasEnded) this.#exit(link, source, exit);
+      return true;
+    };
+    hop.direction.queues.append(hop.target.peer, {
+      source,
+      sender: hop.sender,
+      bytes: exit?.size ?? 0,
+      step,
+    });
   }
 
   /** Records a link, in place of an earlier one of the same processes. */
@@ -85,15 +101,12 @@ export class ClusterLinks {
     const state = this.#context.states.get(source);
     const key = linkKey(from, to);
     const link = state?.links.get(key);
-    if (link === undefined) {
-      state?.waiting.delete(key);
-      return;
-    }
-    const remaining = this.#end(link, source);
-    if (remaining === undefined) return;
+    state?.waiting.delete(key);
+    const remaining = link && this.#end(link, source);
+    if (link === undefined || remaining === undefined) return;
     const { connection, own, other } = remaining;
     const id = ++lastNumber;
-    connection.signals.unlink(id, other, own);
+    notify(this.#context, hopTo(link, remaining), () => connection.signals.unlink(id, other, own));
     if (connection.signals.acknowledgesUnlink)
       this.#context.states.get(connection)?.unlinking.set(linkKey(own, other), id);
   }
@@ -113,8 +126,9 @@ export class ClusterLinks {
     if (link !== undefined) this.#exit(link, source, signal);
     const waiting = state?.waiting.get(key);
     if (waiting !== undefined) {
-      // a longer reason is cut off, and becomes `refused`
-      signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + MAX_WAITING_BYTES);
+      // A larger reason is cut off, and becomes `refused`.
+      if (waiting.queue?.isStalled === true)
+        signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + MAX_WAITING_BYTES);
       waiting.exit = signal.detach();
     }
     return link !== undefined || waiting !== undefined;
@@ -128,25 +142,40 @@ export class ClusterLinks {
 
   /** Ends all links of a lost connection with `noconnection`. */
   lost(connection: Connection, { links }: ConnectionState): void {
-    const nodeOf = (link: ClusterLink) => otherEnd(link, connection).connection;
-    endAll(links.values(), nodeOf, (link) => this.#lose(link));
+    const remaining = (link: ClusterLink): [Direction, Connection] => {
+      const { direction, target } = hopTo(link, otherEnd(link, connection));
+      return [direction, target];
+    };
+    endAll(this.#context, connection, links.values(), remaining, (link) => this.#lose(link));
+  }
+
+  /** Ends a link although both processes may be alive. Each one that is linked gets an exit signal. */
+  break(link: ClusterLink, reason: Reason): void {
+    if (link.hasEnded) return;
+    this.#forget(link);
+    for (const end of link.isMutual ? [link.first, link.second] : [link.first])
+      this.#notify(link, end, reason);
   }
 
   /** Ends a link if one of its connections is lost. */
   #lose(link: ClusterLink): void {
-    const lost = [link.first, link.second].find(({ connection }) => connection.closeReason !== undefined);
-    const remaining = lost && !link.hasEnded && this.#end(link, lost.connection);
-    if (remaining) remaining.connection.signals.exit(remaining.other, remaining.own, NOCONNECTION);
+    const isLost = [link.first, link.second].some(({ connection }) => connection.closeReason !== undefined);
+    if (isLost) this.break(link, NOCONNECTION);
+  }
+
+  #notify(link: ClusterLink, end: LinkEnd, reason: Reason): void {
+    const { connection, own, other } = end;
+    if (connection.closeReason === undefined)
+      notify(this.#context, hopTo(link, end), () => connection.signals.exit(other, own, reason));
   }
 
   /** Sends the exit of the process at `source` to the other one. */
   #exit(link: ClusterLink, source: Connection, signal: Signal): void {
     const remaining = this.#end(link, source);
     if (remaining === undefined) return;
-    const { cluster, connection: target, own, other } = remaining;
-    const direction = otherEnd(link, target).cluster.direction(cluster);
-    sendReason(this.#context, { direction, source, signal, target }, (reason) =>
-      target.signals.exit(other, own, reason),
+    const { connection, own, other } = remaining;
+    forwardReason(this.#context, hopTo(link, remaining), signal, (reason, token) =>
+      connection.signals.exit(other, own, reason, token),
     );
   }
 
@@ -172,7 +201,7 @@ export class ClusterLinks {
   }
 
   #unwatch(link: ClusterLink): void {
-    if (link.monitor !== undefined) this.#monitors.end(link.monitor);
+    if (link.monitor !== undefined) this.#monitors.remove(link.monitor);
     link.monitor = undefined;
   }
 
@@ -188,6 +217,17 @@ export class ClusterLinks {
 
 function otherEnd({ first, second }: ClusterLink, than: Connection): LinkEnd {
   return first.connection === than ? second : first;
+}
+
+/** The way of a signal to one end of a link from the other. */
+function hopTo(link: ClusterLink, end: LinkEnd): Hop {
+  const { cluster, connection, own } = end === link.first ? link.second : link.first;
+  return {
+    direction: cluster.direction(end.cluster),
+    source: connection,
+    sender: own,
+    target: end.connection,
+  };
 }
 
 /** For all clusters: several may monitor processes of the same node for their links. It stays below 2 ** 50. */

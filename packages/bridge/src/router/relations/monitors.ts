@@ -3,12 +3,15 @@ import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Direction } from "../cluster.ts";
-import { type ClusterMonitor, type ConnectionState, endAll } from "../connection-state.ts";
+import type { ClusterMonitor, ConnectionState } from "../connection-state.ts";
 import { checkRoom, countRelation, type RouterContext } from "../context.ts";
-import { belongsTo, type Delivery, egressOf } from "../delivery.ts";
+import { belongsTo, type Delivery } from "../delivery.ts";
+import type { Hop } from "../flow/egress.ts";
+import { endAll, isClear, notify } from "../flow/notices.ts";
+import type { Sender } from "../flow/signal-queue.ts";
 import { NOCONNECTION, type Reason } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
-import { sendReason } from "./send-reason.ts";
+import { forwardReason } from "./exit-reason.ts";
 
 /** Monitors between clusters. */
 export class ClusterMonitors {
@@ -63,15 +66,32 @@ export class ClusterMonitors {
     const monitor = state?.watching.get(key);
     if (monitor === undefined) return state?.waiting.delete(key) === true;
     this.#context.calls.ended(monitor, "timeout");
-    this.end(monitor);
+    this.remove(monitor);
     return true;
   }
 
   /** Removes a monitor, also on the target's node. */
-  end(monitor: ClusterMonitor): void {
+  remove(monitor: ClusterMonitor): void {
     this.#forget(monitor);
-    const { target, watcherThere, to, refThere } = monitor;
-    if (target.closeReason === undefined) target.signals.demonitor(watcherThere, to, refThere);
+    const { direction, source, watcher, target, watcherThere, to, refThere } = monitor;
+    if (target.closeReason !== undefined) return;
+    if (isClear(direction)) target.signals.demonitor(watcherThere, to, refThere);
+    else {
+      const hop = { direction, source, sender: watcher, target };
+      notify(this.#context, hop, () => target.signals.demonitor(watcherThere, to, refThere));
+    }
+  }
+
+  /** Ends a monitor with a reason of the bridge's own, although its process may be alive. */
+  end(monitor: ClusterMonitor, reason: Reason): void {
+    if (monitor.key === undefined || monitor.link !== undefined) return;
+    this.#context.calls.ended(monitor, reason.outcome);
+    this.remove(monitor);
+    const { source, address, watcher, ref, to } = monitor;
+    // The process behind a name may send more, and that must not overtake the DOWN.
+    notify(this.#context, backTo(monitor, to instanceof Pid ? to : undefined), () =>
+      source.signals.down(address, watcher, ref, reason, senderOf(monitor), false),
+    );
   }
 
   /** Sends DOWN to a caller on the node of `source` whose request was not delivered. `ref` is its monitor. */
@@ -82,7 +102,7 @@ export class ClusterMonitors {
     // one of a process of our own node is not recorded here
     const { to, from } = state?.waiting.get(key)?.signal ?? request;
     state?.waiting.delete(key);
-    if (monitor !== undefined) this.#fail(monitor, reason);
+    if (monitor !== undefined) this.end(monitor, reason);
     else if (belongsTo<Pid>(source, from) && belongsTo(source, ref) && source.closeReason === undefined)
       source.signals.down(to as Pid | Atom, from, ref, reason, 0);
   }
@@ -90,7 +110,7 @@ export class ClusterMonitors {
   /** Sends DOWN to a caller whose reply, from the node of `target`, was not delivered. */
   failAnswered(target: Connection, refThere: Reference, reason: Reason): void {
     const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(refThere));
-    if (monitor !== undefined) this.#fail(monitor, reason);
+    if (monitor !== undefined) this.end(monitor, reason);
   }
 
   /** Removes and returns the monitor for which the node of `target` has sent DOWN. */
@@ -102,51 +122,27 @@ export class ClusterMonitors {
     if (isMissing) {
       monitor.direction.from.counters.undeliverable++;
       monitor.route?.missing(target, monitor.watcher, monitor.ref);
+      if (!(monitor.address instanceof Pid))
+        this.#context.states.get(monitor.source)?.missing.add(monitor.ref);
     }
     this.#forget(monitor);
     return monitor;
   }
 
-  /**
-   * Forwards DOWN to the watcher. Messages of the target leave from the egress node, so DOWN must take the same connection and
-   * not overtake them.
-   */
+  /** Forwards a DOWN to the watcher. */
   down(monitor: ClusterMonitor, signal: Signal): void {
-    const { direction, source, target } = monitor;
-    const back = direction.to.direction(direction.from);
-    const egress = egressOf(back, target, signal.from);
-    const own = egress === back.to.node || egress.name === source.localName;
-    const via = own ? source : egress.connection(source.peer);
-    if (via !== undefined || !egress.isConnecting(source.peer)) {
-      this.#down(monitor, back, signal, via ?? source);
-      return;
-    }
-    const kept = signal.detach();
-    egress.whenConnected(source.peer, (connection) => this.#down(monitor, back, kept, connection ?? source));
-  }
-
-  /** Ends all monitors of a lost connection: those of its processes with `noconnection`. */
-  lost(connection: Connection, { watched, watching }: ConnectionState): void {
-    const nodeOf = ({ source, target }: ClusterMonitor) => (source === connection ? target : source);
-    for (const monitors of [watched, watching])
-      endAll(monitors.values(), nodeOf, (monitor) => this.#fail(monitor, NOCONNECTION));
-  }
-
-  #down(monitor: ClusterMonitor, back: Direction, signal: Signal, via: Connection): void {
-    if (monitor.source.closeReason !== undefined || via.closeReason !== undefined) return;
-    const { address, watcher, ref, target: source } = monitor;
-    sendReason(this.#context, { direction: back, source, signal, target: via }, (reason) =>
-      via.signals.down(address, watcher, ref, reason, senderOf(monitor)),
+    const { source, address, watcher, ref, to } = monitor;
+    forwardReason(this.#context, backTo(monitor, to), signal, (reason) =>
+      source.signals.down(address, watcher, ref, reason, senderOf(monitor)),
     );
   }
 
-  #fail(monitor: ClusterMonitor, reason: Reason): void {
-    if (monitor.key === undefined || monitor.link !== undefined) return;
-    this.#context.calls.ended(monitor, reason.outcome);
-    this.end(monitor);
-    const { source, address, watcher, ref } = monitor;
-    if (source.closeReason === undefined)
-      source.signals.down(address, watcher, ref, reason, senderOf(monitor));
+  /** Ends all monitors of a lost connection. The watchers of its processes get `noconnection`. */
+  lost(connection: Connection, { watched, watching }: ConnectionState): void {
+    const otherEnd = ({ direction, source, target }: ClusterMonitor): [Direction, Connection] =>
+      source === connection ? [direction, target] : [direction.to.direction(direction.from), source];
+    const all = [...watched.values(), ...watching.values()];
+    endAll(this.#context, connection, all, otherEnd, (monitor) => this.end(monitor, NOCONNECTION));
   }
 
   #forget(monitor: ClusterMonitor): void {
@@ -160,6 +156,11 @@ export class ClusterMonitors {
     monitor.key = undefined;
     monitor.route?.release(monitor.watcher, monitor.ref);
   }
+}
+
+/** The way of a DOWN, from the monitored process to its watcher. */
+function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sender: Sender): Hop {
+  return { direction: to.direction(from), source: target, sender, target: source };
 }
 
 /** DOWN must not overtake messages of this sender: the target, or for a name the whole node. */

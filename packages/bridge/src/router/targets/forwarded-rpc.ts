@@ -8,15 +8,18 @@ import { OPERATION, OPERATIONS } from "../../policy/operation.ts";
 import { outcomeOf } from "../../tracing/call-signals.ts";
 import type { Outcome } from "../../tracing/span.ts";
 import type { Cluster, Direction } from "../cluster.ts";
-import { type ConnectionState, endAll, type PendingSpawn } from "../connection-state.ts";
+import type { ConnectionState, PendingSpawn } from "../connection-state.ts";
 import { chargeNames, checkRoom, countRelation, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { FailedSignals } from "../failed-signals.ts";
+import { endAll, notify } from "../flow/notices.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "../reasons.ts";
 import { callerMonitor } from "../relations/caller-monitor.ts";
+import { trustedToken } from "../relations/exit-reason.ts";
 import type { ClusterLinks } from "../relations/links.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
 import { referenceIn, required } from "../required.ts";
+import { peekCall } from "./peek-call.ts";
 import type { Routes } from "./routes.ts";
 
 export const REX: Atom = atom("rex");
@@ -65,12 +68,12 @@ export class ForwardedRpc {
   }
 
   /**
-   * Chooses the node that runs the function: sets `direction` and `node`. The request must be copied.
+   * Chooses the node that runs the function: sets `direction` and `node`.
    * @returns false when it is denied, or no node is connected
    */
   choose(delivery: Delivery): boolean {
     const { cluster, failed, routes } = this.#parts;
-    const call = readCall(delivery);
+    const call = peekCall(delivery.signal);
     const route = call && routes.pickFunction(delivery.source, delivery.signal.from as Pid, call);
     if (call === undefined || route === undefined) return this.deny(delivery, call);
     delivery.route = route;
@@ -166,9 +169,15 @@ export class ForwardedRpc {
     let result: Pid | Atom = NOCONNECTION.atom;
     try {
       if (belongsTo(source, started as Pid | Atom)) {
-        const { id, serial, creation } = cluster.direction(direction.from).translator.pid(started as Pid);
-        // with the name of our node that received the request: a BEAM expects the process there
-        result = new Pid(atom(requester.localName), id, serial, creation);
+        const { translator } = cluster.direction(direction.from);
+        const proxy = translator.pid(started as Pid);
+        // A BEAM expects the process on the node that it has asked, which may be the bridge and not the mirror.
+        const { index } = required(
+          translator.entry(source.peer, (started as Pid).creation),
+          "the node of a proxy",
+        );
+        const asked = atom(requester.localName);
+        result = proxy.node === asked ? proxy : new Pid(asked, proxy.id, proxy.serial, index);
       } else if (started instanceof Atom) {
         required(context.states.get(requester), "the state of an open connection").budget.charge(
           cluster,
@@ -182,7 +191,18 @@ export class ForwardedRpc {
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
-    requester.signals.spawnReply(ref, caller, result instanceof Pid ? flags : 0, result);
+    const sender = belongsTo<Pid>(source, started) ? started : signal.to;
+    const hop = {
+      direction: cluster.direction(direction.from),
+      source,
+      sender: sender as Pid,
+      target: requester,
+    };
+    const kept = signal.tokenEnd > 0 ? signal.detach() : undefined;
+    notify(context, hop, () => {
+      const token = kept && trustedToken(context, hop, kept);
+      requester.signals.spawnReply(ref, caller, result instanceof Pid ? flags : 0, result, token);
+    });
     if (!(result instanceof Pid)) return true;
     if (isMonitored) monitors.add({ ...request, address: result, target: source, to: started as Pid });
     if (isLinked)
@@ -195,9 +215,10 @@ export class ForwardedRpc {
   }
 
   /** Answers the open requests of a lost connection with `noconnection`. */
-  lost({ spawns }: ConnectionState): void {
-    const nodeOf = ({ source }: PendingSpawn) => source;
-    endAll(spawns.values(), nodeOf, (request) => {
+  lost(connection: Connection, { spawns }: ConnectionState): void {
+    const caller = ({ direction, source }: PendingSpawn) =>
+      [direction.to.direction(direction.from), source] as const;
+    endAll(this.#parts.context, connection, spawns.values(), caller, (request) => {
       this.#forget(request);
       this.#ended(request, "noconnection");
       const { source, watcher, ref } = request;

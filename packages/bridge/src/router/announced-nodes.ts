@@ -1,8 +1,8 @@
 import { SIGNAL } from "@isthmus/core/channel";
 import { Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import type { MirroredNode } from "../router/cluster.ts";
-import type { Delivery } from "../router/delivery.ts";
+import type { MirroredNode } from "./cluster.ts";
+import type { Delivery } from "./delivery.ts";
 
 /** Peers can invent names. */
 const MAX_CACHED = 10_000;

@@ -1,0 +1,85 @@
+import type { Connection } from "@isthmus/core";
+import type { Clock } from "@isthmus/wire";
+import type { RemoteNode } from "../identity/creation-map.ts";
+import type { ClusterNames } from "../identity/translator.ts";
+import type { MirroredNode } from "../router/cluster.ts";
+import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
+import type { Router } from "../router/router.ts";
+import type { SiteNodes } from "../sites/site-nodes.ts";
+import { retire } from "./retirement.ts";
+
+/** What {@link Announcement} needs. */
+export interface AnnouncementContext {
+  /** The cluster of the other site, and our cluster that has the node. */
+  readonly from: Router;
+  readonly to: Router;
+  readonly connection: Connection;
+  readonly siteNodes: SiteNodes;
+  /** Resolves when the node's previous announcement has been withdrawn. */
+  readonly previous: Promise<void> | undefined;
+  readonly clock: Clock;
+}
+
+/** Announces one of our nodes to another site, whose bridge starts the mirror. */
+export class Announcement {
+  readonly name: string;
+  readonly of: string;
+  readonly port = 0;
+  readonly starting: Promise<void>;
+  readonly #context: AnnouncementContext;
+  readonly #remote: RemoteNode<ClusterNames>;
+  readonly #mirrored: MirroredNode;
+  #withdraw: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(context: AnnouncementContext) {
+    const { from, to, connection, previous, clock } = context;
+    const { peer, peerCreation } = connection;
+    this.#context = context;
+    this.name = peer.text;
+    this.of = peer.text;
+    this.#mirrored = { name: peer, cluster: to, node: peer };
+    this.#remote = to.direction(from).translator.export(to, peer, peerCreation);
+    this.starting = previous?.then(() => this.#announce()) ?? Promise.resolve();
+    // The other site must hear of the node before it gets the node's signals.
+    if (previous === undefined) this.#announce();
+    else from.map.settle(this.#remote, atMost(clock, SETTLE_MS, this.starting));
+  }
+
+  async leave(): Promise<void> {}
+
+  async flushed(): Promise<void> {}
+
+  /** Withdraws the announcement after the node's last signals. */
+  async retire(): Promise<void> {
+    const { from } = this.#context;
+    const remote = this.#remote;
+    if (this.#withdraw !== undefined)
+      await retire({
+        ...this.#context,
+        remote,
+        outgoing: () => from.connectionsOf(from.node),
+        onDrained: () => {
+          if (this.#withdraw !== undefined) remote.isMirrored = false;
+        },
+      });
+    await this.close();
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    if (this.#withdraw === undefined) return this.starting;
+    this.#withdraw();
+    this.#withdraw = undefined;
+    this.#remote.isMirrored = false;
+    this.#context.from.announced.delete(this.#mirrored);
+  }
+
+  #announce(): void {
+    const { from, connection, siteNodes } = this.#context;
+    if (this.#isClosed) return;
+    this.#remote.isMirrored = true;
+    from.announced.set(this.#mirrored);
+    this.#withdraw = siteNodes.announce(this.name, connection.peerCreation, this.#remote.index);
+  }
+}

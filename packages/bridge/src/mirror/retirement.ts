@@ -1,0 +1,57 @@
+// A mirror does not simply vanish when its node disconnects or a reload removes it. Closing its connections fires every monitor
+// on them, and that must not overtake the node's last signals, which may still be waiting in the bridge or on their way. So it
+// first lets the waiting signals leave, and then waits until each receiver has confirmed them. The announcement of a node to
+// another site is withdrawn in the same way.
+
+import type { Connection } from "@isthmus/core";
+import type { Clock } from "@isthmus/wire";
+import type { RemoteNode } from "../identity/creation-map.ts";
+import type { ClusterNames } from "../identity/translator.ts";
+import { atMost } from "../router/flow/at-most.ts";
+import type { Router } from "../router/router.ts";
+
+/** How long a retirement waits without progress, for example for a frozen node. */
+const PATIENCE_MS = 1500;
+
+/** A mirror or announcement that is about to end. */
+export interface Retiring {
+  /** The cluster that has the mirror, and the cluster of the mirrored node. */
+  readonly from: Router;
+  readonly to: Router;
+  /** The connection with the mirrored node, or with the bridge of its site. */
+  readonly connection: Connection;
+  readonly remote: RemoteNode<ClusterNames>;
+  readonly clock: Clock;
+  /** The connections that the node's signals have left on. */
+  outgoing(): Connection[];
+  /** Called when no further signal may leave on them. */
+  onDrained(): void;
+  /** Called for each of them when its peer has read everything. */
+  onConfirmed?(connection: Connection): void;
+}
+
+/** Resolves when the mirror can be closed. */
+export async function retire(retiring: Retiring): Promise<void> {
+  const { from, to, connection, remote } = retiring;
+  await whileProgressing(retiring, to.direction(from).queues.drained(connection));
+  const confirmations = retiring.outgoing().map(async (one) => {
+    await from.confirmed(one);
+    retiring.onConfirmed?.(one);
+  });
+  const confirmed = whileProgressing(retiring, Promise.all(confirmations));
+  // Later signals of the node take another connection, so they wait until these have been read.
+  from.map.settle(remote, confirmed);
+  retiring.onDrained();
+  await confirmed;
+}
+
+async function whileProgressing(
+  { from, to, connection, clock, outgoing }: Retiring,
+  work: Promise<unknown>,
+): Promise<void> {
+  const sent = (): number => outgoing().reduce((sum, one) => sum + one.sent, 0);
+  for (let before = sent(); !(await atMost(clock, PATIENCE_MS, work)); before = sent()) {
+    const isMoving = to.direction(from).queues.isMoving(connection.peer);
+    if (sent() === before && !isMoving) return;
+  }
+}

@@ -1,0 +1,46 @@
+import type { Connection } from "@isthmus/core";
+import { runSlice, type Signal } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
+import type { Direction } from "../cluster.ts";
+import { chargeNames, type RouterContext } from "../context.ts";
+import { CopiedTerm } from "../copied-term.ts";
+import { waitForRoom } from "./notices.ts";
+import type { Progress } from "./signal-queue.ts";
+
+/** A signal whose body is being copied for a node. */
+export interface Copying {
+  readonly direction: Direction;
+  readonly source: Connection;
+  readonly signal: Signal;
+  /** The copy, once it is complete. Unless the body is large, the next signal in this direction overwrites it. */
+  body: CopiedTerm;
+  /** The unfinished copy of a large body. */
+  partial: CopiedTerm | undefined;
+}
+
+/**
+ * Copies the body of a signal for `target`. A large body may take several calls. The copy starts again if it mentions a node
+ * whose name in the receiving cluster is about to change.
+ * @throws IsthmusError when the term is malformed or over a limit, or `target` cannot decode it
+ */
+export function copyBody(context: RouterContext, copying: Copying, target: Connection): Progress {
+  const { direction, source, signal } = copying;
+  const { translator } = direction;
+  const size = signal.bodyEnd - signal.bodyStart;
+  const body = copying.partial ?? direction.body;
+  // This also decides who is charged for the names in a group leader.
+  const decodes = chargeNames(context, direction, source, target);
+  let isDone = true;
+  copying.body = body;
+  translator.unsettled = undefined;
+  if (size > SIZES.largeTermBytes) {
+    if (copying.partial === undefined) body.clear();
+    const flowControl = context.states.get(target)?.flowControl;
+    if (flowControl?.delays(Math.max(size, body.out.length)) === true) return waitForRoom(context);
+    isDone = runSlice((units) => body.advance(signal, decodes, units));
+  } else if (size > 0) body.copy(signal, signal.bodyStart, signal.bodyEnd, decodes);
+  const until = translator.unsettled;
+  copying.partial = isDone || until !== undefined ? undefined : body;
+  if (copying.partial === direction.body) direction.body = new CopiedTerm(translator);
+  return until === undefined ? isDone : { reason: "connection", until };
+}

@@ -1,0 +1,79 @@
+// Which of our connections a signal leaves on, and what it has to wait for before it may.
+
+import type { Connection, HiddenNode } from "@isthmus/core";
+import { Pid } from "@isthmus/etf";
+import type { RemoteNode } from "../../identity/creation-map.ts";
+import type { Direction } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
+import type { Sender, Wait } from "./signal-queue.ts";
+
+/** How the receiving cluster knows the sender's node. Undefined when none of its processes has crossed yet. */
+export function senderEntry(
+  { translator }: Direction,
+  source: Connection,
+  sender: Sender,
+): RemoteNode<unknown> | undefined {
+  return sender instanceof Pid
+    ? translator.entry(sender.node, sender.creation)
+    : translator.entry(source.peer, source.peerCreation);
+}
+
+/**
+ * The egress node is our node in the receiving cluster that forwards the signals of `sender`. It is the mirror of the sender's
+ * node, or else the bridge's own node, because a BEAM closes a connection that carries links or monitors of another node.
+ */
+export function egressOf(direction: Direction, source: Connection, sender: Sender): HiddenNode {
+  const { to } = direction;
+  if (to.mirrors.size === 0) return to.node;
+  const entry = senderEntry(direction, source, sender);
+  return (entry?.isMirrored === true && to.mirrors.get(entry.exportedAs)) || to.node;
+}
+
+/** A signal from a process of `source` that is about to be written to `target`. */
+export interface Hop {
+  readonly direction: Direction;
+  readonly source: Connection;
+  readonly sender: Sender;
+  readonly target: Connection;
+}
+
+/**
+ * Checks that the signal cannot overtake earlier ones on another connection to the same node (see `unconfirmed.ts`). A task that
+ * has waited for the result must not ask again, or other processes could keep it waiting forever.
+ */
+export function confirmEarlier({ states }: RouterContext, hop: Hop): Wait | undefined {
+  const { direction, sender, target } = hop;
+  const own = direction.to.node.connection(target.peer);
+  let answers: Promise<void>[] | undefined;
+  for (const mirror of mirrorsOf(hop)) {
+    const connection = mirror.connection(target.peer);
+    const unconfirmed = connection && states.get(connection)?.unconfirmed;
+    const other = connection === target ? own : connection;
+    const barriers = other && states.get(other)?.barriers;
+    if (unconfirmed === undefined || other === undefined || barriers === undefined) continue;
+    const answer = (other === own ? unconfirmed.onBridge : unconfirmed.onMirror).confirm(
+      sender,
+      other,
+      barriers,
+    );
+    if (answer !== undefined) answers = [...(answers ?? []), answer];
+  }
+  return answers && { reason: "confirmation", until: Promise.all(answers) };
+}
+
+/** Records that the signal has been written. */
+export function markWritten({ states }: RouterContext, hop: Hop): void {
+  const { sender, target } = hop;
+  for (const mirror of mirrorsOf(hop)) {
+    const connection = mirror.connection(target.peer);
+    const unconfirmed = connection && states.get(connection)?.unconfirmed;
+    (connection === target ? unconfirmed?.onMirror : unconfirmed?.onBridge)?.add(sender);
+  }
+}
+
+/** The mirrors that the sender's signals may have left from. An unknown process of another site may be on any of its nodes. */
+function mirrorsOf({ direction, source, sender }: Hop): Iterable<HiddenNode> {
+  if (direction.from.isRemote && !(sender instanceof Pid)) return direction.to.mirrors.values();
+  const egress = egressOf(direction, source, sender);
+  return egress === direction.to.node ? [] : [egress];
+}

@@ -1,0 +1,88 @@
+// Notices are the signals that belong to a link, monitor or spawn request: DOWN, exit, unlink, demonitor and the spawn reply. Their
+// connection is already known, so they skip the router's four steps, but they keep their place among the signals of their sender.
+
+import type { Connection } from "@isthmus/core";
+import type { Direction } from "../cluster.ts";
+import type { RouterContext } from "../context.ts";
+import { confirmEarlier, type Hop, markWritten } from "./egress.ts";
+import type { Progress, Task } from "./signal-queue.ts";
+
+/** How many relations of a lost connection are ended in one step. */
+const RELATIONS_PER_STEP = 64;
+/** How often a task that waits for a slow reader looks again. */
+const ROOM_POLL_MS = 5;
+
+/** Whether a notice can simply be written. The hot path asks this first, to avoid making a task. */
+export function isClear({ queues, to }: Direction): boolean {
+  return queues.isEmpty && to.mirrors.size === 0;
+}
+
+/**
+ * Calls `write` after all earlier signals of the sender to the same node, unless the receiver's connection has closed by then.
+ * @returns whether that has happened at once
+ */
+export function notify(
+  context: RouterContext,
+  hop: Hop,
+  write: (() => void) | (() => Progress),
+  bytes = 0,
+): boolean {
+  const { direction, source, sender, target } = hop;
+  let isConfirmed = false;
+  const step = (): Progress => {
+    if (target.closeReason !== undefined) return true;
+    const settling = direction.from.settling ?? direction.translator.settling(source, sender);
+    if (settling !== undefined) return { reason: "connection", until: settling };
+    const hasMirrors = direction.to.mirrors.size > 0;
+    const earlier = hasMirrors && !isConfirmed ? confirmEarlier(context, hop) : undefined;
+    isConfirmed = true;
+    const progress = earlier ?? write() ?? true;
+    if (progress === true && hasMirrors) markWritten(context, hop);
+    return progress;
+  };
+  return direction.queues.post(target.peer, { source, sender, bytes, step });
+}
+
+/** Waits a moment for a node that is reading, but has a backlog. */
+export function waitForRoom({ clock }: RouterContext): Progress {
+  return { reason: "room", until: new Promise<void>((resolve) => clock.after(ROOM_POLL_MS, resolve)) };
+}
+
+/**
+ * Calls `end` for the relations of a lost connection. The nodes at their other ends first get everything that the bridge has
+ * accepted from the lost node, and get nothing newer from it before this is done.
+ * @param otherEnd the direction and connection toward the node at the other end of a relation
+ */
+export function endAll<T>(
+  context: RouterContext,
+  lost: Connection,
+  relations: Iterable<T>,
+  otherEnd: (relation: T) => readonly [Direction, Connection],
+  end: (relation: T) => void,
+): void {
+  const byTarget = new Map<Connection, { readonly direction: Direction; readonly left: T[] }>();
+  for (const relation of relations) {
+    const [direction, target] = otherEnd(relation);
+    const known = byTarget.get(target);
+    if (known === undefined) byTarget.set(target, { direction, left: [relation] });
+    else known.left.push(relation);
+  }
+  for (const [target, { direction, left }] of byTarget) {
+    // Each slice posts the next one, which then follows the notices that this slice has caused.
+    const slice = (start: number): Task => ({
+      source: lost,
+      sender: undefined,
+      bytes: 0,
+      step: () => {
+        if (target.blocked) return waitForRoom(context);
+        const next = start + RELATIONS_PER_STEP;
+        for (const relation of left.slice(start, next)) end(relation);
+        if (next < left.length) direction.queues.post(target.peer, slice(next));
+        return true;
+      },
+    });
+    const isFew = left.length <= RELATIONS_PER_STEP && !target.blocked;
+    if (isFew && direction.queues.find(lost.peer, target.peer) === undefined) slice(0).step();
+    else direction.queues.append(target.peer, slice(0));
+  }
+}

@@ -1,0 +1,287 @@
+// How signals wait
+//
+// Most signals are forwarded the moment they arrive. The others wait for one of these things:
+//
+//   a connection     the receiver's node is being dialed, or a mirror is starting
+//   a confirmation   the sender's earlier signals took another connection to the same node (`unconfirmed.ts`)
+//   room             the receiver's node is reading, but has a large backlog
+//   the event loop   a large message is copied in slices, and so is a message to the members of a group
+//
+// All of them wait in the same place: the `SignalQueue` between the sender's node and the receiver's node. What waits is a `Task`,
+// whose `step` says whether it is done, has more work to do, or is waiting. Whatever else the bridge has to send from that process to
+// that node joins the queue behind it, including a DOWN, an exit and the news that the sender's node has disconnected. That is the
+// whole reason why signals stay in order.
+//
+// A queue belongs to two node names and not to their connections, so it outlasts a reconnection on either side. Within a queue each
+// sending process has a lane of its own (`SenderQueues` of core), so one large message does not hold up other processes. A node
+// that is down or slow holds up nothing that is meant for other nodes.
+//
+// Memory is bounded in two ways. While a queue makes progress, a sender that has too much in it is paused (backpressure). While a
+// queue is stalled, pausing could last for seconds and would harm the sender's other traffic, so it is limited by `WaitingRoom`.
+
+import type { Connection } from "@isthmus/core";
+import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
+import { type Atom, Pid } from "@isthmus/etf";
+import { pidKey } from "@isthmus/etf/raw";
+import type { WaitingRoom } from "./waiting-room.ts";
+
+/** A connection is paused while more than this waits in queues that are making progress. */
+const BACKPRESSURE_BYTES = 32 * 1024 * 1024;
+/** The memory that a task needs besides its signal. */
+export const TASK_BYTES = 500;
+/** `SenderQueues` can tell nodes apart, but each of our queues has only one sending node. */
+const NODE = 0;
+
+/** Why a task cannot continue yet. `until` never rejects. */
+export interface Wait {
+  readonly reason: "connection" | "confirmation" | "room";
+  readonly until: Promise<unknown>;
+}
+
+/** The result of a step: true when the task is done, and false when it has more work to do. */
+export type Progress = boolean | Wait;
+
+/**
+ * Whose order a task must keep. A name stands for the unknown process that had it and has exited, so the task follows all earlier
+ * ones. Undefined stands for any process of the node, so later tasks also wait for it.
+ */
+export type Sender = Signal["from"];
+
+/** Something that must be sent in order. */
+export interface Task {
+  /** The connection with the sender's node. It may have closed by now. */
+  readonly source: Connection;
+  readonly sender: Sender;
+  /** The size of the signal that it holds. */
+  readonly bytes: number;
+  /** Pauses the sender earlier than usual, for a task that is much more work than its size suggests. */
+  readonly backpressureBytes?: number;
+  /** Works for at most one turn of the event loop. */
+  step(): Progress;
+}
+
+/** What the queues of one sending cluster share. */
+export interface QueueLimits {
+  readonly fragments: FragmentRoom;
+  readonly waitingRoom: WaitingRoom;
+}
+
+/** A task in its lane, followed by the tasks that it has posted while it ran. */
+interface Entry {
+  readonly tasks: Task[];
+  wait: Wait | undefined;
+  /** The bytes that count as being copied. The cluster receives no further large messages while there are too many. */
+  busyBytes: number;
+  readonly release: () => void;
+}
+
+const queuedBytes = new WeakMap<Connection, number>();
+
+/** The signals that wait on their way from one node to another. It exists only while there are any. */
+export class SignalQueue {
+  /** Set by the first message that was dropped for lack of room, and holds the pairs of processes that have been notified. */
+  gaps: Set<string> | undefined;
+  /** The connection that the newest task came from. */
+  lastSource: Connection | undefined;
+  readonly #limits: QueueLimits;
+  readonly #onEmpty: () => void;
+  readonly #lanes = new SenderQueues<Entry>(({ wait }) => wait === undefined);
+  readonly #paused = new Set<Connection>();
+  /** The entry whose step is running, and the one that runs next. */
+  #running: Entry | undefined;
+  #next: Entry | undefined;
+  #stalls = 0;
+  #isScheduled = false;
+
+  constructor(limits: QueueLimits, onEmpty: () => void) {
+    this.#limits = limits;
+    this.#onEmpty = onEmpty;
+  }
+
+  /** Whether a task is waiting for something that the receiver may never do. */
+  get isStalled(): boolean {
+    return this.#stalls > 0;
+  }
+
+  /** Whether a new signal of this sender has to wait. */
+  delays(sender: Sender): boolean {
+    return this.#lanes.delays(NODE, laneOf(sender));
+  }
+
+  /**
+   * Adds a task behind the earlier ones of its sender.
+   * @param progress the result of its first step, if it has had one
+   */
+  append(task: Task, progress: Progress = false): void {
+    const wait = typeof progress === "object" ? progress : undefined;
+    this.lastSource = task.source;
+    const release = this.#count(task, this.isStalled || stalls(wait));
+    const entry: Entry = { tasks: [task], wait: undefined, busyBytes: 0, release };
+    // Everything that waits for a connection leaves in the order in which it came, as it does on a BEAM.
+    this.#lanes.add(entry, NODE, laneOf(wait?.reason === "connection" ? undefined : task.sender));
+    if (wait === undefined) this.#schedule();
+    else this.#await(entry, wait);
+  }
+
+  /** Lets a task that the running one has caused take its place in the lane. @returns false when none is running */
+  follow(task: Task): boolean {
+    this.#running?.tasks.push(task);
+    return this.#running !== undefined;
+  }
+
+  /** Counts the memory of a task. @returns a function that gives it back */
+  #count({ source, bytes, backpressureBytes = BACKPRESSURE_BYTES }: Task, isStalled: boolean): () => void {
+    const size = bytes + TASK_BYTES;
+    if (isStalled) return this.#limits.waitingRoom.take(source, size);
+    const before = queuedBytes.get(source) ?? 0;
+    queuedBytes.set(source, before + size);
+    if (before > backpressureBytes && !this.#paused.has(source)) {
+      this.#paused.add(source);
+      source.pause();
+    }
+    return () => queuedBytes.set(source, (queuedBytes.get(source) ?? 0) - size);
+  }
+
+  #await(entry: Entry, wait: Wait): void {
+    entry.wait = wait;
+    if (stalls(wait)) {
+      this.#stalls++;
+      this.#setBusy(entry, 0);
+      this.#resume();
+    }
+    void wait.until.then(() => {
+      entry.wait = undefined;
+      if (stalls(wait)) this.#stalls--;
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    addJob({ bytes: 0, room: this.#limits.fragments, step: () => this.#step() });
+  }
+
+  /** Runs one step of the next task. @returns whether no task can continue now */
+  #step(): boolean {
+    const entry = this.#next ?? this.#lanes.next();
+    this.#next = undefined;
+    if (entry === undefined) {
+      this.#isScheduled = false;
+      return true;
+    }
+    const task = entry.tasks[0] as Task;
+    this.#running = entry;
+    const progress = stepOf(task);
+    this.#running = undefined;
+    if (progress !== true) {
+      this.#setBusy(entry, task.bytes > SIZES.largeTermBytes ? task.bytes : 0);
+      if (progress !== false) this.#await(entry, progress);
+      return false;
+    }
+    this.#setBusy(entry, 0);
+    entry.tasks.shift();
+    if (entry.tasks.length === 0) entry.release();
+    this.#next = entry.tasks.length > 0 ? entry : this.#lanes.shift();
+    if (!this.#lanes.isEmpty) return false;
+    this.#onEmpty();
+    this.#resume();
+    return true;
+  }
+
+  #setBusy(entry: Entry, bytes: number): void {
+    if (bytes !== entry.busyBytes) this.#limits.fragments.countBusy(bytes - entry.busyBytes);
+    entry.busyBytes = bytes;
+  }
+
+  #resume(): void {
+    for (const source of this.#paused) source.resume();
+    this.#paused.clear();
+  }
+}
+
+/** The queues from the nodes of one cluster to those of another. */
+export class SignalQueues {
+  readonly #limits: QueueLimits;
+  /** By the sender's node, and then by the receiver's. */
+  readonly #queues = new Map<Atom, Map<Atom, SignalQueue>>();
+
+  constructor(limits: QueueLimits) {
+    this.#limits = limits;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queues.size === 0;
+  }
+
+  /** The queue between two nodes, if anything is waiting. */
+  find(from: Atom, to: Atom): SignalQueue | undefined {
+    return this.#queues.size === 0 ? undefined : this.#queues.get(from)?.get(to);
+  }
+
+  /** See {@link SignalQueue.append}. */
+  append(to: Atom, task: Task, progress?: Progress): void {
+    const from = task.source.peer;
+    const ofSender = this.#queues.get(from) ?? new Map<Atom, SignalQueue>();
+    const remove = (): void => {
+      ofSender.delete(to);
+      if (ofSender.size === 0) this.#queues.delete(from);
+    };
+    const queue = ofSender.get(to) ?? new SignalQueue(this.#limits, remove);
+    this.#queues.set(from, ofSender.set(to, queue));
+    queue.append(task, progress);
+  }
+
+  /**
+   * Runs a task at once if nothing of its sender is waiting, and queues it otherwise. A task that another task of the same queue
+   * has caused keeps that one's place.
+   * @returns whether it is done
+   */
+  post(to: Atom, task: Task): boolean {
+    const queue = this.find(task.source.peer, to);
+    if (queue?.follow(task) === true) return false;
+    const progress = queue?.delays(task.sender) === true ? false : stepOf(task);
+    if (progress !== true) this.append(to, task, progress);
+    return progress === true;
+  }
+
+  /** Whether signals from a node are waiting only for the bridge itself, or for a receiver that is reading. */
+  isMoving(from: Atom): boolean {
+    return [...(this.#queues.get(from)?.values() ?? [])].some((queue) => !queue.isStalled);
+  }
+
+  /** Resolves when everything that is waiting now from the node of `source` has been sent. */
+  async drained(source: Connection): Promise<void> {
+    const nodes = [...(this.#queues.get(source.peer)?.keys() ?? [])];
+    const marker = (reached: () => void): Task => ({
+      source,
+      sender: undefined,
+      bytes: 0,
+      step: () => {
+        reached();
+        return true;
+      },
+    });
+    await Promise.all(nodes.map((to) => new Promise<void>((resolve) => this.append(to, marker(resolve)))));
+  }
+}
+
+/** An error that a task does not handle closes its sender's connection, as it would have when the signal arrived. */
+function stepOf(task: Task): Progress {
+  try {
+    return task.step();
+  } catch (error) {
+    task.source.fail(error);
+    return true;
+  }
+}
+
+/** Whether a wait depends on something that may take seconds. */
+export function stalls(progress: Progress | undefined): boolean {
+  return typeof progress === "object" && progress.reason !== "room";
+}
+
+function laneOf(sender: Sender): string {
+  return sender instanceof Pid ? pidKey(sender) : sender === undefined ? "any" : "exited";
+}

@@ -1,0 +1,46 @@
+import type { Connection } from "@isthmus/core";
+import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
+
+/** One connection may use twice as much as it leaves for the others, which is at most two thirds of the limit. */
+const SHARE = 2;
+
+/**
+ * Limits the memory of one cluster's signals that wait in stalled queues, mostly for a node that is being dialed. No single sender
+ * can use up `maxWaitingBytes`.
+ */
+export class WaitingRoom {
+  readonly #common: { readonly limits: BridgeLimits };
+  readonly #bySource = new Map<Connection, number>();
+  #bytes = 0;
+
+  constructor(common: { readonly limits: BridgeLimits }) {
+    this.#common = common;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether a signal of this size may wait. When nothing else is waiting, a message of any size may. */
+  hasRoom(source: Connection, size: number): boolean {
+    const { maxWaitingBytes: limit } = this.#common.limits;
+    const own = (this.#bySource.get(source) ?? 0) + size;
+    const free = limit - this.#bytes;
+    return this.#bytes === 0 || own <= limit / OWN_SHARE || (size <= free && own <= free * SHARE);
+  }
+
+  /** Counts a waiting signal. @returns a function that gives the room back */
+  take(source: Connection, size: number): () => void {
+    // A very large message counts for half of the limit, so that others can still wait.
+    const counted = Math.min(size, this.#common.limits.maxWaitingBytes / 2);
+    this.#count(source, counted);
+    return () => this.#count(source, -counted);
+  }
+
+  #count(source: Connection, size: number): void {
+    const own = (this.#bySource.get(source) ?? 0) + size;
+    this.#bytes += size;
+    if (own > 0) this.#bySource.set(source, own);
+    else this.#bySource.delete(source);
+  }
+}

@@ -1,0 +1,268 @@
+// Steps 2 to 4 of a signal whose receiver is known: copy, authorize, forward. `router.ts` describes all four.
+
+import type { Connection, HiddenNode } from "@isthmus/core";
+import { SIGNAL } from "@isthmus/core/channel";
+import { Atom, Pid, Reference } from "@isthmus/etf";
+import { FOUND } from "@isthmus/etf/raw";
+import { bridgeError } from "../errors.ts";
+import { classify } from "../policy/classify.ts";
+import { isOverLimit, VERDICT } from "../policy/decision.ts";
+import { OPERATION } from "../policy/operation.ts";
+import { type ConnectionState, relationKey } from "./connection-state.ts";
+import type { RouterContext } from "./context.ts";
+import { belongsTo, type Delivery, OPERATIONS_OF } from "./delivery.ts";
+import type { FailedSignals } from "./failed-signals.ts";
+import { copyBody } from "./flow/copy-body.ts";
+import { confirmEarlier, egressOf, type Hop, markWritten } from "./flow/egress.ts";
+import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
+import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
+import { trustedToken } from "./relations/exit-reason.ts";
+import type { ClusterLinks } from "./relations/links.ts";
+import type { ClusterMonitors } from "./relations/monitors.ts";
+import { referenceIn, required } from "./required.ts";
+import type { ForwardedRpc } from "./targets/forwarded-rpc.ts";
+
+/** The other parts of the same router. */
+export interface ForwarderParts {
+  readonly context: RouterContext;
+  readonly failed: FailedSignals;
+  readonly monitors: ClusterMonitors;
+  readonly links: ClusterLinks;
+  readonly rpc: ForwardedRpc;
+}
+
+/** Takes the signals of one cluster to their receivers, at once if it can and through a queue if not. */
+export class Forwarder {
+  readonly #parts: ForwarderParts;
+  readonly #context: RouterContext;
+  /** When each of our nodes last failed to connect to a node, in the numbers of {@link Delivery.queued}. */
+  readonly #failedDials = new WeakMap<SignalQueue, Map<HiddenNode, number>>();
+  #lastQueued = 0;
+
+  constructor(parts: ForwarderParts) {
+    this.#parts = parts;
+    this.#context = parts.context;
+  }
+
+  /** Forwards a signal that has just arrived. `delivery` may be reused afterwards. */
+  forward(delivery: Delivery): void {
+    const { queue } = delivery;
+    if (delivery.signal.missingBytes > 0) {
+      this.#parts.failed.denyTooLong(delivery);
+      return;
+    }
+    const progress = queue?.delays(delivery.signal.from) === true ? false : this.advance(delivery);
+    if (progress !== true && this.admits(delivery, progress)) this.#enqueue(delivery.keep(), progress);
+  }
+
+  /**
+   * Checks that there is room for a signal that has to wait, and drops it otherwise. After a queue has dropped one signal it drops
+   * all until it moves again, so that the receiver gets an unbroken beginning of what was sent.
+   */
+  admits(delivery: Delivery, progress: Progress): boolean {
+    const { source, signal, cluster, queue, receiverNode } = delivery;
+    if (queue?.isStalled !== true && !stalls(progress)) {
+      if (queue !== undefined) queue.gaps = undefined;
+      return true;
+    }
+    const { waitingRoom } = cluster;
+    if (queue?.gaps === undefined && waitingRoom.hasRoom(source, signal.size + TASK_BYTES)) return true;
+    if (queue !== undefined) queue.gaps ??= new Set();
+    const limit = this.#context.limits.maxWaitingBytes;
+    const error = bridgeError(
+      "WAITING_LIMIT",
+      `Too much data is waiting for ${receiverNode.text}, so a signal from ${source.peer.text} was dropped. Check why ${receiverNode.text} does not connect or answer.`,
+      { context: { node: source.peer.text, waiting: waitingRoom.bytes, limit } },
+    );
+    this.#parts.failed.denyAfter(error, delivery);
+    return false;
+  }
+
+  /** Takes a signal as far as it can go now. It can be called again until the result is true. */
+  advance(delivery: Delivery): Progress {
+    try {
+      const progress = this.#connect(delivery);
+      const { target } = delivery;
+      if (progress !== true || target === undefined) return progress;
+      const copied = copyBody(this.#context, delivery, target);
+      if (copied !== true) return copied;
+      if (this.#authorize(delivery)) this.#forward(delivery, target);
+    } catch (error) {
+      this.#parts.failed.denyAfter(error, delivery);
+    }
+    return true;
+  }
+
+  /** Marks a signal as waiting from now on. */
+  startWaiting(delivery: Delivery): void {
+    delivery.since = this.#context.clock.now();
+    delivery.queued = ++this.#lastQueued;
+  }
+
+  #enqueue(delivery: Delivery, progress: Progress): void {
+    const { source, signal, route, receiverNode } = delivery;
+    this.startWaiting(delivery);
+    // A demonitor or an unlink finds its waiting monitor or link here.
+    const waiting = this.#context.states.get(source)?.waiting;
+    const key = relationKey(delivery);
+    if (key !== undefined) waiting?.set(key, delivery);
+    // Later signals of the caller must go to the node of its monitor.
+    const bound = signal.kind === SIGNAL.MONITOR ? route : undefined;
+    bound?.hold(signal.from as Pid, referenceIn(signal));
+    const step = (): Progress => {
+      const isRemoved = key !== undefined && waiting?.get(key) !== delivery;
+      // A monitor that is forwarded binds its caller by itself.
+      bound?.release(signal.from as Pid, referenceIn(signal));
+      const result = isRemoved || this.advance(delivery);
+      if (result !== true) bound?.hold(signal.from as Pid, referenceIn(signal));
+      else if (key !== undefined && waiting?.get(key) === delivery) waiting.delete(key);
+      return result;
+    };
+    const task = { source, sender: signal.from, bytes: signal.size, step };
+    delivery.direction.queues.append(receiverNode, task, progress);
+  }
+
+  /** Sets `target` to the connection that the signal may be written to now, or answers the signal if there will be none. */
+  #connect(delivery: Delivery): Progress {
+    const { source, signal, direction, receiverNode: node } = delivery;
+    const settling = direction.from.settling ?? direction.translator.settling(source, signal.from);
+    if (settling !== undefined) return { reason: "connection", until: settling };
+    const egress = egressOf(direction, source, signal.from);
+    let target = egress.connection(node);
+    if (target === undefined) {
+      const failedAt = delivery.queue && this.#failedDials.get(delivery.queue)?.get(egress);
+      // Signals that have waited for the same attempt share its result.
+      if (failedAt === undefined || delivery.queued === 0 || delivery.queued > failedAt)
+        return { reason: "connection", until: this.#dial(delivery, egress) };
+      // A message may leave from any of our nodes, so the bridge's own node sends it if the mirror cannot connect.
+      if (signal.kind === SIGNAL.SEND) target = direction.to.node.connection(node);
+    }
+    if (target === delivery.target && target !== undefined) return true;
+    delivery.target = target;
+    delivery.partial = undefined;
+    if (target === undefined) this.#parts.failed.unreachable(delivery);
+    else if (direction.to.mirrors.size > 0)
+      return confirmEarlier(this.#context, hopOf(delivery, target)) ?? true;
+    return true;
+  }
+
+  async #dial({ direction, source, receiverNode: node }: Delivery, egress: HiddenNode): Promise<void> {
+    const connection = await new Promise((resolve) => egress.whenConnected(node, resolve));
+    const queue = direction.queues.find(source.peer, node);
+    if (connection !== undefined || queue === undefined) return;
+    const failed = this.#failedDials.get(queue) ?? new Map<HiddenNode, number>();
+    this.#failedDials.set(queue, failed.set(egress, this.#lastQueued));
+  }
+
+  /** Whether the policy allows a signal, judged by the copy of its body. */
+  #authorize(delivery: Delivery): boolean {
+    const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
+    const { policy } = direction;
+    if (delivery.isRpc) return this.#parts.rpc.authorize(delivery);
+    const isMessage = signal.kind === SIGNAL.SEND;
+    if (isMessage && to instanceof Atom && this.#context.states.get(source)?.missing.includes(signal)) {
+      delivery.operation = OPERATION.CALL;
+      this.#context.calls.failed(delivery, "noproc");
+      return false;
+    }
+    delivery.trace = policy.trusted;
+    if (policy.trusted) return true;
+    // A log event may go wherever its function may print.
+    const isLog = delivery.operation === OPERATION.IO;
+    const operation = isLog
+      ? OPERATION.IO
+      : isMessage
+        ? classify(body.out, to instanceof Reference)
+        : required(OPERATIONS_OF[signal.kind], "the operation of a signal");
+    const decisions =
+      to instanceof Atom && !isLog
+        ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
+        : policy.pid(source.peer, node);
+    const decision = required(decisions[operation], "the decision about an operation");
+    delivery.operation = operation;
+    delivery.trace = decision.trace;
+    const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
+    const found = size > 0 ? body.found : 0;
+    // A record becomes a tuple for some members of a group and not for others, so it is judged for each.
+    const before = (found & FOUND.RECORD) === 0 ? decided?.get(decision) : undefined;
+    if (before !== undefined) return before;
+    const verdict = this.#context.audit.apply(decision, size, found, delivery);
+    decided?.set(decision, verdict === VERDICT.ALLOWED);
+    if (verdict === VERDICT.ALLOWED) return true;
+    this.#parts.failed.answer(delivery, isOverLimit(verdict) ? SYSTEM_LIMIT : NOPROC);
+    return false;
+  }
+
+  /** Sends an allowed signal. Flow control counts what the receiver gets, which can be much more than what was received. */
+  #forward(delivery: Delivery, target: Connection): void {
+    const { frames } = target.signals;
+    const before = frames.bytes;
+    const state = this.#context.states.get(target);
+    if (!this.#canSend(delivery, target)) return;
+    if (delivery.isRpc) this.#parts.rpc.forward(delivery, target);
+    else this.#send(delivery, target, state);
+    if (delivery.direction.to.mirrors.size > 0) markWritten(this.#context, hopOf(delivery, target));
+    delivery.cluster.counters.forwarded++;
+    this.#context.traffic.forwarded(delivery);
+    state?.flowControl.count(delivery, frames.bytes - before);
+  }
+
+  /** Answers a signal that would make a BEAM close the connection. No node may send in the name of another. */
+  #canSend(delivery: Delivery, target: Connection): boolean {
+    const { source, signal, direction, to } = delivery;
+    const { from, kind } = signal;
+    const isOwn = belongsTo<Pid>(source, from);
+    const needsPid = kind !== SIGNAL.SEND && kind !== SIGNAL.MONITOR && kind !== SIGNAL.SPAWN_REQUEST;
+    const isPriority = kind === SIGNAL.EXIT2 && this.#isPriority(delivery, target);
+    const exists = to instanceof Atom || target.hasCreation(to.creation);
+    if ((!isOwn && from !== undefined) || !exists || (needsPid && !isPriority && !(to instanceof Pid))) {
+      this.#parts.failed.answer(delivery, NOPROC, "noproc");
+      return false;
+    }
+    if (!isOwn || kind === SIGNAL.SEND || direction.translator.pid(from).node.text === target.localName)
+      return true;
+    // The sender's node has lost its mirror, and keeps its name.
+    this.#parts.failed.answer(delivery, NOCONNECTION);
+    return false;
+  }
+
+  #isPriority({ signal, to, direction }: Delivery, target: Connection): boolean {
+    return (
+      signal.priority && to instanceof Reference && direction.policy.trusted && target.signals.priorities
+    );
+  }
+
+  #send(delivery: Delivery, target: Connection, state: ConnectionState | undefined): void {
+    const { source, signal, direction, body, mirrored } = delivery;
+    const { from, kind } = signal;
+    const { translator } = direction;
+    const { signals } = target;
+    if (mirrored?.names !== undefined && delivery.to instanceof Atom)
+      delivery.to = mirrored.names.of(delivery.to);
+    if (delivery.route !== undefined) delivery.to = delivery.route.use(source);
+    const { to } = delivery;
+    const sender = from instanceof Pid ? translator.pid(from) : undefined;
+    if (to instanceof Atom) state?.budget.charge(delivery.cluster, source.peer, to);
+    if (this.#isPriority(delivery, target))
+      signals.sendPriority(sender!, to as Reference, body, kind === SIGNAL.EXIT2);
+    else if (kind === SIGNAL.SEND) {
+      const token = this.#context.calls.token(delivery, target);
+      if (to instanceof Pid) signals.send(sender ?? translator.unknownSender(source), to, body, token);
+      else if (to instanceof Atom) signals.sendName(sender!, to, body, token);
+      else signals.sendAlias(sender!, to, body, token);
+    } else if (kind === SIGNAL.MONITOR) this.#parts.monitors.monitor(delivery, target, signal.ref);
+    else if (kind === SIGNAL.LINK) this.#parts.links.link(delivery, target);
+    else if (kind === SIGNAL.EXIT2)
+      signals.exit2(sender!, to as Pid, body, trustedToken(this.#context, hopOf(delivery, target), signal));
+    else {
+      const leader = translator.pid(required(signal.groupLeader, "the group leader"));
+      signals.groupLeader(leader, to as Pid, translator.unknownSender(source));
+    }
+    // Nothing else uses the bytes of such a message.
+    if (signal.isGathered && !delivery.isOneOfMany) target.freeWhenSent(signal.bytes);
+  }
+}
+
+function hopOf({ direction, source, signal }: Delivery, target: Connection): Hop {
+  return { direction, source, sender: signal.from, target };
+}

@@ -1,0 +1,97 @@
+import type { Connection } from "@isthmus/core";
+import type { Signal } from "@isthmus/core/channel";
+import type { Atom, Pid } from "@isthmus/etf";
+import { endWork, isTurnOver, runNow, startWork } from "@isthmus/wire/internal";
+import { MAX_BACKLOG_BYTES } from "../plan/options.ts";
+import type { Decision } from "../policy/decision.ts";
+import type { Direction } from "./cluster.ts";
+import type { RouterContext } from "./context.ts";
+import { Delivery } from "./delivery.ts";
+import { egressOf } from "./flow/egress.ts";
+import { waitForRoom } from "./flow/notices.ts";
+import type { Progress } from "./flow/signal-queue.ts";
+import type { Forwarder } from "./forwarder.ts";
+
+/** What a copy costs besides its bytes, and the cost of the copies between two looks at the clock. */
+const COPY_BYTES = 1024;
+const STEP_BYTES = 64 * 1024;
+/** The part of a node's backlog that is left to other senders. */
+const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
+/** Each waiting message is many copies, so its sender is paused early. */
+const BACKPRESSURE_BYTES = 1024 * 1024;
+
+/** A message for the members of a group in another cluster. */
+export interface GroupMessage {
+  readonly source: Connection;
+  readonly signal: Signal;
+  readonly direction: Direction;
+  /** The members, by the node that the bridge sends to. */
+  readonly members: ReadonlyMap<Atom, readonly Pid[]>;
+}
+
+/** Forwards a message to every member. Each node gets one task, so the message keeps its place among its sender's signals. */
+export function forwardToGroup(context: RouterContext, forwarder: Forwarder, message: GroupMessage): void {
+  const { source, signal, direction } = message;
+  const decided = new Map<Decision, boolean>();
+  let kept: Signal | undefined;
+  for (const [node, members] of message.members) {
+    const delivery = new Delivery(direction.from).start(source, signal, undefined);
+    Object.assign(delivery, { direction, node, decided, to: members[0] });
+    if (signal.missingBytes > 0) {
+      forwarder.forward(delivery);
+      continue;
+    }
+    const step = sendToMembers(context, forwarder, delivery, members);
+    const progress = isTurnOver() || delivery.queue?.delays(signal.from) === true ? false : startNow(step);
+    if (progress === true || !forwarder.admits(delivery, progress)) continue;
+    kept ??= signal.detach();
+    delivery.signal = kept;
+    forwarder.startWaiting(delivery);
+    const task = {
+      source,
+      sender: signal.from,
+      bytes: signal.size,
+      backpressureBytes: BACKPRESSURE_BYTES,
+      step,
+    };
+    direction.queues.append(node, task, progress);
+  }
+}
+
+/** Does as much of a new task as fits into this turn of the event loop. */
+function startNow(step: () => Progress): Progress {
+  const start = startWork();
+  let progress: Progress = false;
+  runNow({
+    step: () => {
+      progress = step();
+      return progress !== false;
+    },
+  });
+  endWork(start);
+  return progress;
+}
+
+function sendToMembers(
+  context: RouterContext,
+  forwarder: Forwarder,
+  delivery: Delivery,
+  members: readonly Pid[],
+): () => Progress {
+  const { source, direction, receiverNode: node } = delivery;
+  const { size, from } = delivery.signal;
+  let next = 0;
+  return () => {
+    const target = egressOf(direction, source, from).connection(node);
+    const flowControl = target && context.states.get(target)?.flowControl;
+    for (let cost = 0; next < members.length && cost < STEP_BYTES; cost += COPY_BYTES + size) {
+      if (flowControl?.delays(size + RESERVED_BYTES) === true) return waitForRoom(context);
+      delivery.to = members[next] as Pid;
+      const progress = forwarder.advance(delivery);
+      if (progress !== true) return progress;
+      // The other members would meet the same error.
+      next = delivery.hasFailed ? members.length : next + 1;
+    }
+    return next === members.length;
+  };
+}

@@ -1,0 +1,75 @@
+import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
+import { isIsthmusError } from "@isthmus/wire";
+import { keepKindOfCrash } from "../../policy/crash-reason.ts";
+import { REASONS, VERDICT } from "../../policy/decision.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import { chargeNames, type RouterContext } from "../context.ts";
+import { type Copying, copyBody } from "../flow/copy-body.ts";
+import type { Hop } from "../flow/egress.ts";
+import { notify } from "../flow/notices.ts";
+import type { Progress } from "../flow/signal-queue.ts";
+import { REFUSED } from "../reasons.ts";
+
+/**
+ * Forwards a DOWN or an exit. When its turn has come, `send` gets a copy of the reason, or `refused` if the reason is denied or
+ * malformed.
+ */
+export function forwardReason(
+  context: RouterContext,
+  hop: Hop,
+  signal: Signal,
+  send: (reason: BodySource, token: TokenSource) => void,
+): void {
+  const { direction, source } = hop;
+  const copying = { direction, source, signal, body: direction.body, partial: undefined };
+  const write = (): Progress => {
+    const reason = copyReason(context, copying, hop);
+    if (typeof reason === "boolean" || "until" in reason) return reason;
+    send(reason, reason === REFUSED ? undefined : trustedToken(context, hop, copying.signal));
+    return true;
+  };
+  if (!notify(context, hop, write, signal.size)) copying.signal = signal.detach();
+}
+
+/** With full trust, a `seq_trace` token also crosses with an exit or a spawn reply, as it does within one cluster. */
+export function trustedToken(context: RouterContext, hop: Hop, signal: Signal): TokenSource {
+  const { direction, source, target } = hop;
+  if (signal.tokenEnd === 0 || !direction.policy.trusted) return undefined;
+  if (!signal.smallLabel && !target.signals.traceLabels) return undefined;
+  const decodes = chargeNames(context, direction, source, target);
+  try {
+    return direction.token.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
+  } catch (error) {
+    // The signal matters more than its token.
+    if (isIsthmusError(error)) return undefined;
+    throw error;
+  }
+}
+
+/** Copies an exit reason, and reduces the reason of a crash to its kind. */
+function copyReason(
+  context: RouterContext,
+  copying: Copying,
+  hop: Hop,
+): BodySource | Exclude<Progress, true> {
+  const { source, target } = hop;
+  const { from, to, policy } = hop.direction;
+  const { audit } = context;
+  let reason: string;
+  try {
+    const progress = copyBody(context, copying, target);
+    if (progress !== true) return progress;
+    const { body } = copying;
+    if (policy.trusted || audit.dryRun) return body;
+    keepKindOfCrash(body.out);
+    const { found } = body;
+    if (found === 0 || !policy.pid(source.peer, target.peer)[OPERATION.REPLY]!.denies(found)) return body;
+    reason = REASONS[VERDICT.FUN]!;
+  } catch (error) {
+    if (!isIsthmusError(error)) throw error;
+    reason = error.message;
+  }
+  const record = { cluster: from.id, to: to.id, node: source.peer.text, operation: "reply" };
+  audit.deny({ ...record, target: `a process of ${target.peer.text}`, rule: "default:reasons", reason });
+  return REFUSED;
+}

@@ -1,0 +1,108 @@
+// In Erlang a message is lost only together with its connection, and then every monitor and link over that connection fires. The
+// bridge sometimes has to drop a single message. To keep the promise that programs rely on, it then ends the monitors and links
+// between the two processes, before anything later from the sender is delivered.
+//
+// The bridge does not know which pid is behind a name or an alias, so it ends every relation that may be between the two.
+
+import type { Connection } from "@isthmus/core";
+import { Atom, Pid, Reference } from "@isthmus/etf";
+import { pidKey, referenceNumbers } from "@isthmus/etf/raw";
+import type { Direction } from "../cluster.ts";
+import type { ConnectionState } from "../connection-state.ts";
+import type { RouterContext } from "../context.ts";
+import type { Delivery } from "../delivery.ts";
+import type { Reason } from "../reasons.ts";
+import type { ClusterLinks } from "./links.ts";
+import type { ClusterMonitors } from "./monitors.ts";
+
+/** When messages between more pairs than this are dropped while one node is dialed, all relations with that node end. */
+const MAX_PAIRS = 1000;
+
+/** A process in its own cluster. Undefined is any process of its node. */
+type End = Pid | Atom | undefined;
+
+/** Ends the monitors and links between the sender and the receiver of a message that was dropped. */
+export class Gaps {
+  readonly #context: RouterContext;
+  readonly #monitors: ClusterMonitors;
+  readonly #links: ClusterLinks;
+
+  constructor(context: RouterContext, monitors: ClusterMonitors, links: ClusterLinks) {
+    this.#context = context;
+    this.#monitors = monitors;
+    this.#links = links;
+  }
+
+  /** Must be called before the caller of a dropped reply is answered, because its monitor says who it is. */
+  report(delivery: Delivery, reason: Reason): void {
+    const { source, signal, resolved: direction, node } = delivery;
+    if (direction === undefined || node === undefined) return;
+    let sender = signal.from instanceof Pid ? signal.from : undefined;
+    let receiver = this.#receiverOf(delivery);
+    // A stalled queue that has dropped one message drops all later ones, so each pair needs to be told only once.
+    const told = direction.queues.find(source.peer, node)?.gaps;
+    if (told !== undefined) {
+      if (told.size >= MAX_PAIRS) [sender, receiver] = [undefined, undefined];
+      const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
+      if (told.has(pair)) return;
+      told.add(pair);
+    }
+    const step = (): boolean => {
+      for (const state of this.#statesOf(direction, source))
+        this.#end(state, node, { sender, receiver }, reason);
+      return true;
+    };
+    direction.queues.post(node, { source, sender, bytes: 0, step });
+  }
+
+  #receiverOf({ source, signal, to, route, isOneOfMany }: Delivery): End {
+    if (isOneOfMany) return undefined;
+    if (!(to instanceof Reference)) return route?.address ?? to;
+    // The alias of a call is the reference of the caller's monitor.
+    const watched = this.#context.states.get(source)?.watched;
+    return signal.to instanceof Reference ? watched?.get(referenceNumbers(signal.to))?.watcher : undefined;
+  }
+
+  /** The sender's node may be connected to mirrors as well as to the bridge's own node. */
+  #statesOf({ from }: Direction, source: Connection): ConnectionState[] {
+    const connections = [from.node, ...from.mirrors.values()].map((own) => own.connection(source.peer));
+    return connections.flatMap((connection) => (connection && this.#context.states.get(connection)) ?? []);
+  }
+
+  #end(state: ConnectionState, node: Atom, { sender, receiver }: Record<string, End>, reason: Reason): void {
+    for (const monitor of state.watching.values())
+      if (monitor.target.peer === node && mayBe(monitor.watcher, sender) && mayBe(monitor.to, receiver))
+        this.#monitors.end(monitor, reason);
+    for (const monitor of state.watched.values()) {
+      // With neither process known, this would fail every call between the two nodes.
+      const isKnown = monitor.to instanceof Pid || receiver instanceof Pid || sender === undefined;
+      if (
+        isKnown &&
+        monitor.source.peer === node &&
+        mayBe(monitor.to, sender) &&
+        mayBe(monitor.watcher, receiver)
+      )
+        this.#monitors.end(monitor, reason);
+    }
+    for (const link of state.links.values()) {
+      const isFirst = this.#context.states.get(link.first.connection) === state;
+      const [here, there] = isFirst ? [link.first, link.second] : [link.second, link.first];
+      if (there.connection.peer === node && mayBe(here.own, sender) && mayBe(there.own, receiver))
+        this.#links.break(link, reason);
+    }
+  }
+}
+
+/** Whether two addresses on one node can be the same process. A process has at most one name. */
+function mayBe(one: Pid | Atom, other: End): boolean {
+  if (one instanceof Pid && other instanceof Pid)
+    return one.id === other.id && one.serial === other.serial && one.creation === other.creation;
+  // A name on a node of another site has that node appended.
+  return (
+    !(one instanceof Atom && other instanceof Atom) || one.text.split("@")[0] === other.text.split("@")[0]
+  );
+}
+
+function keyOf(end: End): string {
+  return end instanceof Pid ? pidKey(end) : (end?.text ?? "");
+}

@@ -1,0 +1,43 @@
+import type { Signal } from "@isthmus/core/channel";
+import type { Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
+import type { Clock } from "@isthmus/wire";
+import { OPERATION } from "../../policy/operation.ts";
+import { callerMonitor } from "./caller-monitor.ts";
+
+/** A request follows its monitor at once, but may be held up behind large messages or by backpressure. */
+const REMEMBER_MS = 60_000;
+const MAX_REMEMBERED = 10_000;
+
+/**
+ * The recent monitors of one node that have ended with `noproc`.
+ *
+ * A call is a monitor followed by a request, and the two are routed separately. A reload, or a different choice of node, could let
+ * the request through after its caller has been told `noproc`. Callers take `noproc` to mean that the call did not run, so such a
+ * request is dropped.
+ */
+export class MissingProcesses {
+  readonly #clock: Clock;
+  readonly #monitors = new Set<string>();
+  #lastAt = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  add(monitor: Reference): void {
+    // Dropping half at a time keeps this cheap, and keeps the newest.
+    if (this.#monitors.size >= MAX_REMEMBERED)
+      for (const key of [...this.#monitors].slice(0, MAX_REMEMBERED / 2)) this.#monitors.delete(key);
+    this.#monitors.add(referenceNumbers(monitor));
+    this.#lastAt = this.#clock.now();
+  }
+
+  /** Whether a message is the request of a call that has already ended with `noproc`. */
+  includes(request: Signal): boolean {
+    if (this.#monitors.size === 0) return false;
+    if (this.#clock.now() - this.#lastAt > REMEMBER_MS) this.#monitors.clear();
+    const monitor = callerMonitor(request, OPERATION.CALL);
+    return monitor !== undefined && this.#monitors.has(referenceNumbers(monitor));
+  }
+}

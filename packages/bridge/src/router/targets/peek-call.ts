@@ -1,0 +1,59 @@
+// Finds out which function a request would run without copying its arguments, which may be large. The result only chooses the node.
+// The policy judges the copy that is sent (`readCall`), so a request that fools this reader gains nothing.
+
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
+import { atom, TermReader } from "@isthmus/etf";
+import { isIsthmusError } from "@isthmus/wire";
+import { TAG } from "../../policy/canonical-term.ts";
+import type { FunctionCall } from "../../policy/classify.ts";
+import { OPERATION } from "../../policy/operation.ts";
+
+const CAST = atom("cast");
+/** What comes before the function is a reference, or the caller with its tag. */
+const reader = new TermReader({ maxElements: 64 });
+
+/** The function that a spawn request or a message to `rex` asks for, or undefined if it is malformed. */
+export function peekCall(signal: Signal): FunctionCall | undefined {
+  reader.reset(signal.bytes, signal.bodyStart, signal.bodyEnd, signal.atomRefs);
+  try {
+    return signal.kind === SIGNAL.SPAWN_REQUEST ? spawned(signal) : ofRex();
+  } catch (error) {
+    if (isIsthmusError(error)) return undefined;
+    throw error;
+  }
+}
+
+/** `erpc:execute_call(Ref, M, F, Args)`, `erpc:execute_cast(M, F, Args)`, or any other function. */
+function spawned({ module, function: name, arity }: Signal): FunctionCall | undefined {
+  const mfa = `${module?.text}:${name?.text}/${arity}`;
+  const isCall = mfa === "erpc:execute_call/4";
+  if (!isCall && mfa !== "erpc:execute_cast/3") return { operation: OPERATION.SPAWN, mfa, leaderAt: -1 };
+  if (reader.bytes[reader.offset] !== TAG.LIST || listLength() !== arity) return undefined;
+  reader.offset += 5;
+  if (isCall) reader.skip();
+  return called(isCall ? OPERATION.CALL : OPERATION.CAST);
+}
+
+/** The request `{Verb, M, F, Args, GroupLeader}` is the last element of a call or cast. */
+function ofRex(): FunctionCall | undefined {
+  const size = reader.tupleHeader();
+  if (size !== 2 && size !== 3) return undefined;
+  for (let i = 1; i < size; i++) reader.skip();
+  if (reader.tupleHeader() !== 5) return undefined;
+  return called(reader.atom() === CAST ? OPERATION.CAST : OPERATION.CALL);
+}
+
+function called(operation: number): FunctionCall | undefined {
+  const [module, name] = [reader.atom(), reader.atom()];
+  const arity = listLength();
+  if (arity < 0 || arity > 255) return undefined;
+  return { operation, mfa: `${module.text}:${name.text}/${arity}`, leaderAt: -1 };
+}
+
+/** The length of the next term, or -1 if it is not a list. */
+function listLength(): number {
+  const { bytes, offset, end } = reader;
+  if (bytes[offset] === TAG.NIL && offset < end) return 0;
+  if (bytes[offset] === TAG.STRING && offset + 3 <= end) return bytes.readUInt16BE(offset + 1);
+  return bytes[offset] === TAG.LIST && offset + 5 <= end ? bytes.readUInt32BE(offset + 1) : -1;
+}

@@ -1,0 +1,43 @@
+import type { Connection } from "@isthmus/core";
+import { expect, it } from "vitest";
+import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
+import { WaitingRoom } from "../../src/router/flow/waiting-room.ts";
+
+const LIMIT = 2_000_000;
+const node = () => ({}) as Connection;
+
+function start() {
+  const room = new WaitingRoom({ limits: { ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT } });
+  const taken: (() => void)[] = [];
+  /** @returns false when the message may not wait */
+  const send = (source: Connection, bytes: number): boolean =>
+    room.hasRoom(source, bytes) && taken.push(room.take(source, bytes)) > 0;
+  return { room, send, taken };
+}
+
+it("leaves room for others, however much one node sends", () => {
+  const { room, send, taken } = start();
+  const [first, second, third] = [node(), node(), node()];
+  while (send(first, 1000));
+  expect(room.bytes).toBeGreaterThan(LIMIT / 2);
+  while (send(second, 1000));
+  expect(send(third, 1000)).toBe(true);
+  expect(room.bytes).toBeLessThan(LIMIT);
+  for (const release of taken) release();
+  expect(room.bytes).toBe(0);
+  expect(send(first, 1000)).toBe(true);
+});
+
+it("accepts one message of any size, and leaves room for others", () => {
+  const { send } = start();
+  expect([send(node(), LIMIT * 2), send(node(), LIMIT * 2), send(node(), 1000)]).toEqual([true, false, true]);
+});
+
+it("leaves room for everyone, however many nodes send too much", () => {
+  const { send } = start();
+  for (let i = 0; i < 20; i++) {
+    const flood = node();
+    while (send(flood, 1000));
+  }
+  expect(send(node(), 1000)).toBe(true);
+});
