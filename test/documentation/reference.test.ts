@@ -1,4 +1,4 @@
-// The reference is made from the source: `npm run docs` writes its pages.
+// The reference pages are generated from the source. `npm run docs` writes them.
 import { describe, expect, it, vi } from "vitest";
 import { METRICS, Metrics } from "../../packages/isthmus/src/admin/metrics.ts";
 import { explainTopic } from "../../packages/isthmus/src/cli/commands/explain.ts";
@@ -15,28 +15,28 @@ const list = (entries: readonly string[]): string => entries.map((entry) => `- $
 const named = (names: Iterable<string>): string => Array.from(names, (name) => `\`${name}\``).join(", ");
 const alphabetical = (a: string, b: string): number => (a.toLowerCase() < b.toLowerCase() ? -1 : 1);
 
-/** Codes that the page only names, with what they have in common. All others stand there with meaning and cure. */
+/** Groups of codes that the page only lists. Every other code gets its meaning and its fix. */
 const ONLY_NAMED: readonly (readonly [string, RegExp])[] = [
   [
-    "A mistake that the message names",
+    "A setting is wrong, and the message says which",
     /^(\w*OPTIONS?_\w+|\w*ENVIRONMENT_INVALID|\w*NAME_INVALID|CONFIG_\w+|COOKIE_\w+|TLS_OPTFILE_INVALID|TAP_INVALID|TOPOLOGY_\w+|STRATEGY_UNKNOWN|PEER_DEPENDENCY_MISSING)$/,
   ],
   [
-    "A command that asks or converts cannot finish, and prints why",
+    "A command could not finish, and has printed why",
     /^(ELIXIR_\w+|(BEAM|CLUSTERS|DEBUG_INFO|TOPOLOGIES)_MISSING|DISCOVERY_SILENT|(CONFORM|STATUS)_UNREACHABLE)$/,
   ],
-  ["A term is invalid, or beyond a limit of the codec", /^ETF_/],
+  ["A term is invalid or exceeds one of the codec's limits", /^ETF_/],
   ["The embedded epmd has refused a request", /^EPMD_(REQUEST|TOO_MANY)_/],
   [
-    "The other side does not speak the protocol, so check which program it is",
+    "The other side does not speak the expected protocol. Check which program listens there",
     /^(CONTROL_\w+|(FRAME|HANDSHAKE|EPMD_REPLY)_MALFORMED|EPMD_NO_REPLY|HTTP_BODY_INVALID|TRUNK_PROTOCOL)$/,
   ],
   [
-    "The two nodes have another connection, so use that",
+    "The two nodes already have another connection, which is used instead",
     /^(CONNECTION_REPLACED|HANDSHAKE_ALREADY_CONNECTED|HANDSHAKE_NOK)$/,
   ],
   [
-    "A program has called a library at the wrong time",
+    "Your code called the library at the wrong time, for example after closing a node",
     /^(CLUSTER_STOPPED|HANDSHAKE_OUT_OF_ORDER|NODE_CLOSED|NODE_IS_SELF|PROCESS_DEAD|RAISED)$/,
   ],
 ];
@@ -51,10 +51,10 @@ function errors(): string {
     else if (facts.every(({ cure }) => /^Nothing[^,]*$/.test(cure))) harmless.push(code);
     else entries.push(`\`${code}\`: ${facts.map(({ meaning, cure }) => `${meaning} ${cure}`).join(" Or: ")}`);
   }
-  groups.set("You need not do anything", harmless);
+  groups.set("No action is needed", harmless);
   return `# Errors
 
-\`isthmus explain CODE\` prints what each code means and what to do, also for the [further codes](#further-codes).
+\`isthmus explain CODE\` prints what a code means and how to fix the problem. It also knows the [further codes](#further-codes), which this page only lists.
 
 ${list(entries)}
 ## Further codes
@@ -68,7 +68,7 @@ function log(): string {
     const logged = loggedBy(name);
     for (const [message, { meaning, cure = meaning }] of Object.entries(facts)) {
       const { levels = [], advice = "" } = messages.get(message) ?? {};
-      // several packages can log one message: the most detailed advice stands here
+      // several packages can log one message: the page shows the most detailed advice
       messages.set(message, {
         levels: new Set([...levels, ...(logged.get(message) ?? [])]),
         advice: cure.length > advice.length ? cure : advice,
@@ -85,15 +85,15 @@ function log(): string {
     list(taken.map((one) => `\`${one}\`: ${messages.get(one)!.advice}`));
   return `# Log messages
 
-A line has a fixed message, and fields for the details: most problems have \`code\` and \`reason\`. This page says what to do about errors and
-warnings. \`isthmus explain MESSAGE\` also says what a message means, at every level.
+Every log line has a fixed message that you can alert on. The details are in its fields, usually \`code\` and \`reason\`. This page says what
+to do about errors and warnings. \`isthmus explain MESSAGE\` explains messages of any level.
 
 ## Errors
 
 ${withCures(take("error"))}
 ## Warnings
 
-Some have a lower level when they are repeated.
+Some of these are logged at a lower level when they repeat.
 
 ${withCures(take("warn", "varies"))}
 ## Info
@@ -126,7 +126,7 @@ async function metrics(): Promise<string> {
   });
   return `# Metrics
 
-[\`/metrics\`](../operations.md#health) has them for Prometheus, besides those of Node.js. Names with \`_total\` are counters, the others gauges.
+[\`/metrics\`](../operations.md#health) serves these metrics for Prometheus, along with the standard Node.js metrics. Names that end in \`_total\` are counters. The others are gauges, unless they are marked as histograms.
 
 ${list(entries.sort(alphabetical))}`;
 }
@@ -156,7 +156,7 @@ function configuration(): string {
     }
     const parts = [`${mark} ${top.path}\n`, `${top.description}\n`];
     if (entries.length > 0) parts.push(list(entries));
-    if (above.length > 0) parts.push(`As for the bridge: ${named(above)}.\n`);
+    if (above.length > 0) parts.push(`These keys are the same as for the bridge: ${named(above)}.\n`);
     return parts.join("\n");
   };
   const chapters = (schema: Parameters<typeof keyFacts>[0], mark: string): string => {
@@ -164,13 +164,17 @@ function configuration(): string {
     const tops = facts.filter(({ path }) => /^\w+$/.test(path));
     return tops.map((top) => chapter(facts, top, mark)).join("\n");
   };
-  return `# Keys of the configuration
+  return `# Configuration reference
 
-\`isthmus explain KEY\` prints an entry. \`NAME\` stands for a name of your choice. Where a list is expected, one value can stand without it. A
-secret has [several forms](../tls.md#where-secrets-go). Unknown keys are errors. The [options of strategies](strategies.md) have a page of their own.
+This page lists every key of \`isthmus.yaml\` and [\`form.yaml\`](#isthmus-form). \`isthmus explain KEY\` prints the same text. \`NAME\` stands for
+a name of your choice. [Strategy options](strategies.md) have their own page. These rules apply to the whole file:
 
-The file is UTF-8, and relative paths start from its folder, \`~/\` from the home folder. Any value can contain a variable of the environment: \`\${NAME}\`, or
-\`\${NAME:-default}\` for one that may be missing or empty; inside \`{ }\` and \`[ ]\` YAML needs quotes around it. \`$\${\` stands for \`\${\`.
+- Unknown keys are errors. Top-level keys that start with \`x-\` are ignored, so you can define YAML anchors there and merge them with \`<<: *name\`.
+- Write a list as \`[a, b]\` or with dashes. A list with one entry needs no brackets. If a name really contains a space or a comma, write it as an atom: \`':"a name"'\`.
+- Any value can contain an environment variable, \`\${NAME}\`, or \`\${NAME:-default}\` if it may be unset or empty. Inside \`{ }\` and \`[ ]\`, put such a value in quotes. Write \`$\${\` for a literal \`\${\`.
+- A secret can be given in [several ways](../tls.md#where-secrets-go).
+- A relative path starts from the file's folder, and \`~/\` from the home folder. This includes paths in strategy options and the program of a \`command\`, but not its arguments or a shell command.
+- The file must be UTF-8. It can have up to 8 MiB, 3 million YAML tokens (about 100,000 routes), 100 levels of nesting, and a million values after aliases are expanded. A certificate or secret file can have up to 1 MiB.
 
 ${chapters(wholeSchema, "##")}
 ## isthmus form

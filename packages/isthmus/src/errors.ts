@@ -1,93 +1,93 @@
 import { type ErrorOf, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/internal";
 
-/** The codes that this package throws. */
+/** The error codes of this package, with the text that `isthmus explain` prints for each. */
 export const ISTHMUS_ERRORS = {
   CONFIG_INVALID: {
     meaning:
-      "The configuration file has problems; `context.problems` lists each with line, column, key and message.",
+      "The configuration file has errors. `context.problems` lists each with its line, column, key and message.",
     cure: "Correct each line that the message shows.",
   },
   CONFIG_UNREADABLE: {
-    meaning: "The configuration file is missing, or cannot be read.",
+    meaning: "The configuration file is missing, unreadable or too large.",
     cure: "Correct its path or its permissions.",
   },
   ADMIN_LISTEN_FAILED: {
-    meaning: "The admin server cannot listen at its address.",
-    cure: "Give `admin.listen` a free port, or an address of this host.",
+    meaning: "The admin server cannot listen on its address.",
+    cure: "Set `admin.listen` to a free port and an address of this host.",
   },
   STATUS_UNREACHABLE: {
     meaning: "`isthmus status` got no answer from the bridge.",
-    cure: "Start the bridge, configure `admin`, and pass its address with `--url`.",
+    cure: "Check that the bridge is running and has `admin` in its configuration. Pass a non-default address with `--url`.",
   },
   TAP_INVALID: {
-    meaning: "`isthmus tap` got a route that the bridge does not have.",
-    cure: "Correct what the message names.",
+    meaning: "`isthmus tap` was given a route that the bridge does not have.",
+    cure: "Use the clusters and the exported name that `isthmus status` shows.",
   },
   LOCAL_NODE_DOWN: {
     meaning: "`isthmus form`: the local BEAM node is not connected.",
-    cure: "Start the node; `isthmus form` connects again by itself.",
+    cure: "Start the node. `isthmus form` reconnects by itself.",
   },
   LOCAL_NODE_FAILED: {
     meaning: "`isthmus form`: the local BEAM node did not answer in time, or returned an unexpected term.",
-    cure: "Check that it is a BEAM node of OTP 25 or later, and not overloaded.",
+    cure: "Check that the node runs OTP 25 or later and is not overloaded.",
   },
   PEER_UNREACHABLE: {
     meaning: "`isthmus form`: `net_kernel:connect_node/1` on the local BEAM node returned `false`.",
-    cure: "Call `net_adm:ping/1` there; check name resolution, epmd, firewall and cookie.",
+    cure: "Try `Node.ping/1` on the local node, and check name resolution, epmd, the firewall and the cookie.",
   },
   DISCOVERY_SILENT: {
     meaning: "`isthmus form`: a strategy did not answer in time (`--dry-run`).",
-    cure: "Raise `--timeout`, and check the options of the strategy.",
+    cure: "Raise `--timeout`, and check the strategy's options.",
   },
   REMOVAL_GIVEN_UP: {
     meaning: "`isthmus form`: a node was discovered again before it was disconnected.",
-    cure: "Nothing: the node stays connected.",
+    cure: "Nothing. The node stays connected.",
   },
   LEASE_OPTIONS_INVALID: {
-    meaning: "An option of a lease is not valid.",
+    meaning: "A lease option is invalid.",
     cure: "Correct the option that the message names.",
   },
   LEASE_FAILED: {
     meaning: "Consul, Kubernetes or PostgreSQL did not answer a request for the lease.",
-    cure: "Check its address and the access rights of the bridge; `cause` has its answer.",
+    cure: "Check the service's address and the bridge's permissions there. `cause` has the service's answer.",
   },
   LEASE_LOST: {
     meaning: "The lease was not renewed in time, or was taken away.",
-    cure: "Acquire it again; `isthmus run` does so itself.",
+    cure: "Acquire the lease again. `isthmus run` does this by itself.",
   },
   ELIXIR_MISSING: {
     meaning: "`isthmus convert`: there is no `elixir` in PATH.",
     cure: "Install Elixir 1.14 or later, or use `--node`.",
   },
   ELIXIR_INVALID: {
-    meaning: "`isthmus convert`: the file is not valid Elixir; the message has the line.",
+    meaning: "`isthmus convert`: the file is not valid Elixir. The message names the line.",
     cure: "Correct the file.",
   },
   ELIXIR_FAILED: {
     meaning: "`isthmus convert`: `elixir` failed, or took too long.",
-    cure: "Give the variables that decide with `--env`, or use `--node`.",
+    cure: "Pass the environment variables that the configuration depends on with `--env`, or ask a running node with `--node`.",
   },
   TOPOLOGIES_MISSING: {
     meaning: "`isthmus convert`: the file has no topologies.",
-    cure: "Give the file that configures them.",
+    cure: "Pass the project's folder, or the file that configures libcluster.",
   },
   BEAM_MISSING: {
-    meaning: "`isthmus types`: there is no compiled module at this place, or of this name.",
-    cure: "Compile the project; correct the path or the name.",
+    meaning: "`isthmus types`: no compiled module was found at this path or with this name.",
+    cure: "Compile the project, and check the path or name.",
   },
   DEBUG_INFO_MISSING: {
     meaning: "`isthmus types`: the compiled modules have no debug information, or it is encrypted.",
-    cure: "Use the `.beam` files of the build, or keep it in the release with `strip_beams`.",
+    cure: "Use the `.beam` files in `_build`, or keep the debug information in your release with `strip_beams: false`.",
   },
   CLUSTERS_MISSING: {
-    meaning: "`isthmus init`: the given nodes are of one cluster.",
-    cure: "Give nodes of two, as `CLUSTER=NODE` if their names are alike.",
+    meaning: "`isthmus init`: all the given nodes belong to one cluster.",
+    cure: "Name nodes of two clusters. If their names look alike, write each as `CLUSTER=NODE`.",
   },
   CONFORM_UNREACHABLE: {
     meaning:
       "`isthmus conform`: the first connection to the node failed, or its echo process does not answer.",
-    cure: "Check what the message names; the bytes of the attempt are printed before it.",
+    cure: "Follow the advice in the message. The bytes that were exchanged are printed above it.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;

@@ -1,5 +1,5 @@
 /**
- * The parts of the command `isthmus` as a library: configuration files, `isthmus form`, and leases for high availability.
+ * Parts of the `isthmus` CLI for use as a library: configuration files, `isthmus form`, and leases for high availability.
  * @module isthmus
  */
 export { type BridgeConfig, loadConfig, parseConfig } from "./config/config.ts";

@@ -15,16 +15,16 @@ export const ISTHMUS_LOG = {
     meaning: "This bridge holds the lease and has started.",
   },
   "cluster left": {
-    meaning: "The local node has left its cluster, as `shutdown.leave` asks for.",
+    meaning: "The local node has left its cluster, because `shutdown.leave` is set.",
   },
   "cluster not left": {
     meaning:
-      "The local node keeps its connections. `global:disconnect()` has failed, which OTP 25.1 and later have.",
-    cure: "Stop the node, or update its release.",
+      "`global:disconnect/0` failed, so the local node keeps its connections. That function needs OTP 25.1 or later.",
+    cure: "Stop the node, or upgrade its OTP version.",
   },
   "discovered port or address not used": {
     meaning:
-      "Discovery says where a node listens, which `isthmus form` cannot tell a BEAM: that connects to the host in the node's name, and asks epmd.",
+      "Discovery returned a port or an address, but `isthmus form` cannot pass it on. A BEAM always connects to the host in the node's name and asks epmd for the port.",
     cure: "Run epmd on each host, or start all nodes with the same `-erl_epmd_port`. Then remove `use_port`, `port_path` or `address_path`.",
   },
   "cluster formation failed": {
@@ -33,78 +33,80 @@ export const ISTHMUS_LOG = {
   },
   "configuration not reloaded": {
     meaning: "The old configuration stays active. `reason` lists the problems.",
-    cure: "Correct the file; `isthmus check` shows each problem.",
+    cure: "Fix the problems in `reason`. `isthmus check` shows them too.",
   },
   "configuration reloaded": {
     meaning: "The new configuration is active. `restart_required` lists changed keys that need a restart.",
-    cure: "Restart the bridge if there are such keys.",
+    cure: "If `restart_required` is present, restart the bridge.",
   },
   "configuration warning": {
-    meaning: "The configuration is valid, but may open more than you want, or not work as you expect.",
-    cure: "Read the message; `isthmus check` shows the line.",
+    meaning: "The configuration is valid, but it may allow more than you want, or not do what you expect.",
+    cure: "Read `reason`, and look at the `line` of the `file`.",
   },
   "discovered nodes changed": {
     meaning: "Discovery has added or removed nodes.",
   },
   "draining connections": {
-    meaning: "The bridge waits until links, monitors and calls are finished, for at most `seconds`.",
+    meaning: "The bridge is waiting up to `seconds` for calls, links and monitors to end.",
   },
   "isthmus form started": {
-    meaning: "`isthmus form` runs.",
+    meaning: "`isthmus form` is running.",
   },
   "isthmus form stopped": {
     meaning: "`isthmus form` has shut down.",
   },
   "isthmus started": {
-    meaning: "The bridge runs in all clusters.",
+    meaning: "The bridge has started its node in every cluster.",
   },
   "isthmus stopped": {
     meaning: "The bridge has shut down.",
   },
   "lease state not read": {
     meaning:
-      "The database refuses what the last holder has left; references to its processes are lost. The lease is valid.",
-    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease TO` the user.",
+      "The database refused to return the previous holder's state, so the pids that it handed out no longer work. The lease itself is valid.",
+    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user.",
   },
   "lease state not saved": {
-    meaning: "The database refuses the state that a takeover needs; the lease stays valid.",
-    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease TO` the user, or let it create the table.",
+    meaning: "The database refused to store the state that a takeover needs. The lease itself stays valid.",
+    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user, or let it create the table.",
   },
   "local node connected": {
     meaning: "`isthmus form` is connected to the local BEAM node.",
   },
   "local node disconnected": {
-    meaning: "The local BEAM node has stopped or is not reachable. It is dialled again.",
+    meaning: "The local BEAM node has stopped or is unreachable. `isthmus form` keeps trying to reconnect.",
     cure: "Start the node.",
   },
   "local node not responding": {
     meaning: "The local BEAM node accepts connections, but does not answer calls.",
-    cure: "Check the load of the node.",
+    cure: "Check whether the node is overloaded.",
   },
   "log lines lost": {
-    meaning: "So many `lines` of the log could not be written: its disk was full, or its reader stopped.",
-    cure: "Make room, or check the program that reads the log.",
+    meaning:
+      "Log lines were dropped because the disk was full or the log's reader stalled. `lines` says how many.",
+    cure: "Free some disk space, or check the program that reads the log.",
   },
   "node connected": {
     meaning: "A node is connected.",
   },
   "node disconnected": {
-    meaning: "The connection with a node is lost. Its links and monitors ended with `noconnection`.",
-    cure: "Check the node if it should run; `reason` says why. It is dialled again.",
+    meaning: "The connection to a node has closed. Its links and monitors ended with `noconnection`.",
+    cure: "`reason` says why. If the node should be running, check it. The bridge reconnects by itself.",
   },
   "node event subscription lost": {
-    meaning: "`isthmus form` polls the local node until it is connected again.",
+    meaning:
+      "`isthmus form` no longer gets node events, and polls the local node until it can subscribe again.",
   },
   "node events not available": {
     meaning: "The local node cannot report node events. `isthmus form` polls it.",
   },
   "node list request failed": {
-    meaning: "The local node did not return its connections. It is asked again.",
-    cure: "Check the load of the node.",
+    meaning: "The local node did not return its list of connected nodes. `isthmus form` will ask again.",
+    cure: "Check whether the node is overloaded.",
   },
   "node removal postponed": {
     meaning:
-      "Discovery has removed a node that still runs. Disconnecting it would make `global` split the cluster.",
+      "Discovery has removed a node that is still running. Disconnecting it would make `global` split the cluster.",
     cure: "Stop the removed node.",
   },
   "policy not enforced": {
@@ -129,13 +131,13 @@ export const ISTHMUS_LOG = {
   },
   "start failed": {
     meaning: "The bridge holds the lease, but cannot start. It releases the lease and tries again.",
-    cure: "Follow `reason`.",
+    cure: "Fix the problem in `reason`.",
   },
   "unexpected error": {
     meaning: "An uncaught error has ended the process.",
-    cure: "Restart it, and report the error in `err`.",
+    cure: "Restart the process, and report the error in `err`.",
   },
   "waiting for lease": {
-    meaning: "Another bridge is active, or the service of the lease does not answer yet.",
+    meaning: "Another bridge is active, or the lease service has not answered yet.",
   },
 } satisfies LogFacts;

@@ -2,13 +2,13 @@ import { closeSync, constants, openSync } from "node:fs";
 import { isatty } from "node:tty";
 import sonic from "sonic-boom";
 
-/** Lines beyond this wait for no disk and no reader: they are lost. */
+/** How much is buffered for a full disk or a stalled reader. Further lines are dropped. */
 const MAX_WAITING_BYTES = 2 ** 20;
 const RETRY_MS = 1000;
 
 /**
- * Where the log of a service goes. It never blocks, fails or ends the process: if the disk is full, or its reader has stopped, lines wait, and
- * the newest are lost once 1 MiB waits.
+ * Writes the log of a long-running command. It never blocks, throws or ends the process. If the disk is full or the reader has stalled,
+ * it buffers up to 1 MiB of lines and then drops the newest.
  */
 export class LogOutput {
   readonly isTTY: boolean;
@@ -21,8 +21,8 @@ export class LogOutput {
   #isEnding = false;
 
   /**
-   * @param fd must not block if it is a pipe or a socket; `process.stdout` sees to that when it is first used
-   * @param onLost called with the number of lost lines when all others are written
+   * @param fd must be non-blocking if it is a pipe or a socket. Using `process.stdout` once makes it so
+   * @param onLost called with the number of dropped lines, once the buffer has drained
    */
   constructor(fd: number, onLost: (lines: number) => void) {
     this.isTTY = isatty(fd);
@@ -30,7 +30,7 @@ export class LogOutput {
     this.#stream = new sonic.SonicBoom({
       fd: this.#reopened ?? fd,
       maxLength: MAX_WAITING_BYTES,
-      // a reader that has stopped must not stop the exit
+      // a stalled reader must not keep the process from exiting
       retryEAGAIN: () => !this.#isEnding,
     });
     this.#stream.on("drop", () => this.#lost++);
@@ -52,7 +52,7 @@ export class LogOutput {
     this.#stream.write(line);
   }
 
-  /** Writes what waits, unless that fails, and forgets the rest. */
+  /** Flushes the buffer if possible, and drops it otherwise. */
   close(): void {
     this.#writeRest();
     clearTimeout(this.#retry);
@@ -60,7 +60,7 @@ export class LogOutput {
     if (this.#reopened !== undefined) closeSync(this.#reopened);
   }
 
-  /** The stream keeps what it could not write until the next line. */
+  /** After a failed write, the stream retries only when it gets another line. An empty write triggers that. */
   #retryLater(): void {
     this.#retry ??= setTimeout(() => {
       this.#retry = undefined;
@@ -78,12 +78,12 @@ export class LogOutput {
   }
 }
 
-/** A terminal that does not block when it is stopped; Node.js makes its own one block. */
+/** Opens the terminal again in non-blocking mode. Node.js's own descriptor blocks when the user presses Ctrl+S. */
 function reopened(fd: number): number | undefined {
   try {
     return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
-    // the terminal of another user, or no such folder
+    // the terminal belongs to another user, or there is no /dev/fd
     return undefined;
   }
 }

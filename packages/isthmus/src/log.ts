@@ -1,7 +1,6 @@
 import type { Logger } from "@isthmus/wire";
 import { pino, stdSerializers, stdTimeFunctions } from "pino";
 
-/** Options of {@link createLogger}. */
 export interface LogOptions {
   readonly level: "debug" | "info" | "warn" | "error" | "silent";
   /** `auto`: `pretty` on a terminal, `json` otherwise. */
@@ -22,8 +21,8 @@ const COLOURS: Readonly<Record<string, number>> = { debug: 36, info: 32, warn: 3
 const DIM = 2;
 
 /**
- * The logger of the command. Each line is a JSON object with `level`, `time` (ISO 8601, UTC), `msg` and the fields; or text,
- * in colour on a terminal unless `NO_COLOR` is set or `TERM` is `dumb`.
+ * Creates the CLI's logger. In the `json` format, each line is an object with `level`, `time` (ISO 8601, UTC), `msg` and the fields.
+ * The `pretty` format uses colour on a terminal, unless `NO_COLOR` is set or `TERM` is `dumb`.
  */
 export function createLogger(options: LogOptions): Logger {
   const stream = options.stream ?? process.stdout;
@@ -41,7 +40,7 @@ export function createLogger(options: LogOptions): Logger {
         log: (fields) => withoutSecrets(fields, 0) as Record<string, unknown>,
       },
     },
-    // names of peers may have characters that control the terminal, and JSON leaves many as they are
+    // a peer's name may contain terminal control characters, and JSON does not escape all of them
     { write: (line) => stream.write(pretty ? readable(line, colour) : `${printable(line.trimEnd())}\n`) },
   );
 }
@@ -56,7 +55,7 @@ export function readable(line: string, colour: boolean): string {
     paint(String(level).padEnd(5), COLOURS[String(level)] ?? 0),
     printable(typeof msg === "string" ? msg : ""),
     ...Object.entries(fields).map(
-      ([key, value]) => `${paint(`${key}=`, DIM)}${key === "reason" ? below(value) : shown(value)}`,
+      ([key, value]) => `${paint(`${key}=`, DIM)}${key === "reason" ? indented(value) : shown(value)}`,
     ),
   ];
   const stack = typeof err === "object" && err !== null && "stack" in err ? String(err.stack) : undefined;
@@ -64,7 +63,7 @@ export function readable(line: string, colour: boolean): string {
   return `${parts.join(" ")}${end}\n`;
 }
 
-/** Escapes control characters, and those that change the order of text: a peer must not control the terminal. */
+/** Escapes control and bidirectional characters, so that text from a peer or a file cannot control the terminal. */
 export function printable(text: string): string {
   return text.replace(
     /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu,
@@ -72,8 +71,8 @@ export function printable(text: string): string {
   );
 }
 
-/** The problems of a configuration, each on its line. Indented, so that text of a peer cannot look like another line of the log. */
-function below(reason: unknown): string {
+/** Prints a multi-line reason below its log line. It is indented, so that a peer's text cannot pass for a log line of its own. */
+function indented(reason: unknown): string {
   if (typeof reason !== "string" || !reason.includes("\n")) return shown(reason);
   return ["", ...reason.split("\n")].map(printable).join("\n    ");
 }

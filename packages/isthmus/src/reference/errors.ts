@@ -10,8 +10,16 @@ import { type ErrorFact, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/inte
 import { ISTHMUS_ERRORS } from "../errors.ts";
 
 const PACKAGES: readonly ErrorFacts[] = [
-  ...[WIRE_ERRORS, ETF_ERRORS, EPMD_ERRORS, HANDSHAKE_ERRORS, CORE_ERRORS, CLIENT_ERRORS],
-  ...[STRATEGIES_ERRORS, TRUNK_ERRORS, BRIDGE_ERRORS, ISTHMUS_ERRORS],
+  WIRE_ERRORS,
+  ETF_ERRORS,
+  EPMD_ERRORS,
+  HANDSHAKE_ERRORS,
+  CORE_ERRORS,
+  CLIENT_ERRORS,
+  STRATEGIES_ERRORS,
+  TRUNK_ERRORS,
+  BRIDGE_ERRORS,
+  ISTHMUS_ERRORS,
 ];
 
 /** The error codes of all packages in alphabetical order. A code can have a meaning in each of two packages. */

@@ -1,5 +1,6 @@
 import type * as v from "valibot";
-import { type Shape, secretFile } from "../config/schema-types.ts";
+import { secretFile } from "../config/schema-types.ts";
+import type { Shape } from "../config/shapes.ts";
 
 /** A key of a configuration file. */
 export interface KeyFact {
@@ -9,7 +10,7 @@ export interface KeyFact {
   readonly description: string;
 }
 
-/** All keys of a schema, each before those within it. A map with the same keys as the one around it, and a secret, are one key. */
+/** Lists all keys of a schema, parents first. It leaves out the keys of `{ file: PATH }`, and those of a map that repeats its parent's keys, such as `tls.dial`. */
 export function keyFacts(schema: v.GenericSchema): readonly KeyFact[] {
   return within(schema as unknown as Shape, "", {});
 }
