@@ -27,20 +27,20 @@ export function about<T extends v.GenericSchema>(description: string, schema: T,
   return { ...schema, description, ...more };
 }
 
-/** The value, or the reason why it is invalid. */
+/** Validates a value, with messages that never quote it. */
 export function check<T>(schema: Schema<T>, value: unknown): v.SafeParseResult<Schema<T>> {
   // valibot's own messages show the value, which may be a secret
   const message = ({ expected, type }: v.BaseIssue<unknown>) => `must be ${expected ?? `a valid ${type}`}.`;
   return v.safeParse(schema, value, { message });
 }
 
-/** The value; undefined when it is invalid. */
+/** Returns the parsed value, or undefined if it is invalid. */
 export function accepted<T>(schema: Schema<T>, value: unknown): T | undefined {
   const { success, output } = check(schema, value);
   return success ? output : undefined;
 }
 
-/** What a schema accepts: the words after "must be" when it refuses. */
+/** Describes what a schema accepts, in the words that follow "must be" in its error message. */
 export function expectedBy(schema: v.GenericSchema): string {
   return check(schema, Symbol()).issues?.[0].message.replace(/^must be |\.$/g, "") ?? "a value";
 }

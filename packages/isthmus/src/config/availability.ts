@@ -74,28 +74,28 @@ export const leaseSchema = map({
 
 type LeaseInput = v.InferOutput<typeof leaseSchema>;
 
-/** High availability: one bridge of a group runs. */
+/** The lease settings, with secrets and certificates loaded. */
 export interface AvailabilityConfig {
   readonly lease: LeaseInput["lease"];
-  /** Changes with what needs a restart: the lease, or the secret. It contains no secrets. */
+  /** Differs between two configurations if switching needs a restart. It reveals no secrets. */
   readonly fingerprint: string;
-  /** The name that all bridges of the group give. */
+  /** The name of the lease. */
   readonly name: string;
-  /** The secret that keeps proxy pids valid after a takeover; a function, so that no log shows it. */
+  /** The secret that keeps proxy pids valid after a takeover. It is a function so that it cannot end up in a log. */
   readonly secret: () => string | undefined;
   /** Creates the lease. */
   readonly open: (context: { readonly logger: Logger; readonly clock: Clock }) => Lease;
-  /** Address, token, password and certificates, which the lease reads for each request; a function, so that no log shows them. */
+  /** The URL and credentials, which the lease reads again for each request. It is a function so that they cannot end up in a log. */
   readonly access: () => object;
 }
 
 type Read = (reader: ConfigReader, given: LeaseInput) => object;
 
-/** Fingerprints are compared within one run only. */
+/** A random key is enough, because fingerprints are only compared within one process. */
 const KEY = randomBytes(32);
 const AT: OptionPath = ["high_availability"];
 
-/** The services that keep a lease, with their own keys. */
+/** For each lease service: the keys that apply to it, how to read them, and how to create the lease. */
 const LEASES: Readonly<
   Record<
     LeaseInput["lease"],
@@ -108,7 +108,6 @@ const LEASES: Readonly<
 };
 const OWN_KEYS = new Set(Object.values(LEASES).flatMap(([keys]) => keys));
 
-/** Reads `high_availability`. */
 export function readAvailability(reader: ConfigReader, given: LeaseInput): AvailabilityConfig {
   const { lease, name } = given;
   const ttlMs = given.ttl_seconds === undefined ? undefined : given.ttl_seconds * 1000;
@@ -118,10 +117,10 @@ export function readAvailability(reader: ConfigReader, given: LeaseInput): Avail
     if (key in given && !keys.includes(key))
       reader.add([...AT, key], `has no meaning for ${lease}. Remove it.`, "key");
   const access = read(reader, given);
-  // inherited, so that a reload can replace it
+  // the lease's options inherit from `access`, so that a reload can replace the credentials of a running lease
   const open: AvailabilityConfig["open"] = (context) =>
     create(Object.assign(Object.create(access), common, context) as never);
-  // checks the options: a lease does nothing before it is acquired
+  // creating a lease validates its options, and has no other effect until it is acquired
   reader.attempt(
     () => open({ logger: silentLogger, clock: systemClock }),
     (message) => reader.add(AT, `is not valid. ${message}`, "key"),
@@ -145,7 +144,7 @@ function consul(reader: ConfigReader, given: LeaseInput): object {
 function kubernetes(reader: ConfigReader, given: LeaseInput): object {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
-  // read when it is needed: it may be missing where the configuration is checked
+  // not read now, because it may not exist on the machine that checks the configuration
   const tokenFile = given.token_file === undefined ? undefined : reader.path(given.token_file);
   return withoutUndefined({ url: given.url, token, tokenFile, ca, namespace: given.namespace });
 }
@@ -161,7 +160,7 @@ function postgres(reader: ConfigReader, given: LeaseInput): object {
     ssl: authority === undefined ? undefined : { ca: authority },
   };
   const ignored = (part: keyof typeof options): void =>
-    reader.warn([...at, part], "has no effect, because url has another. Remove one of them.");
+    reader.warn([...at, part], "has no effect, because url sets a different value. Remove one of them.");
   const database = reader.attempt(
     () => (reader.withoutSecrets ? {} : databaseConfig(options, ignored)),
     (message) => reader.add([...at, "url"], `is not valid. ${message}`),

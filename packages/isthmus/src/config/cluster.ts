@@ -16,8 +16,6 @@ import { either, isRecord, map, mapOf, nodeName, withoutUndefined } from "./sche
 import { readTls, tlsSchema } from "./tls.ts";
 import { readTopology, topologyEntries } from "./topology.ts";
 
-export { readTls, tlsSideSchema } from "./tls.ts";
-
 const listen = {
   host: about("The address to listen on. Default: all addresses.", v.optional(textOf("an address"))),
   port: about(

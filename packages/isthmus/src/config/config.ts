@@ -2,6 +2,7 @@
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import {
+  type AnyRouteOptions,
   type BridgeLimits,
   type CheckedOptions,
   type ClusterOptions,
@@ -12,7 +13,6 @@ import {
   type PolicyMode,
   type PolicyRule,
   type PoolOptions,
-  type RouteOptions,
   type TracingOptions,
   type TrunkOptions,
 } from "@isthmus/bridge";
@@ -37,7 +37,7 @@ export interface BridgeConfig extends LoadedFile {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
   /** The name of each strategy, by cluster and topology. */
   readonly strategies: ReadonlyMap<string, ReadonlyMap<string, string>>;
-  readonly routes: readonly RouteOptions[];
+  readonly routes: readonly AnyRouteOptions[];
   readonly mirrors: readonly MirrorOptions[];
   readonly groups: readonly GroupOptions[];
   readonly trunk: TrunkOptions | undefined;

@@ -1,6 +1,6 @@
 import type * as v from "valibot";
 import { STRATEGY_FACTS } from "../reference/strategies.ts";
-import type { Shape } from "./schema-types.ts";
+import type { Shape } from "./shapes.ts";
 
 type JsonSchema = Readonly<Record<string, unknown>>;
 
@@ -14,20 +14,18 @@ const LIMITS: Readonly<Record<string, string>> = {
   max_length: "maxLength",
 };
 
-/**
- * A JSON schema for editors, made of the schema that the file is checked with. What one key says about another is only known to
- * `isthmus check`.
- */
+/** Derives a JSON schema for editors from the schema that checks the file. Only `isthmus check` knows how the keys depend on each other. */
 export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
     title,
     ...convert(schema as unknown as Shape),
+    patternProperties: { "^x-": { description: "Ignored. Use it to define anchors." } },
     definitions: { topology: topology() },
   };
 }
 
-/** What `config` has for each `strategy`. An option has many spellings, so only `isthmus check` knows the missing and unknown ones. */
+/** The options of each strategy. An option has several spellings, so missing and unknown options are left to `isthmus check`. */
 function topology(): JsonSchema {
   const cases = STRATEGY_FACTS.map(({ name, modules, options }) => {
     const properties = options.flatMap(({ name: option, aliases, shape, description }) =>
@@ -76,7 +74,7 @@ function convert(part: Shape): JsonSchema {
   return {};
 }
 
-/** A schema with limits for the value. What comes after a conversion is about its result, and is left out for texts. */
+/** Converts a valibot pipe: its first schema, plus the limits that follow. A later schema in the pipe is more specific, and wins. */
 function piped([first, ...rest]: readonly Shape[]): JsonSchema {
   const found = rest.find(({ kind }) => kind === "schema");
   if (found !== undefined) return convert(found);

@@ -12,7 +12,6 @@ import { setImmediate } from "node:timers/promises";
 import * as v from "valibot";
 import { openConfigFile } from "./named-file.ts";
 import { type ConfigProblem, configInvalid, inFileOrder } from "./problem.ts";
-// biome-ignore lint/suspicious/noImportCycles: until form/config.ts imports readConfig from here
 import { ConfigReader, type ReadConfigOptions } from "./reader.ts";
 import { isRecord } from "./schema-types.ts";
 import { YamlSource } from "./yaml-source.ts";

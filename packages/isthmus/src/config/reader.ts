@@ -12,9 +12,6 @@ import type { secret } from "./schema-types.ts";
 import { absent } from "./secrets.ts";
 import type { YamlSource } from "./yaml-source.ts";
 
-// biome-ignore lint/suspicious/noImportCycles: until form/config.ts imports it from load.ts
-export { readConfig } from "./load.ts";
-
 /** Where values come from, apart from the file itself. */
 export interface Sources extends CookieSource {
   /** Reads certificates and secrets. */

@@ -1,11 +1,11 @@
 // The sections that say what may cross the bridge: routes, mirrors, groups, pairs and policy. The schemas check each value by itself.
 // How the values fit together is checked by the bridge, in `checkOptions`.
 import {
+  type AnyRouteOptions,
   type GroupOptions,
   type MirrorOptions,
   type PolicyRule,
   phoenixPubSub,
-  type RouteOptions,
 } from "@isthmus/bridge";
 import { OPERATIONS } from "@isthmus/bridge/policy";
 import { about, flag, oneOf, port, textOf, whole } from "@isthmus/strategies/internal";
@@ -237,10 +237,10 @@ export const pairSchema = map({
   ),
 });
 
-export function routeOptions(route: v.InferOutput<typeof routeSchema>): RouteOptions {
+export function routeOptions(route: v.InferOutput<typeof routeSchema>): AnyRouteOptions {
   const { node, nodes = node === undefined ? undefined : [node], ...same } = route;
   // `checkOptions` refuses a route that has both `name` and `function`, or neither
-  return withoutUndefined({ ...same, nodes }) as object as RouteOptions;
+  return withoutUndefined({ ...same, nodes }) as object as AnyRouteOptions;
 }
 
 export function mirrorOptions(mirror: v.InferOutput<typeof mirrorSchema>): MirrorOptions {

@@ -10,7 +10,7 @@ import {
   seconds,
   snakeCase,
   textOf,
-  whole as wholeNumber,
+  whole,
 } from "@isthmus/strategies/internal";
 import { nearest, nodeNameProblem } from "@isthmus/wire";
 import { plainNodeName } from "@isthmus/wire/internal";
@@ -19,8 +19,6 @@ import { keysAt } from "./shapes.ts";
 
 export type { Shape } from "./shapes.ts";
 export { about, flag, textOf as text };
-export const whole = (what: string, min: number, max: number) => wholeNumber(min, max, what);
-export const port = (min: number) => wholeNumber(min, 65_535, "a port");
 
 /** Whether a value is a YAML map. */
 export function isRecord(value: unknown): value is Record<string, unknown> {
@@ -131,7 +129,7 @@ export const limitsOf = <T extends object>(
   Object.fromEntries(
     Object.entries(defaults).map(([key, limit]) => [
       snakeCase(key),
-      about(`${facts[key as keyof T]} Default: \`${limit}\`.`, v.optional(wholeNumber(min, 999_999_999))),
+      about(`${facts[key as keyof T]} Default: \`${limit}\`.`, v.optional(whole(min, 999_999_999))),
     ]),
   );
 

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import type { OptionSchemas } from "@isthmus/strategies";
-import { accepted, flag, optionNames, type Schema, schemaOf } from "@isthmus/strategies/internal";
+import { accepted, flag, optionNames, schemaOf } from "@isthmus/strategies/internal";
 import type { OptionPath } from "@isthmus/wire";
 import { listItems } from "./misreadings.ts";
 import type { ConfigReader } from "./reader.ts";
@@ -22,13 +22,15 @@ export function strategyOptions(
     const name = names.get(key);
     if (name === undefined) return value;
     const schema = schemaOf(specs[name]!);
-    const { holds } = (schema as Shape).wrapped ?? schema;
+    const { holds, options } = (schema as Shape).wrapped ?? (schema as Shape);
     const at = [...path, key];
     if (holds === "path") return typeof value === "string" ? resolved(reader, value, at) : value;
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    if (!schema.secret) warnAboutList(reader, accepted(schema as Schema<unknown>, value), at);
+    // an option that accepts other forms than a plain list may split a string itself
+    const isList = options?.some((one) => typeof one === "object" && one.type === "array");
+    if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
   };
   return Object.fromEntries(Object.entries(given).map(([key, value]) => [key, read(key, value)]));
@@ -79,11 +81,9 @@ function asWritten(
   );
 }
 
-/** @param value the option as the strategy reads it, so an option that splits its own text causes no warning */
 function warnAboutList(reader: ConfigReader, value: unknown, at: OptionPath): void {
-  const joined =
-    Array.isArray(value) && value.find((one) => typeof one === "string" && listItems(one).length > 1);
-  if (joined)
+  const joined = [value].flat().find((one) => typeof one === "string" && listItems(one).length > 1);
+  if (typeof joined === "string")
     reader.warn(
       at,
       `has the single entry ${JSON.stringify(joined)}. For several, write [${listItems(joined).join(", ")}].`,

@@ -131,10 +131,9 @@ type SiteInput = v.InferOutput<typeof site>;
 
 const AT: OptionPath = ["trunk"];
 
-/** The options of the trunk, and its addresses without secrets. */
+/** The trunk's options, and the sites' URLs in a form that is safe to print. */
 export interface ReadTrunk {
   readonly options: TrunkOptions;
-  /** Addresses without secrets, by site. */
   readonly addresses: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -145,7 +144,7 @@ export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
   const listen = trunk.listen && readListen(reader, trunk.listen);
   const nats = trunk.nats && readNats(reader, trunk.nats);
   const inputs = Object.entries(trunk.sites);
-  const isCalled = inputs.some(([, { connect }]) => connect === undefined);
+  const acceptsSites = inputs.some(([, { connect }]) => connect === undefined);
   const sites = inputs.map(([name, one]) => [name, readSite(reader, trunk, name, one, nats)]);
   const addresses = new Map(inputs.map(([name, { connect = [] }]) => [name, connect.map(publicAddress)]));
   for (const [site, all] of addresses)
@@ -156,7 +155,7 @@ export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
           `has an address without encryption, ${address}: all messages can be read in the network. Use wss://.`,
         );
   // a site that connects to all others needs no listener
-  const listeners = withoutUndefined({ listen, nats: isCalled ? nats : undefined });
+  const listeners = withoutUndefined({ listen, nats: acceptsSites ? nats : undefined });
   return { options: { site: trunk.site, ...listeners, sites: Object.fromEntries(sites) }, addresses };
 }
 
@@ -247,14 +246,14 @@ function readSite(
 
 function readSiteTls(reader: ConfigReader, name: string, { tls, certificate }: SiteInput, at: OptionPath) {
   if (tls?.server_name !== undefined && isIP(tls.server_name) !== 0)
-    reader.add([...at, "server_name"], "must be a name; an address needs none.");
+    reader.add([...at, "server_name"], "must be a host name. For an IP address, leave it out.");
   const read = withoutUndefined({
     ca: reader.pem(tls?.ca, [...at, "ca"], "authorities"),
     cert: reader.pem(tls?.certificate, [...at, "certificate"], "certificate"),
     key: reader.pem(tls?.key, [...at, "key"], "private key"),
     passphrase: reader.secret(tls?.passphrase, [...at, "passphrase"]),
     servername: tls?.server_name,
-    // a certificate with the name of the site needs no host name
+    // a certificate that has the site's name does not also need the host name
     site: certificate === true ? name : undefined,
   });
   return Object.keys(read).length === 0 ? undefined : read;

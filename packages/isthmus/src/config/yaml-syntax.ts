@@ -8,6 +8,8 @@ import { Composer, type CST, type ErrorCode, Lexer, type LineCounter, Parser, ty
 export const MAX_DEPTH = 100;
 /** Every key, value, punctuation mark, space and line break counts. A route has about 30. */
 const MAX_TOKENS = 3_000_000;
+/** Once a file has this many tokens, we count all of them before parsing on. Counting is much cheaper than parsing. */
+const LARGE_FILE_TOKENS = 100_000;
 /** A reload runs inside the bridge, which should keep forwarding messages. This many tokens take a few milliseconds. */
 const TOKENS_PER_TURN = 2000;
 
@@ -53,10 +55,14 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
   const tokens: CST.Token[] = [];
-  for (const [i, lexeme] of (await lexemesOf(text)).entries()) {
+  let count = 0;
+  for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
+    // a log file that was given by mistake can have millions of errors
+    if (tokens.at(-1)?.type === "error") break;
     if (parser.stack.length > MAX_DEPTH + 2) throw new YamlSyntaxError(parser.offset - 1, TOO_DEEP);
-    if (i % TOKENS_PER_TURN === 0) await setImmediate();
+    if (++count % TOKENS_PER_TURN === 0) await setImmediate();
+    if (count === LARGE_FILE_TOKENS) await refuseTooManyTokens(text);
   }
   tokens.push(...parser.end());
   refuseLookalikes(text);
@@ -73,15 +79,13 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
   return document!.contents;
 }
 
-/** Lexing is cheap compared to parsing, so an oversized file is refused before the parser sees it. */
-async function lexemesOf(text: string): Promise<string[]> {
-  const lexemes: string[] = [];
-  for (const lexeme of new Lexer().lex(text)) {
-    if (lexemes.push(lexeme) > MAX_TOKENS)
+async function refuseTooManyTokens(text: string): Promise<void> {
+  let count = 0;
+  for (const _ of new Lexer().lex(text)) {
+    if (++count > MAX_TOKENS)
       throw new YamlSyntaxError(0, `The file has more than ${MAX_TOKENS} YAML tokens, which is the limit.`);
-    if (lexemes.length % TOKENS_PER_TURN === 0) await setImmediate();
+    if (count % TOKENS_PER_TURN === 0) await setImmediate();
   }
-  return lexemes;
 }
 
 function describe({ code, pos: [at], message }: YAMLError, text: string): string {
@@ -92,6 +96,8 @@ function describe({ code, pos: [at], message }: YAMLError, text: string): string
   const line = before + text.slice(at + 1, at + 200).split("\n")[0];
   if (/(?:^|[\s@])(?:\{\{|\{%|<%)/.test(line))
     return "This looks like a template that was not rendered. Render the file before Isthmus reads it.";
+  if (line.startsWith("```"))
+    return "This is a Markdown code fence. Remove it here and at the end of the file.";
   if (KEY_WITH_VALUE.test(text.slice(at))) return 'A space is missing after the ":" of this key.';
   if (code === "UNEXPECTED_TOKEN" && /[[{,:][^[{,]*\$\{[^}]*$/.test(before))
     return `Inside { } or [ ], a value with an environment variable must be in quotes: "\${NAME}".`;

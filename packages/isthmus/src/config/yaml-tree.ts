@@ -6,6 +6,8 @@ import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } f
 
 /** The most values that a file may have once its aliases are expanded. */
 const MAX_VALUES = 1_000_000;
+/** A long string counts as several values, because it is processed again wherever an alias refers to it. */
+const CHARACTERS_PER_VALUE = 32;
 
 /** The place of a single value in the text. */
 export interface Span {
@@ -51,7 +53,7 @@ export class TreeBuilder {
     if (scalar !== undefined && !isKey) this.spans.push(scalar);
     const items = isSeq(node) ? node.items.map((item) => this.build(item, at)) : undefined;
     const entries = isMap(node) ? this.#entries(node, at) : undefined;
-    let size = 1;
+    let size = 1 + Math.floor((scalar?.written.length ?? 0) / CHARACTERS_PER_VALUE);
     let depth = 0;
     for (const child of items ?? Array.from(entries?.values() ?? [], ({ value }) => value)) {
       size += child.size;

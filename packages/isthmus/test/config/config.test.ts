@@ -176,11 +176,11 @@ watch_config: true
     ["{ action: deny, pid: false }", "policy[0].pid: must be true. Otherwise, remove the key."],
     [
       "{ action: deny, names: x, pid: true }",
-      "policy[0].pid: and names are both given; make two rules of it.",
+      "policy[0].pid: and names are both given. A rule is about one of them, so write two rules.",
     ],
     ["{ action: allow }", "policy[0]: lacks what it allows: names, groups, pid or rpc."],
-    ["{ action: deny, max_bytes: 5 }", "policy[0].max_bytes: has no meaning where nothing is allowed"],
-    ["{ action: allow, names: x, nodes: a@10.0.0.1 }", "policy[0].nodes: is for rules about rpc;"],
+    ["{ action: deny, max_bytes: 5 }", "policy[0].max_bytes: applies only to allow rules"],
+    ["{ action: allow, names: x, nodes: a@10.0.0.1 }", "policy[0].nodes: applies only to rpc rules."],
     ["{ action: allow, to: billing, rpc: 'm:f/1' }", "policy[0]: lacks the key nodes: which nodes run"],
     ["{ action: allow, rpc: 'm:f/1', nodes: a@10.0.0.1 }", "policy[0]: must have one cluster in to"],
     ["{ action: deny, rpc: 'm' }", "policy[0].rpc: must be module:function/arity"],
@@ -445,7 +445,7 @@ describe("problems", () => {
     [
       "an epmd that is not used",
       small("cookie: abc", "cookie: abc\n    epmd: { register: false, embedded: always }"),
-      "5:40 clusters.shop.epmd.embedded: starts an epmd that the bridge does not register with; keep one of them.",
+      "5:40 clusters.shop.epmd.embedded: starts an epmd, but the bridge is set not to register with one. Remove one of the two settings.",
     ],
     [
       "one host that is no list",
@@ -455,12 +455,12 @@ describe("problems", () => {
     [
       "a host twice",
       small("[shop1@10.0.0.11]", "[a@10.0.0.11, b@10.0.0.11, a@10.0.0.11]"),
-      "5:52 clusters.shop.discovery.hosts[2]: is in this list already; take one out.",
+      "5:52 clusters.shop.discovery.hosts[2]: is already in this list. Remove the duplicate.",
     ],
     [
       "the bridge as its own peer",
       small("[shop1@10.0.0.11]", "[bridge@10.0.0.5]"),
-      "5:26 clusters.shop.discovery.hosts[0]: is the bridge's own name in shop; name another node.",
+      "5:26 clusters.shop.discovery.hosts[0]: is the bridge's own name in shop. Name another node.",
     ],
     [
       "short names among long ones",
@@ -498,7 +498,7 @@ describe("problems", () => {
         "cookie: def",
         "cookie: def\n    listen: { port: 9100 }",
       ),
-      "10:21 clusters.billing.listen.port: is the port of shop too; give each its own, or 0 for any.",
+      "10:21 clusters.billing.listen.port: is the port of shop too. Give each its own port, or use 0 for any free port.",
     ],
     [
       "a name that no cluster can have",
@@ -556,7 +556,7 @@ describe("problems", () => {
     [
       "the bridge's own name",
       small("name: orders", "name: net_kernel"),
-      "10:38 routes[0].name: is a name that the bridge's own node has; export it under another one with as.",
+      "10:38 routes[0].name: is a name that the bridge's own node uses. Export the process under another name with as.",
     ],
     [
       "a name that no atom can have",

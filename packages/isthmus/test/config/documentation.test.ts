@@ -66,16 +66,17 @@ function content(path: string): string {
   return String(/ca\.(pem|crt)$/.test(path) ? ca : path.endsWith(".key") ? key : cert);
 }
 
+/** A value for every environment variable that the examples use. Those for ports, hosts and OpenTelemetry have defaults. */
+const env = Object.fromEntries(
+  examples
+    .flatMap(({ text }) => Array.from(text.matchAll(/\$\{(\w+)/g), ([, name]) => name!))
+    .filter((name) => !/_PORT$|^HOST$|^OTEL_/.test(name))
+    .map((name) => [name, name.endsWith("_NODE") ? "app@10.0.0.5" : SECRET]),
+);
+
 const reading = {
   file: "/etc/isthmus/isthmus.yaml",
-  env: new Proxy({} as Record<string, string>, {
-    get: (_, name) =>
-      /_NODE$/.test(String(name))
-        ? "app@10.0.0.5"
-        : /_PORT$|^HOST$|^OTEL_/.test(String(name))
-          ? undefined
-          : SECRET,
-  }),
+  env,
   readCookieFile: (path: string) => Cookie.of(content(path).trim()),
   readFile: (path: string) => Buffer.from(content(path)),
 };

@@ -43,7 +43,7 @@ describe("a cluster of another site", () => {
     const config = await parse(rule(""));
     expect(config.policy).toEqual([{ action: "allow", to: ["billing"], rpc: ["m:f/1"] }]);
     expect(await problems(rule(", nodes: billing1@10.0.1.1"))).toContain(
-      "policy[0].nodes has no meaning for a cluster of another site, whose bridge chooses; take it out.",
+      "policy[0].nodes has no meaning for a cluster of another site, whose bridge chooses the node. Remove it.",
     );
   });
 

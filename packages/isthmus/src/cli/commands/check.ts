@@ -39,7 +39,7 @@ async function parseEitherKind(text: string, options: ReadConfigOptions) {
   } catch (error) {
     if (!isFormFile(error)) throw error;
     const { parseFormConfig } = await import("../../form/config.ts");
-    return (await parseFormConfig(text, options)) as FormConfig & LoadedFile;
+    return parseFormConfig(text, options);
   }
 }
 

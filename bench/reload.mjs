@@ -1,0 +1,96 @@
+// What a large configuration costs: how long `isthmus check` and a reload take, and the longest that a call waits during the reload.
+//
+//   node bench/reload.mjs [--only 1000] [--rounds 3]
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { startNode } from "@isthmus/core";
+import { epmdResolver } from "@isthmus/epmd-client";
+import { atom, tuple } from "@isthmus/etf";
+import { beam, cluster, folder, HOST, options, print, start, turns } from "./measure.mjs";
+import { spread, table } from "./table.mjs";
+
+const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
+
+/** Writes `count` routes and `count` rules. Each `version` has other names, so that a reload cannot reuse anything. */
+function write(file, name, count, version) {
+  const times = (line) => Array.from({ length: count }, (_, i) => line(`Billing.V${version}.Tenant${i}`));
+  const route = (exported) => `  - { from: a, to: b, name: ${exported}, node: b1@${HOST} }`;
+  const lines = [
+    `clusters: ${JSON.stringify({ a: cluster("a", name, []), b: cluster("b", name) })}`,
+    "routes:",
+    route("bench"),
+    ...times((tenant) => route(`${tenant}.Orders`)),
+    "policy:",
+    ...times((tenant) => `  - { action: deny, names: ${tenant}.Admin }`),
+  ];
+  writeFileSync(file, lines.join("\n"), { mode: 0o600 });
+}
+
+async function timed(run) {
+  const started = performance.now();
+  await run();
+  return performance.now() - started;
+}
+
+async function row(count) {
+  const name = `reload${count}`;
+  const file = join(folder, `${name}.yaml`);
+  let version = 0;
+  write(file, name, count, version);
+  // both "isthmus started" and "configuration reloaded" report the number of routes
+  const bridge = await start(1, '"routes":', process.execPath, [
+    COMMAND,
+    "run",
+    "--log-format",
+    "json",
+    file,
+  ]);
+  const caller = await startNode({
+    name: `caller${count}@${HOST}`,
+    cookie: "cookie_a",
+    listen: false,
+    resolver,
+  });
+  const { node } = cluster("a", name);
+  await caller.connect(node);
+  let answered;
+  const self = caller.spawn({ onMessage: () => answered() });
+  const call = () =>
+    new Promise((resolve) => {
+      answered = resolve;
+      self.send({ name: "bench", node }, tuple(atom("ask"), self.pid, atom("up")));
+    });
+  const [rounds] = await turns([bridge], async () => {
+    write(file, name, count, ++version);
+    const check = await timed(() =>
+      execFileSync(process.execPath, [COMMAND, "check", file], { stdio: "ignore" }),
+    );
+    let reload;
+    let longest = 0;
+    process.kill(bridge.pid, "SIGHUP");
+    void timed(() => bridge.ask("")).then((ms) => {
+      reload = ms;
+    });
+    while (reload === undefined) longest = Math.max(longest, await timed(call));
+    return { check, reload, longest };
+  });
+  bridge.stop();
+  await caller.close();
+  return [
+    count.toLocaleString("en"),
+    ...["check", "reload", "longest"].map((key) => spread(rounds.map((one) => one[key]))),
+  ];
+}
+
+const resolver = epmdResolver({ port: cluster("a", "any").epmd.port });
+await beam("sink", "b1", "cookie_b", { args: ["1"] });
+const rows = [];
+for (const count of options.only?.split(",").map(Number) ?? [10, 1000, 10_000]) rows.push(await row(count));
+print(
+  table(
+    ["routes, and as many rules", "`isthmus check`, ms", "reload, ms", "longest call meanwhile, ms"],
+    rows,
+  ),
+);
