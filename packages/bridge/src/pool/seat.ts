@@ -18,6 +18,8 @@ const SUCCESSOR_MS = 1000;
 const LOOK_MS = 50;
 /** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
 const SWAP_MS = 500;
+/** The bridges that lost the race for a seat need a moment to monitor it again, or they would miss the next hand-over. */
+const MIN_HOLD_MS = 200;
 /** Keeps a node that ends every sleeper or fails every claim from causing a busy loop. */
 const CLAIMS_PER_ROUND = 3;
 
@@ -39,14 +41,19 @@ export interface SeatContext {
 export class Seat {
   readonly #node: ListedNode;
   readonly #context: SeatContext;
-  #state: "idle" | "claiming" | "waiting" | "held" | "handing over" = "idle";
+  /** We watch the seat even while we do not want it, so that we know the predecessor whenever we claim it. */
+  #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
   /** It is started before the seat is free, which saves a round trip when the holder crashes. */
-  #sleeper: Pid | undefined;
+  #sleeper: Promise<Pid> | undefined;
+  /** The scope process of the last bridge that handed the seat over, and the time by which it withdraws its members itself. */
+  #predecessor: { readonly pid: Pid; readonly until: number } | undefined;
+  #heldSince = 0;
   #claims = 0;
 
   constructor(node: ListedNode, context: SeatContext) {
     this.#node = node;
     this.#context = context;
+    this.#watch();
   }
 
   get isHeld(): boolean {
@@ -55,7 +62,7 @@ export class Seat {
 
   /** Whether the node may send broadcasts to this bridge, now or in a moment. */
   get isInUse(): boolean {
-    return this.#state !== "idle" && this.#state !== "waiting" && this.#isOpen;
+    return this.#state !== "watching" && this.#state !== "free" && this.#isOpen;
   }
 
   get #isOpen(): boolean {
@@ -65,68 +72,86 @@ export class Seat {
   round(): void {
     this.#claims = 0;
     this.update();
+    // another bridge may have taken the seat in the meantime
+    if (this.#state === "free") this.#watch();
   }
 
-  /**
-   * Claims the seat or hands it over, depending on whether we want it now.
-   * @param predecessor the scope process of a bridge that has just handed the seat over
-   */
-  update(predecessor?: Pid): void {
+  /** Claims the seat or hands it over, depending on whether we want it now. */
+  update(): void {
     if (!this.#isOpen) return;
     const isWanted = this.#context.wants(this.#node);
-    if (this.#state === "held" && !isWanted) void this.#handOver(this.#sleeper!);
-    else if (this.#state === "idle" && isWanted && this.#claims++ < CLAIMS_PER_ROUND)
-      void this.#claim(predecessor);
+    // a predecessor can only be verified once we have read the list
+    const isPrepared = this.#predecessor === undefined || this.#node.own !== undefined;
+    if (this.#state === "held" && !isWanted) void this.#handOver();
+    else if (this.#state === "free" && isWanted && isPrepared && this.#claims++ < CLAIMS_PER_ROUND)
+      void this.#claim();
   }
 
-  async #claim(predecessor: Pid | undefined): Promise<void> {
-    const { name, scope, spawnSleeper, onChange } = this.#context;
-    this.#state = "claiming";
-    try {
-      this.#sleeper ??= await spawnSleeper(this.#node.name, () => this.#sleeperEnded());
-      await this.#node.call("erlang", "register", [name, this.#sleeper]);
-    } catch {
-      return this.#wait();
-    }
-    if (this.#sleeper === undefined || !this.#isOpen) return this.#wait();
-    this.#state = "held";
-    scope.refresh(this.#node.name, predecessor);
-    onChange();
-    this.update();
-  }
-
-  /** Waits until the seat is free. */
-  #wait(): void {
+  #watch(): void {
+    const { name, process, clock } = this.#context;
+    this.#state = "watching";
     if (!this.#isOpen) return;
-    const { name, process, onChange } = this.#context;
-    this.#state = "waiting";
+    this.#startSleeper().catch(() => undefined);
     const onDown = ({ reason }: { readonly reason: Term }): void => {
-      this.#state = "idle";
-      this.update(this.#predecessorIn(reason));
+      const [tag, pid] = reason instanceof Tuple ? reason.elements : [];
+      if (tag === HANDOVER && pid instanceof Pid)
+        this.#predecessor = { pid, until: clock.now() + SUCCESSOR_MS + SWAP_MS };
+      this.#state = "free";
+      this.update();
     };
     process.monitor({ name, node: this.#node.name }, { onDown });
+  }
+
+  #startSleeper(): Promise<Pid> {
+    const onExit = (): void => {
+      this.#sleeper = undefined;
+      if (this.#state === "held") this.#withdraw();
+    };
+    this.#sleeper ??= this.#context.spawnSleeper(this.#node.name, onExit).catch((error: unknown) => {
+      this.#sleeper = undefined;
+      throw error;
+    });
+    return this.#sleeper;
+  }
+
+  async #claim(): Promise<void> {
+    const { name, scope, clock, onChange } = this.#context;
+    this.#state = "claiming";
+    const sleeper = this.#startSleeper();
+    const isWon = await sleeper
+      .then((pid) => this.#node.call("erlang", "register", [name, pid]))
+      .then(
+        () => true,
+        () => false,
+      );
     onChange();
+    if (!isWon || this.#sleeper !== sleeper || !this.#isOpen) return this.#watch();
+    this.#state = "held";
+    this.#heldSince = clock.now();
+    scope.refresh(this.#node.name, this.#takePredecessor());
   }
 
   /** Any process can write an exit reason. Removing the members of a scope that still sends changes would crash the node's `pg`. */
-  #predecessorIn(reason: Term): Pid | undefined {
-    const [tag, pid] = reason instanceof Tuple ? reason.elements : [];
-    return tag === HANDOVER && pid instanceof Pid && this.#node.bridges.has(pid.node) ? pid : undefined;
+  #takePredecessor(): Pid | undefined {
+    const { pid, until = 0 } = this.#predecessor ?? {};
+    this.#predecessor = undefined;
+    return pid && this.#context.clock.now() < until && this.#node.bridges.has(pid.node) ? pid : undefined;
   }
 
-  #sleeperEnded(): void {
-    this.#sleeper = undefined;
-    if (this.#state === "held") this.#withdraw();
-  }
-
-  async #handOver(sleeper: Pid): Promise<void> {
+  async #handOver(): Promise<void> {
     const { process, scope, clock } = this.#context;
     this.#state = "handing over";
     scope.freeze(this.#node.name);
-    process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
-    await this.#successor(sleeper).catch(() => undefined);
-    await pause(clock, SWAP_MS);
-    this.#withdraw();
+    try {
+      const sleeper = await this.#sleeper;
+      await pause(clock, Math.max(0, this.#heldSince + MIN_HOLD_MS - clock.now()));
+      if (sleeper === undefined || !this.#isOpen) return;
+      process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
+      await this.#successor(sleeper).catch(() => undefined);
+      await pause(clock, SWAP_MS);
+    } finally {
+      this.#withdraw();
+    }
   }
 
   /** Resolves when another bridge has the seat, or none is likely to take it. */
@@ -141,7 +166,7 @@ export class Seat {
   }
 
   #withdraw(): void {
-    this.#state = "idle";
+    this.#watch();
     if (!this.#isOpen) return;
     this.#context.scope.refresh(this.#node.name);
     this.#context.onChange();

@@ -105,7 +105,7 @@ export class Seats {
     const { nodes } = this.#context;
     for (const node of this.#seats.keys()) if (!node.isOpen) this.#seats.delete(node);
     for (const node of nodes.values()) {
-      if (node.kind !== "otp" || this.#seats.has(node)) continue;
+      if (node.kind !== "otp" || !node.isOpen || this.#seats.has(node)) continue;
       this.#seats.set(node, new Seat(node, this.#seatContext));
       this.scope.refresh(node.name);
     }
@@ -135,8 +135,7 @@ export class Seats {
 
   #wants(node: ListedNode): boolean {
     const { isStopping, isOutdone } = this.#context;
-    // to take over from another bridge we must have read the list, which names the bridges
-    if (isStopping() || (node.own === undefined && !this.#holds(node))) return false;
+    if (isStopping()) return false;
     const { delivery } = this;
     return delivery === "possible" || (delivery === "silent" && !isOutdone(node));
   }

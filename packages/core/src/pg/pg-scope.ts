@@ -1,4 +1,5 @@
-import { type Atom, Pid, type Reference, type Term, TermReader } from "@isthmus/etf";
+import { type Atom, type Pid, type Reference, type Term, TermReader } from "@isthmus/etf";
+import { adoptTerm } from "@isthmus/etf/internal";
 import { internWeakly, pidKey } from "@isthmus/etf/raw";
 import type { IsthmusError, Timer } from "@isthmus/wire";
 import { addJob, runSlice } from "../channel/slices.ts";
@@ -10,6 +11,7 @@ import { groupKey } from "./group-key.ts";
 import { finish, Groups, MemberSource, SourceLimits, type Steps } from "./groups.ts";
 import { readMessage } from "./messages.ts";
 import { type CompletePgOptions, completeOptions, type PgOptions } from "./options.ts";
+import { checkOwnNode } from "./own-node.ts";
 import { type PgMonitor, type PgMonitorOptions, PgMonitors } from "./pg-monitor.ts";
 import { type ScopeNode, ScopePeers } from "./scope-peers.ts";
 
@@ -30,6 +32,8 @@ interface LocalMember {
  * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN` when a process of the node has the scope's name, `NODE_CLOSED`
  */
 export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
+  // the bridge passes a narrower view of its own node
+  if ("erpc" in node.processes) checkOwnNode(node);
   return new PgScope(node, completeOptions(options));
 }
 
@@ -288,7 +292,7 @@ export class PgScope implements Disposable {
 
   #local(members: PgMember | readonly PgMember[]): Pid[] {
     this.#checkOpen();
-    const pids = [members].flat().map((member) => (member instanceof Pid ? member : member.pid));
+    const pids = [members].flat().map((member) => adoptTerm("pid" in member ? member.pid : member));
     const foreign = pids.find(({ node }) => node.text !== this.#node.name);
     if (foreign !== undefined) {
       throw coreError(

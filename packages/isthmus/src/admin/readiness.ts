@@ -20,7 +20,8 @@ export interface UnreadyReason {
 /**
  * A cluster is in order when the bridge is registered there and connected to a node. A cluster of another site is in order when the
  * trunk is up. The bridge is ready when at least one cluster is in order, so that one unreachable cluster does not take it away
- * from the others. A standby is ready once the lease service has accepted it, because only then could it take over.
+ * from the others. A standby is ready once the lease service has accepted it, because only then could it take over. In a
+ * pool, a rolling upgrade stops the next bridge as soon as this one is ready, so the pool can veto readiness.
  * @param only a cluster that must be in order, whatever the others are
  */
 export function readiness(
@@ -40,7 +41,11 @@ export function readiness(
   const reasons = ids.flatMap((cluster) =>
     unready(clusters[cluster], known.get(cluster)).map((reason) => ({ cluster, reason })),
   );
-  return { ready: new Set(reasons.map(({ cluster }) => cluster)).size < ids.length, state, reasons };
+  const isInOrder = new Set(reasons.map(({ cluster }) => cluster)).size < ids.length;
+  const unlisted = (bridge.pool?.clusters ?? []).flatMap(({ cluster, unready: reason }) =>
+    reason === undefined || !ids.includes(cluster) ? [] : [{ cluster, reason }],
+  );
+  return { ready: isInOrder && unlisted.length === 0, state, reasons: [...reasons, ...unlisted] };
 }
 
 function unready(options: ClusterOptions | undefined, status: ClusterStatus | undefined): string[] {
