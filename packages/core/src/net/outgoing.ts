@@ -65,7 +65,11 @@ export class Outgoing {
       this.#watch = new StallWatch(this, stallMs, clock, give);
     }
     // a node without V4_NC can read only short ports
-    this.#out = new TermWriter({ shortPorts: (flags & FLAG.V4_NC) === 0n, attachBytes: ATTACH_BYTES });
+    this.#out = new TermWriter({
+      shortPorts: (flags & FLAG.V4_NC) === 0n,
+      attachBytes: ATTACH_BYTES,
+      onLargeCopy: (copy) => this.freeWhenSent(copy),
+    });
     const flush = (): void => this.#flush();
     this.signals = new SignalWriter(this.#out, flags, (bytes) => {
       if (!this.#flushing) {

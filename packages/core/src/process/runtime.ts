@@ -1,4 +1,5 @@
 import { Atom, atom, Pid, Reference, type Term, TermReader, type TermReaderOptions } from "@isthmus/etf";
+import { tokenEnd } from "@isthmus/etf/raw";
 import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import { SIGNAL } from "../channel/opcodes.ts";
 import type { Signal } from "../channel/signal.ts";
@@ -24,6 +25,9 @@ import { Link, Monitor, NodeMonitor } from "./relations.ts";
  * terms with recursion.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
+
+const BINARY_EXT = 109;
+const BINARY_HEADER_BYTES = 5;
 
 /** In place of an exit reason that cannot be decoded. */
 const UNKNOWN = atom("unknown");
@@ -215,7 +219,7 @@ export class Runtime implements ProcessHost {
         const process = this.registry.find(this.#checkLocal(signal));
         if (process === undefined) return;
         // the result of a function that was called
-        if (this.#isLong(signal)) {
+        if (this.#needsTurns(signal)) {
           this.#decodeInTurns(connection, signal, process.copyBinaries);
           return;
         }
@@ -272,7 +276,7 @@ export class Runtime implements ProcessHost {
       firstReferences(signal).some((ref) => process.endCall(ref, connection.peer, NOPROC));
       return undefined;
     }
-    if (!process.encoded && this.#isLong(signal)) {
+    if (!process.encoded && this.#needsTurns(signal)) {
       this.#decodeInTurns(connection, signal, process.copyBinaries);
       return undefined;
     }
@@ -331,9 +335,13 @@ export class Runtime implements ProcessHost {
     return reader as unknown as Term;
   }
 
-  /** Whether decoding the body may take so long that it must be done by {@link Runtime.#decodeInTurns}. */
-  #isLong({ body, bodyStart, bodyEnd, missingBytes }: Signal): boolean {
-    return body === undefined && missingBytes === 0 && bodyEnd - bodyStart > LONG_TERM_BYTES;
+  /**
+   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time depends on the number of
+   * terms and not of bytes, so a message that is mostly one binary is decoded at once like a small one.
+   */
+  #needsTurns({ body, bytes, bodyStart, bodyEnd, missingBytes }: Signal): boolean {
+    if (body !== undefined || missingBytes > 0 || bodyEnd - bodyStart <= LONG_TERM_BYTES) return false;
+    return !isMostlyBinaries(bytes, bodyStart, bodyEnd);
   }
 
   /**
@@ -453,6 +461,19 @@ export class Runtime implements ProcessHost {
     }
     return notifications;
   }
+}
+
+/** Whether little of an encoded term lies outside its binaries, which are decoded as views and cost the same at any size. */
+function isMostlyBinaries(bytes: Buffer, start: number, end: number): boolean {
+  let left = LONG_TERM_BYTES / 16;
+  let at = start;
+  while (at < end && left >= 0) {
+    const next = tokenEnd(bytes, at, end);
+    if (next < 0) return false;
+    left -= bytes[at] === BINARY_EXT ? BINARY_HEADER_BYTES : next - at;
+    at = next;
+  }
+  return left >= 0;
 }
 
 function malformed(signal: Signal, what: string): Error {

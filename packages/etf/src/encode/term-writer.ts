@@ -30,6 +30,12 @@ export interface TermWriterOptions {
    * TermWriter.takeParts} returns them. Do not change them until the output is sent. Default: everything is copied.
    */
   readonly attachBytes?: number;
+  /**
+   * With {@link TermWriter.copiesBinaries}, a large binary is copied into memory of its own instead of the slab, and this function
+   * gets that copy. The caller can then free it as soon as the output has been sent.
+   * @internal
+   */
+  readonly onLargeCopy?: (copy: Buffer) => void;
 }
 
 /** Bytes in the output that were not copied. */
@@ -42,6 +48,8 @@ interface Attachment {
 const DEFAULT_SLAB_BYTES = 64 * 1024;
 /** Longer slabs are not reused, so that a burst does not leave them with each connection. */
 const MAX_REUSED_BYTES = 256 * 1024;
+/** See {@link TermWriterOptions.onLargeCopy}. Freeing a smaller copy costs more than it saves. */
+const LARGE_COPY_BYTES = 128 * 1024;
 const DEFAULT_MAX_DEPTH = 1_000_000;
 const MAX_U32 = 0xffff_ffff;
 const TWO_32 = 2 ** 32;
@@ -124,6 +132,7 @@ export class TermWriter {
   readonly #latin1Atoms: boolean;
   readonly #shortPorts: boolean;
   readonly #attachBytes: number;
+  readonly #onLargeCopy: TermWriterOptions["onLargeCopy"];
   /** Bytes of the output that are not in the slab, in order, and their total length. */
   readonly #attached: Attachment[] = [];
   #attachedBytes = 0;
@@ -136,6 +145,7 @@ export class TermWriter {
     this.#latin1Atoms = options.latin1Atoms ?? false;
     this.#shortPorts = options.shortPorts ?? false;
     this.#attachBytes = Math.max(options.attachBytes ?? 2 ** 31 - 1, LOOP_COPY_BYTES + 1);
+    this.#onLargeCopy = options.onLargeCopy;
     this.atomReferences = undefined;
     this.bytes = Buffer.allocUnsafeSlow(this.#slabBytes);
     this.#memory = this.bytes.buffer;
@@ -667,7 +677,14 @@ export class TermWriter {
     if (length > MAX_U32) {
       throw etfError("ETF_SIZE_LIMIT", `A binary has ${length} bytes, too many for the format. Split it.`);
     }
-    const isCopied = length < this.#attachBytes || this.copiesBinaries;
+    let isCopied = length < this.#attachBytes || this.copiesBinaries;
+    if (length >= LARGE_COPY_BYTES && this.copiesBinaries && this.#onLargeCopy !== undefined) {
+      const copy = Buffer.allocUnsafeSlow(length);
+      copy.set(data);
+      this.#onLargeCopy(copy);
+      data = copy;
+      isCopied = false;
+    }
     at = this.#room(isCopied ? length + 6 : 6, at);
     at = this.#head(tag, length, at);
     const bytes = this.bytes;
