@@ -1,0 +1,105 @@
+// An application that is made of the files in docs/runtimes.md, and the Elixir node that it calls.
+import { execFile } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { build } from "esbuild";
+import { expect } from "vitest";
+import { ElixirNodes } from "../../packages/client/test/elixir-node.ts";
+import { OwnedProcess } from "../support/owned-process.ts";
+
+export const SHOP = "shop1@127.0.0.1";
+const root = fileURLToPath(new URL("../..", import.meta.url));
+
+export class Application {
+  readonly folder = mkdtempSync(join(tmpdir(), "runtimes-"));
+  readonly nodes: ElixirNodes;
+  readonly #processes: OwnedProcess[] = [];
+
+  private constructor(nodes: ElixirNodes) {
+    this.nodes = nodes;
+  }
+
+  /** @param packages npm packages to install, with exact versions */
+  static async start(packages: readonly string[]): Promise<Application> {
+    const application = new Application(await ElixirNodes.start());
+    application.write("shop.exs", 'IO.puts("ready")\nProcess.sleep(:infinity)');
+    // a long tick time, so that the node does not drop a frozen client by itself
+    const options = ["--erl", "-kernel net_ticktime 300"];
+    const shop = application.nodes.node(SHOP, join(application.folder, "shop.exs"), "biscuit", options);
+    await Promise.all([shop, application.#install(packages)]);
+    return application;
+  }
+
+  async #install(packages: readonly string[]): Promise<void> {
+    this.write("package.json", '{ "private": true }');
+    const flags = ["--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"];
+    await promisify(execFile)("npm", ["install", ...flags, ...packages], { cwd: this.folder });
+    const page = readFileSync(join(root, "docs/runtimes.md"), "utf8");
+    for (const [, name, text] of page.matchAll(/`([\w/.]+)`:\n\n```js\n([\s\S]*?)```/g))
+      this.write(name, text);
+    // plain bundles share no classes with each other, which is the hardest case for several copies
+    for (const name of ["client", "core"]) {
+      const home = `node_modules/@isthmus/${name}`;
+      this.write(
+        `${home}/package.json`,
+        JSON.stringify({ name: `@isthmus/${name}`, type: "module", exports: "./index.js" }),
+      );
+      await build({
+        entryPoints: [join(root, `packages/${name}/src/index.ts`)],
+        outfile: join(this.folder, home, "index.js"),
+        conditions: ["@isthmus/source"],
+        external: ["@opentelemetry/api"],
+        bundle: true,
+        platform: "node",
+        format: "esm",
+        target: "node20",
+      });
+    }
+  }
+
+  write(name: string, text: string): void {
+    const file = join(this.folder, name);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  }
+
+  /** Replaces text in one of the application's files. */
+  edit(name: string, before: string, after: string): void {
+    const text = readFileSync(join(this.folder, name), "utf8");
+    expect(text).toContain(before);
+    this.write(name, text.replace(before, after));
+  }
+
+  /** Starts Node.js in the application's folder. */
+  async node(args: readonly string[], environment: Record<string, string> = {}): Promise<OwnedProcess> {
+    const started = await OwnedProcess.start(
+      args.join(" "),
+      "env",
+      ["-C", this.folder, process.execPath, ...args],
+      {
+        COOKIE: "biscuit",
+        ERL_EPMD_PORT: String(this.nodes.epmd.port),
+        ...environment,
+      },
+    );
+    this.#processes.push(started);
+    return started;
+  }
+
+  async stop(): Promise<void> {
+    for (const one of this.#processes) await one.stop();
+    await this.nodes.stop();
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}
+
+/** Waits until a process has printed `count` matches, and returns their first groups. */
+export async function printed(process: OwnedProcess, pattern: RegExp, count = 1): Promise<string[]> {
+  const found = () => Array.from(process.output.matchAll(pattern), (match) => match[1]);
+  await expect.poll(() => found().length >= count || !process.running, { timeout: 150_000 }).toBe(true);
+  expect(found().length, process.output).toBeGreaterThanOrEqual(count);
+  return found();
+}
