@@ -20,15 +20,16 @@ import { fromReceived, type TextOptions } from "./values/from-term.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
+/** How many generated names `connect` tries before it gives up. */
 const MAX_NAMES = 10;
-/** Time for the first answer of a source of node names. */
+/** How long `connect` waits for a strategy to find the first node. */
 const DISCOVERY_TIMEOUT_MS = 10_000;
 
-/** Options of {@link connect}. */
+/** How {@link connect} reaches the nodes, and how the client behaves. */
 export interface ConnectOptions {
   /**
-   * How long to try again while no node can be reached, for a program that starts before Elixir. `Infinity` for ever. What does
-   * not pass by itself, such as a wrong cookie, fails at once. @default 0: one attempt
+   * How long to keep trying while no node can be reached, for a program that starts before Elixir. It may be `Infinity`.
+   * Permanent errors, such as a wrong cookie, fail at once. @default 0: one attempt
    */
   readonly timeoutMs?: number | undefined;
   /**
@@ -36,7 +37,7 @@ export interface ConnectOptions {
    * @default "first"
    */
   readonly balance?: Balance | undefined;
-  /** The cookie of the cluster. @default that of your user, as for `iex` */
+  /** The cookie of the cluster. @default your `~/.erlang.cookie`, as for `iex` */
   readonly cookie?: NodeOptions["cookie"] | undefined;
   /**
    * Which language you talk to. With `"erlang"`, strings are lists of characters, `null` is `undefined`, a reply `{ok,
@@ -57,11 +58,11 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined;
   /** TLS options, for nodes with `-proto_dist inet_tls`. */
   readonly tls?: NonNullable<NodeOptions["tls"]>["dial"] | undefined;
-  /** Our own node name. Other nodes see it, and keep it in memory. @default made of the host name and a number that no other client has */
+  /** The client's own node name. @default generated from the host name and a number that no other client uses */
   readonly name?: string | undefined;
   /** How to find the ports of the nodes. @default epmd on their hosts */
   readonly resolver?: NonNullable<NodeOptions["resolver"]> | undefined;
-  /** For lost connections, and what `@isthmus/core` logs. A pino logger fits. */
+  /** Receives warnings about connections, and the output of called functions. You can pass a pino logger. */
   readonly logger?: Logger | undefined;
 }
 
@@ -78,20 +79,20 @@ export interface ClientStatus {
   readonly gaps: number;
 }
 
-/** Options of {@link Client.call}. */
+/** The timeout, abort signal and handling of binaries for one {@link Client.call}. */
 export interface FunctionCallOptions extends CallOptions, TextOptions {}
 
-/** Options of {@link Client.subscribe}. */
+/** How {@link Client.subscribe} buffers, converts and checks events. */
 export interface SubscribeOptions extends SubscriptionLimits, TextOptions {
   /** Checks each event. */
   readonly schema?: Schema | undefined;
 }
 
 /**
- * Connects to an Elixir or Erlang node, or to several of one cluster. This program needs no epmd and no open port.
- * Lost connections are made again.
+ * Connects to an Elixir or Erlang node, or to several of one cluster. Your program needs no epmd and no open port.
+ * The client reconnects when a connection is lost.
  * @example `await using shop = await connect("shop1@10.0.0.5", { cookie })`
- * @param nodes node names, `name@host`, or where they are discovered: a strategy of `@isthmus/strategies`
+ * @param nodes one or more node names (`name@host`), or a strategy from `@isthmus/strategies` that discovers them
  * @typeParam Modules the functions of the nodes, from `isthmus types`; see {@link AnyModules}
  * @throws IsthmusError `NODE_NAME_INVALID`, `NODES_UNREACHABLE`, and the codes of epmd and handshake, which say why; the
  * signal's reason
@@ -145,7 +146,7 @@ async function firstConnection(
     const node = await startNode({
       ...(Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined)) as object),
       name: options.name ?? (name as ClientName).text,
-      // a variable that is not set must not become another cookie
+      // an unset environment variable must be an error, and must not fall back to the user's cookie
       cookie: "cookie" in options ? (options.cookie as string) : userCookie(),
       ...(tls === undefined ? {} : { tls: { dial: tls, accept: tls } }),
       listen: false,
@@ -180,14 +181,14 @@ async function firstConnection(
       await abandon();
     } catch (error) {
       await abandon();
-      // when two clients come with one name at the same moment, a BEAM drops one as if its cookie were wrong
+      // when two clients connect with the same name at the same moment, a BEAM rejects one as if its cookie were wrong
       const mayHaveMet = hasCause(error, ["HANDSHAKE_COOKIE_REJECTED"]) && ++rejections === 1;
       if (isLast || !(isNameError(error) || mayHaveMet)) throw error;
     }
   }
 }
 
-/** Elixir's side as JavaScript: functions, servers and events. Made by {@link connect}. */
+/** Calls functions and servers on Elixir nodes, and subscribes to their events. Create one with {@link connect}. */
 export class Client<Modules extends object = AnyModules> implements AsyncDisposable {
   readonly #connections: Connections;
   readonly #requests: Requests;
@@ -220,7 +221,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Calls `listener` when a node is connected (`"connect"`) or lost (`"disconnect"`), and when events may have been missed
+   * Calls `listener` when a node connects (`"connect"`) or disconnects (`"disconnect"`), and when events may have been missed
    * (`"gap"`).
    * @returns a function that removes the listener
    */
@@ -248,7 +249,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     };
   }
 
-  /** The node of this client, for all that `@isthmus/core` can do: serve, link, monitor, process groups, events. */
+  /** The client's own node. Use it for what only `@isthmus/core` offers, such as links, monitors and process groups. */
   get node(): HiddenNode {
     return this.#connections.node;
   }
@@ -282,7 +283,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     args: readonly unknown[],
     options: FunctionCallOptions & { readonly schema?: Schema } = {},
   ): Promise<unknown> {
-    // core reports what is not an array
+    // core has the error for arguments that are not an array
     const terms = Array.isArray(args) ? args.map((value) => toTerm(value, this.#profile)) : (args as Term[]);
     const request = {
       kind: "function",
@@ -299,7 +300,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * A GenServer by its name, or by a pid that Elixir has sent. Nothing is sent yet.
+   * Returns a handle for a GenServer, given its name or a pid that you have received. This does not send anything.
    * @example `await shop.server("MyApp.Orders").call("get", 42)`
    * @param address a name as Elixir writes it, `MyApp.Orders`, `:orders` or `orders`; an atom is taken as it is
    * @typeParam Messages an interface with a function for each message
@@ -318,8 +319,8 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * The messages that are broadcast on a topic of `Phoenix.PubSub`, from now on and on all nodes that this client was
-   * given. While a node is away, its messages are missed.
+   * Subscribes to a topic of `Phoenix.PubSub` on all of the client's nodes. Messages that a node broadcasts while it is
+   * disconnected are missed, and reported as a gap.
    * @example `for await (const event of shop.subscribe("MyApp.PubSub", "orders")) handle(event)`
    * @param pubSub name of the PubSub server
    */
@@ -353,8 +354,8 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Ends in order: no new events arrive, your loops read those that wait, requests get their answers, then all connections are
-   * closed. Stop your own server first.
+   * Shuts down gracefully. It stops receiving events, lets your loops read the remaining ones, waits for requests in flight, and
+   * then closes all connections. Stop your own HTTP server first.
    * @param timeoutMs after this time the client is closed anyway
    */
   async drain(timeoutMs = 5000): Promise<void> {
@@ -378,7 +379,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     ok(await (this as Client).call("Phoenix.PubSub", "broadcast", args, options));
   }
 
-  /** Ends subscriptions, sends what waits, and closes all connections; calls under way fail. May be called repeatedly. */
+  /** Ends all subscriptions, sends buffered messages, and closes all connections. Calls in flight fail. It is safe to call twice. */
   async close(): Promise<void> {
     // requests that wait for the check after a freeze have not been sent yet
     const checking = this.#requests.counts.running > 0 ? this.#connections.liveness.check() : undefined;

@@ -11,7 +11,7 @@ import type { Gap } from "./subscription.ts";
 import { isTemporary } from "./temporary.ts";
 
 const DELAYS = backoffDelays({ firstMs: 100, maxMs: 3000 }, Math.random);
-/** Calls wait so long for the subscriptions with a node that has come back. */
+/** When a node comes back, calls to it wait at most this long for the subscriptions to be restored. */
 const MAX_PREPARING_MS = 1000;
 
 /** Which of several connected nodes gets a request; see `ConnectOptions.balance`. */
@@ -21,13 +21,12 @@ export type Balance = "first" | "round-robin" | ((nodes: readonly string[]) => s
 export interface ClientEvents {
   /** A node is connected, and its events arrive again. */
   connect: [{ readonly node: string }];
-  /** The connection with a node is lost. It is made again. */
+  /** A node has disconnected. The client will reconnect. */
   disconnect: [{ readonly node: string; readonly reason: IsthmusError }];
   /** Events of a topic may have been missed. */
   gap: [Gap];
 }
 
-/** Options of {@link Connections}. */
 interface ConnectionsOptions {
   readonly node: HiddenNode;
   readonly names: readonly string[];
@@ -42,16 +41,16 @@ interface ConnectionsOptions {
 }
 
 /**
- * The connections with the nodes that a client was given or has discovered. All are kept, so that events of all arrive and the
- * next node is ready when one is lost.
+ * The connections to the nodes that a client was given or has discovered. The client stays connected to all of them, so that it gets
+ * the events of each, and can fail over at once.
  */
 export class Connections {
   readonly node: HiddenNode;
   readonly closing: AbortSignal;
   readonly events = new EventEmitter<ClientEvents>();
-  /** Subscribes again with a node that is connected. @param since when its events were lost first */
+  /** Restores the subscriptions on a node that has connected. @param since when we began to miss its events */
   prepare: (node: string, since: Date | undefined) => Promise<void> | undefined = () => undefined;
-  /** A node that is not connected is no longer one of ours. @param since when its events were lost first */
+  /** Called when discovery has dropped a disconnected node. @param since when we began to miss its events */
   forgotten: (node: string, since: Date) => void = () => undefined;
   /** Called when our node has got a new name. */
   renamed: () => void = () => undefined;
@@ -62,16 +61,16 @@ export class Connections {
   readonly #balance: Balance;
   readonly #discovered: Discovery | undefined;
   #names: readonly Atom[] = [];
-  /** Nodes that are used until they are disconnected. */
+  /** Nodes that discovery has dropped. They are still used until they disconnect. */
   #leaving: readonly string[] = [];
   #isKept = false;
-  /** Nodes whose connection is being made again. */
+  /** Nodes that we are reconnecting to. */
   readonly #reconnecting = new Set<string>();
   /** When each node was last connected, and how many of its connections in a row were lost soon afterwards. */
   readonly #history = new Map<string, { upAt: number; quickLosses: number }>();
-  /** Since when the events of a node are lost. */
+  /** When we began to miss each node's events. */
   readonly #lostSince = new Map<string, Date>();
-  /** Connected nodes that get no calls yet. */
+  /** Connected nodes that get no calls until their subscriptions are restored. */
   readonly #preparing = new Map<string, Promise<void>>();
   #turn = 0;
   /** Number of connections that were lost. */
@@ -118,7 +117,7 @@ export class Connections {
 
   /**
    * Resolves with the first node that is connected and ready.
-   * @param timeoutMs how long to try again after what passes by itself
+   * @param timeoutMs how long to keep trying after temporary errors
    * @throws IsthmusError the error of `HiddenNode.connect`, `NODES_UNREACHABLE` when all of several have failed; the
    * signal's reason
    */
@@ -141,8 +140,8 @@ export class Connections {
   }
 
   /**
-   * After the first node is connected, whether another one refuses our name, because a client that is not connected to the first has it.
-   * One that does not answer soon is not waited for.
+   * Whether any of the other nodes refuses our name. That happens when it belongs to a client that is not connected to the first
+   * node. Nodes that are slow to answer are ignored.
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>
@@ -201,14 +200,14 @@ export class Connections {
     }
   }
 
-  /** Connects all nodes, and again whenever a connection is lost, until the client is closed. */
+  /** Connects to all nodes, and keeps reconnecting until the client is closed. */
   keep(): void {
     this.#isKept = true;
     for (const name of this.names) void this.#reconnect(name);
   }
 
   /**
-   * Runs a request on a connected node, and connects before if there is none. A request is never repeated, because it may
+   * Runs a request on a connected node, connecting first if there is none. A request is never repeated, because it may
    * have been executed when its connection was lost.
    * @param only the node that must get the request, connected or not
    */
@@ -337,7 +336,7 @@ export class Connections {
   }
 }
 
-/** What a node says when another one has our name, or connects with it at the same moment. */
+/** How a handshake fails when another node has our name, or is connecting with it at the same moment. */
 const NAME_CODES = ["NODE_NAME_TAKEN", "HANDSHAKE_NOK", "HANDSHAKE_CLOSED"];
 
 export function isNameError(error: unknown): boolean {

@@ -1,21 +1,21 @@
 import { type Clock, type IsthmusError, type Logger, systemClock } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
 
-/** Where nodes listen, by their names, if a source knows more than the name and epmd say. */
+/** The host and port of each node, if the source knows them. Otherwise they come from the name and from epmd. */
 type Endpoints = Readonly<
   Record<string, { readonly host?: string | undefined; readonly port?: number | undefined }>
 >;
 
-/** What a source of node names reports: all nodes that there are now, or why it does not know them. */
+/** What a source of node names reports: the complete list of nodes, or the reason why it cannot get one. */
 type Report =
   | { readonly ok: true; readonly nodes: readonly string[]; readonly endpoints?: Endpoints }
   | { readonly ok: false; readonly error: IsthmusError };
 
-/** Where node names come from while a client runs. Each strategy of `@isthmus/strategies` is one. */
+/** Discovers nodes while a client runs. Every strategy of `@isthmus/strategies` implements this. */
 export interface NodeSource {
-  /** Starts to report all nodes that there are, now and after each change. */
+  /** Starts reporting the complete list of nodes, now and after each change. */
   start(context: {
-    /** The name of our own node; a source never has it. */
+    /** Our own node name, which a source leaves out of its list. */
     readonly self: string;
     report(found: Report): void;
     readonly logger: Logger;
@@ -36,7 +36,7 @@ export function isNodeSource(nodes: string | readonly string[] | NodeSource): no
 
 /** Follows a source of node names. A failure or an empty answer removes no node. */
 export class Discovery {
-  /** Of the nodes that the source has named last. */
+  /** The endpoints from the source's latest report. */
   endpoints: Endpoints | undefined;
   #nodes: readonly string[] = [];
   #error: Error | undefined;

@@ -3,15 +3,16 @@ import type { LogFacts } from "@isthmus/wire/internal";
 /** The messages that this package logs, each with its meaning. */
 export const CLIENT_LOG = {
   "cannot connect": {
-    meaning: "A node of the client cannot be connected. The attempt is repeated.",
-    cure: "Follow `reason`.",
+    meaning: "The client cannot connect to one of its nodes. It keeps trying.",
+    cure: "See `reason` for the cause.",
   },
   "node disconnected": {
-    meaning: "The connection with a node is lost. Requests go to another one, and it is dialled again.",
-    cure: "Check the node if it should run.",
+    meaning:
+      "A node has disconnected. The client reconnects, and sends requests to its other nodes meanwhile.",
+    cure: "If the node should be running, check it.",
   },
   "events may be missed": {
-    meaning: "The connection of a subscription was interrupted: events of that time are not delivered later.",
-    cure: "Read the present state again; `onGap` tells your program when.",
+    meaning: "A subscription was interrupted. The events from that time will not be delivered.",
+    cure: "Reload your state in the `onGap` callback.",
   },
 } satisfies LogFacts;

@@ -10,20 +10,20 @@ export function elixirName(name: string): Atom {
 
 /** The numbers in the names of this thread's clients. */
 const taken = new Set<number>();
-/** Where the system has names of sockets that end with their process, and are no files. */
+/** The prefix for socket names that are not files and disappear with their process. Not every system has such names. */
 const LOCKS = { linux: "\0", win32: "\\\\.\\pipe\\" }[process.platform as string];
 
 /**
- * The name of a client's node. A BEAM keeps each name for ever, so clients use few again and again: each takes a low number that
- * no other has. It holds the number on its machine, also while no node is connected that could refuse it to another client. What
- * this misses is found when a node says that the name is taken.
+ * A generated name for a client's node. A BEAM keeps every node name as an atom forever, so random names would slowly fill its atom
+ * table. Instead, each client takes the lowest number that is free on its machine, and locks it by listening on a named socket. A
+ * collision with another machine is detected when a node says that the name is taken.
  */
 export class ClientName implements Disposable {
   readonly text: string;
   readonly #number: number;
   readonly #lock: Server;
 
-  /** @param attempt how many names were taken by others; the more, the wider the choice */
+  /** @param attempt how many names have turned out to be taken. The range of numbers grows with it */
   static async take(host: string, attempt: number): Promise<ClientName> {
     const first = firstNumber() + (attempt === 0 ? 0 : Math.floor(Math.random() * 2 ** (attempt + 2)));
     for (let number = first; ; number++) {
@@ -41,7 +41,7 @@ export class ClientName implements Disposable {
     const machine = hostname()
       .replaceAll(/[^\w-]/g, "-")
       .slice(0, 100);
-    // Swarm and libring leave names with this start out of their rings
+    // Swarm and libring ignore nodes whose names start with "remsh"
     this.text = `remsh-js-${machine}-${number}@${host}`;
   }
 
@@ -49,7 +49,7 @@ export class ClientName implements Disposable {
   async #hold(): Promise<boolean> {
     if (LOCKS === undefined) return true;
     const error = await new Promise<unknown>((resolve) => {
-      // not exclusive, the workers of node:cluster would share it
+      // without `exclusive`, the workers of node:cluster would share the lock
       const lock = { path: `${LOCKS}isthmus-client-${this.#number}`, exclusive: true };
       this.#lock.on("error", resolve).listen(lock, () => resolve(undefined));
     }).catch((refused: unknown) => refused);
@@ -62,7 +62,7 @@ export class ClientName implements Disposable {
   }
 }
 
-/** Containers with one host name do not see each other's numbers, but have different addresses: each starts at its own hundred. */
+/** Containers may share a host name without seeing each other's locks. Their IP addresses differ, so each gets its own range. */
 function firstNumber(): number {
   try {
     const own = Object.values(networkInterfaces())

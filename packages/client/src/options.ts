@@ -2,15 +2,15 @@ import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
 
-/** A timer of Node.js with a longer time fires at once. */
+/** Node.js fires a timer with a longer delay at once. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** Options with a time limit that a timer can have. @throws IsthmusError `OPTION_INVALID` */
+/** Validates `timeoutMs`, and treats one that is too long for a timer as no limit. @throws IsthmusError `OPTION_INVALID` */
 export function withLimits<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(options: Options): Options {
   const { timeoutMs = 0, signal } = options;
-  // many calls may have one signal
+  // many calls may share one signal
   if (signal instanceof EventTarget) setMaxListeners(0, signal);
   if (Number.isNaN(Number(timeoutMs)))
     throw new IsthmusError(

@@ -53,7 +53,7 @@ interface Server {
   readonly topics: Set<Topic>;
   /** Aborted when the last subscription has ended. */
   readonly left: AbortController;
-  /** Nodes whose gap is not reported yet, and its start. */
+  /** The nodes whose gap has not been reported yet, each with the start of that gap. */
   readonly away: Map<string, Date>;
   readonly watcher: Process;
 }
@@ -126,8 +126,8 @@ export class PubSubs {
   }
 
   /**
-   * Resolves when a node that is connected now sends its events here. All subscriptions get a gap then.
-   * @param since when its events were lost first; undefined for a new node, none of whose events has come
+   * Resolves when a node that has just connected sends us its events, and then reports a gap to all subscriptions.
+   * @param since when we began to miss its events. Undefined for a new node
    * @returns undefined when there are no subscriptions
    */
   returned(node: string, since = EVER): Promise<void> | undefined {
@@ -139,7 +139,7 @@ export class PubSubs {
     return Promise.all(all).then(() => undefined);
   }
 
-  /** A node is not waited for any more. What it has broadcast since it was lost is a gap. */
+  /** Reports the gap of a node that will not come back. */
   forgotten(node: string, since: Date): void {
     for (const server of this.#servers.values()) {
       if (!server.away.has(node)) server.away.set(node, since);
@@ -167,7 +167,7 @@ export class PubSubs {
     return server;
   }
 
-  /** A node forgets us also without a loss of the connection: when its process of `pg` restarts. */
+  /** Monitors a node's `pg` scope. If that process restarts, the node forgets us although the connection stays up. */
   #watch(server: Server, node: string, connection = this.#node.connection(atom(node))): void {
     if (!this.#isCurrent(server, node, connection)) return;
     const again = (): void => void setTimer(() => this.#watch(server, node, connection), DISCOVER_MS).unref();
@@ -183,8 +183,8 @@ export class PubSubs {
   }
 
   /**
-   * Reports a gap when a node sends its events here again. If it is lost before, the gap continues.
-   * @param isStarting whether to wait for its PubSub server, too, so that a program that reads again finds the application
+   * Reports a gap once a node sends us its events again. If it disconnects before that, the gap continues.
+   * @param isStarting whether to also wait for its PubSub server, so that the application is up when `onGap` reloads its state
    */
   async #rejoin(
     server: Server,
@@ -207,7 +207,7 @@ export class PubSubs {
     return watcher.alive && connection !== undefined && this.#node.connection(atom(node)) === connection;
   }
 
-  /** An event that can only be from a node that was away proves that it is back: its gap comes first. */
+  /** With only one node, an event proves that this node is back. Its gap must be reported before the event. */
   #beforeEvent(server: Server): void {
     if (server.away.size === 0) return;
     const [node, other] = this.#scope?.nodes() ?? [];

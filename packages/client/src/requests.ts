@@ -26,7 +26,7 @@ export interface CallTrace {
   error?: unknown;
 }
 
-/** What is requested: for traces and errors. */
+/** Describes a request, for traces and error messages. */
 export interface Request {
   readonly kind: CallTrace["kind"];
   readonly to: Atom | Pid;
@@ -40,7 +40,7 @@ const calls = tracingChannel<"isthmus.client.call", CallTrace>("isthmus.client.c
 
 /** Numbers of requests since the start. */
 export interface RequestCounts {
-  /** Requests that wait for their answer. */
+  /** Requests in flight. */
   readonly running: number;
   readonly succeeded: number;
   readonly failed: number;
@@ -113,7 +113,7 @@ export class Requests {
       return result;
     } catch (error) {
       this.#failed++;
-      // a new error, because the stack of the old one ends in the connection
+      // a new error, because the original's stack does not include the caller
       throw explained(error, request, this.settings.showsValues);
     } finally {
       this.#running--;

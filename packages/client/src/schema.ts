@@ -22,12 +22,12 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** What a schema gives. */
+/** The type of a schema's output. */
 export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output : unknown;
 
 /**
- * Checks a value. The result remembers the types of the other side like the value itself. It is a promise only when the
- * schema is asynchronous, so that requests have the values of the moment and keep their order.
+ * Checks a value. The result remembers the same Elixir types as the value. It is a promise only if the schema is
+ * asynchronous, so that other requests are sent at once, in order, and before the program can change their arguments.
  * @param what the subject of the error: "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */

@@ -14,7 +14,7 @@ import { toTerm } from "./values/to-term.ts";
 
 /** Schemas for one message to a server. */
 export interface MessageSchema {
-  /** Checks the arguments, an array. What it gives is sent. */
+  /** Checks the array of arguments. The schema's output is what gets sent. */
   readonly args?: Schema<unknown, readonly unknown[]> | undefined;
   /** Checks the reply. */
   readonly reply?: Schema | undefined;
@@ -30,14 +30,14 @@ export type MessagesOf<Schemas extends MessageSchemas> = {
   ) => OutputOf<Schemas[Name]["reply"]>;
 };
 
-/** Options of `Client.server`. */
+/** The timeout, abort signal and schemas for all requests through one `Client.server` handle. */
 export interface ServerCallOptions extends CallOptions, TextOptions {
   /** Schemas for messages and replies. Other messages are sent unchecked. */
   readonly messages?: MessageSchemas | undefined;
 }
 
 /**
- * A GenServer, or another process that is called like one. It is only an address with options, so you can make one for
+ * A GenServer, or another process that is called like one. It is only an address with options, so it is cheap to make one for
  * each request: `shop.server("MyApp.Orders", { signal: request.signal })`.
  */
 export class Server<Messages extends object = AnyFunctions> {
@@ -56,7 +56,7 @@ export class Server<Messages extends object = AnyFunctions> {
 
   /**
    * `GenServer.call`. A name with arguments is a tuple: `call("get", 42)` sends `{:get, 42}`, `call("list")` sends
-   * `:list`. Another value is sent as it is.
+   * `:list`. Any other value is sent as it is.
    * @throws IsthmusError `NO_PROCESS`, `CALL_EXIT`, `CALL_TIMEOUT`, `VALUE_INVALID`, `SCHEMA_MISMATCH`, and the codes of
    * connections; the signal's reason. With `NO_CONNECTION`, the connection was lost: the request may have been executed.
    */

@@ -19,7 +19,7 @@
 export type AnyModules = Readonly<Record<string, AnyFunctions>>;
 
 /** Functions, or the messages of a server, by name. Without types a result is `any`, as that of `JSON.parse`. */
-// biome-ignore lint/suspicious/noExplicitAny: a program without types is one of JavaScript
+// biome-ignore lint/suspicious/noExplicitAny: without types, results must be as usable as in JavaScript
 export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>;
 
 /** The names in an interface. */

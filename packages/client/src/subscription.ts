@@ -2,7 +2,7 @@ import { clientError } from "./errors.ts";
 
 const END = Symbol("end");
 
-/** A {@link Gap} among the events that wait. */
+/** A {@link Gap} in the queue of events. */
 class Mark {
   readonly gap: Gap;
 
@@ -11,23 +11,22 @@ class Mark {
   }
 }
 
-/** Events that wait for the reader. */
 const DEFAULT_MAX_WAITING = 10_000;
 
-/** Options of `Client.subscribe`. */
+/** How a subscription ends, and what it does when events are lost. */
 export interface SubscriptionLimits {
   /** Ends the iteration. */
   readonly signal?: AbortSignal | undefined;
-  /** Events that may wait for you to read them; beyond it the iteration fails with `EVENTS_LOST`. @default 10000 */
+  /** How many unread events are buffered. If more arrive, the loop fails with `EVENTS_LOST`. @default 10000 */
   readonly maxWaiting?: number | undefined;
   /**
-   * Called in the loop, between the events before and after a gap: a node was away, and what it has broadcast meanwhile is lost.
-   * Read again what you must know; the loop waits for a promise, and fails with its error. @default a warning in the log
+   * Called when a node was disconnected and its events from that time are lost. Reload your state here. It runs inside the loop,
+   * at the position of the gap. The loop awaits it, and fails if it throws. @default a warning in the log
    */
   readonly onGap?: ((gap: Gap) => unknown) | undefined;
 }
 
-/** A time in which events of a node may have been missed. */
+/** A period in which events of a node may have been missed. */
 export interface Gap {
   readonly node: string;
   readonly pubSub: string;
@@ -36,7 +35,7 @@ export interface Gap {
   readonly to: Date;
 }
 
-/** Takes what comes from the nodes. */
+/** Receives the events, gaps and errors of one subscription. */
 export interface EventSink {
   event(event: unknown): void;
   gap(gap: Gap): void;
@@ -52,7 +51,7 @@ export interface EventSource {
 }
 
 /**
- * Events of a topic, from the call of `subscribe` on. Read them with `for await`; to leave the loop ends the subscription.
+ * The events of a topic. Read them with `for await`. Leaving the loop ends the subscription.
  */
 export class Subscription<Event> implements AsyncIterableIterator<Event, undefined>, AsyncDisposable {
   readonly #maxWaiting: number;
@@ -101,7 +100,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   }
 
   /**
-   * Resolves when all connected nodes know the subscription. Wait for it before you cause an event that you want to see.
+   * Resolves when the subscription is in force on all connected nodes. Await it before you cause an event that you want to see.
    * @throws IsthmusError `PUBSUB_MISSING`, and the codes of calls; `AbortError` when the subscription ends before
    */
   ready(): Promise<void> {
@@ -162,7 +161,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     return { done: true, value: undefined };
   }
 
-  /** Ends the subscription. Events that wait can still be read. */
+  /** Ends the subscription. Buffered events can still be read. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;

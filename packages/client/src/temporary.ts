@@ -1,6 +1,6 @@
 import { isIsthmusError } from "@isthmus/wire";
 
-/** What passes by itself: a node or a server restarts, or the network is lost for a moment. */
+/** Errors that go away by themselves, such as those during a restart or a brief network failure. */
 const TEMPORARY: ReadonlySet<string> = new Set([
   "BACKLOG_EXCEEDED",
   "CALL_TIMEOUT",
@@ -23,8 +23,8 @@ const TEMPORARY: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether the same request may succeed later, without a change of the program. With `CALL_TIMEOUT` and `NO_CONNECTION` the first
- * one may have been executed: repeat only what may run twice.
+ * Whether the same request may succeed later, without any change to the program. After `CALL_TIMEOUT` and
+ * `NO_CONNECTION` the request may already have been executed, so retry only requests that are idempotent.
  */
 export function isTemporary(error: unknown): boolean {
   return isIsthmusError(error) && TEMPORARY.has(error.code);

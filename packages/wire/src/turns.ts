@@ -1,31 +1,48 @@
+// How long-running work shares the event loop
+//
+// Node.js runs everything on one thread. Decoding a message of a million terms in one go would delay every other connection, timer
+// and HTTP request of the program. This file is a cooperative scheduler that bounds that delay. There is one for the whole process,
+// because there is one event loop. A "turn" is one iteration of that loop.
+//
+// It knows two kinds of work:
+//
+// - Work on arrival runs directly in a socket's callback, which is the fast path. Callers bracket it with `startWork` and `endWork`.
+//   Once it has added up to `TURN_MS`, `isTurnOver` tells callers to queue further work as a job. The next turn resets the budget.
+// - A job is work that can be split into short steps. Its caller usually tries `runNow` first, and passes it to `runInTurns` only if
+//   it does not finish within `TURN_MS`. Queued jobs run from `setImmediate`, so the event loop polls for I/O between turns.
+//
+// Every job has an owner, such as the cluster that sent the message. Owners are served round-robin, and so are the jobs of one owner,
+// so an owner cannot get more time by having more jobs. Each job gets up to `TURN_MS`, and a turn starts no further job after
+// `ALL_MS`. A job can say that it is blocked (`waits`). If all jobs are blocked, a timer polls them, so that the loop does not spin.
+//
+// Budgets are times and not amounts of work, because the cost of a step depends on its kind, on the machine, and on whether V8 has
+// optimized the code yet.
+
 import { performance } from "node:perf_hooks";
 
-/**
- * Time of one job in a turn of the event loop, and of all work on arrival. How much work that is depends on its kind, the machine, and
- * whether V8 has optimized the code.
- */
+/** The time that one job gets in a turn. Work on arrival gets the same in total. */
 export const TURN_MS = 2;
-/** Time of all jobs in a turn. */
+/** The time that all jobs together get in a turn. */
 const ALL_MS = 2 * TURN_MS;
-/** How often jobs that all wait are looked at. */
+/** How often jobs are polled while all of them are blocked. */
 const WAIT_MS = 5;
 
 /** Work that can take several turns of the event loop. */
 export interface Job {
-  /** Whether it must wait now. */
+  /** Whether the job is blocked at the moment. */
   readonly waits?: (() => boolean) | undefined;
-  /** Works for a moment, much shorter than a turn. It must not throw. @returns whether the job is done */
+  /** Does a piece of work that is much shorter than a turn. It must not throw. @returns whether the job is done */
   readonly step: () => boolean;
 }
 
-/** Jobs by owner, the next first. The event loop is one for all. */
+/** The jobs of each owner. Both owners and jobs are in the order in which they will run. */
 const owners = new Map<unknown, Job[]>();
 /** Time that work on arrival has taken since jobs last ran. */
 let spentMs = 0;
 let isScheduled = false;
 let timer: NodeJS.Timeout | undefined;
 
-/** Runs a job beside all others of the program. Owners take turns, however many jobs each has. */
+/** Queues a job. Owners get equal time, however many jobs each has. */
 export function runInTurns(owner: unknown, job: Job): void {
   const jobs = owners.get(owner);
   if (jobs === undefined) owners.set(owner, [job]);
@@ -41,7 +58,7 @@ export function runNow({ waits, step }: Job): boolean {
   return false;
 }
 
-/** Whether work on arrival has had its time, and more must run as a job, unless it is short. */
+/** Whether work on arrival has used up its budget. Further work should run as a job, unless it is trivial. */
 export function isTurnOver(): boolean {
   return spentMs > TURN_MS;
 }
@@ -51,7 +68,7 @@ export function startWork(): number {
   return performance.now() - spentMs;
 }
 
-/** Must be called after such work. Work within other work counts once. */
+/** Must be called after such work. Nested work is counted only once. */
 export function endWork(start: number): void {
   spentMs = performance.now() - start;
   if (isTurnOver()) schedule();
@@ -63,7 +80,7 @@ function schedule(): void {
   setImmediate(turn);
 }
 
-/** Runs one job of each owner, as far as there is time: the others are next. */
+/** Runs one job of each owner until the time is up. The owners that were left out come first in the next turn. */
 function turn(): void {
   isScheduled = false;
   spentMs = 0;

@@ -1,4 +1,4 @@
-/** How a value of the program is recognized as one that came from the other side, although it remembers nothing. */
+/** Recognizes scalars and copied objects as values that came from Elixir, although they do not remember their origin. */
 import { isDate, isMap } from "node:util/types";
 import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
 import { isCharacters, propertiesOf, scalarOf, textOfCharacters } from "./from-term.ts";
@@ -7,7 +7,7 @@ import { structForm } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** So many parts of an element are compared. */
+/** At most this many parts of an element are compared. */
 const MAX_PARTS = 64;
 
 /** Whether the scalar or date `value` is what the program got for `term`, or what JSON makes of that. */
@@ -23,7 +23,7 @@ export function isSame(term: Term, value: unknown, profile: Profile): boolean {
   return isDate(value) ? before.getTime() === value.getTime() : before.toISOString() === value;
 }
 
-/** What the program got for a term, if that is no object; else the term, or a date. */
+/** The scalar or `Date` that a term was converted to. For a container, it returns the term itself. */
 export function gotFor(term: Term, profile: Profile): unknown {
   if (Array.isArray(term) && profile.charlists && isCharacters(term)) return textOfCharacters(term);
   const form = structForm(term);
@@ -32,7 +32,7 @@ export function gotFor(term: Term, profile: Profile): unknown {
     : scalarOf(term, profile);
 }
 
-/** Pids, atoms, bytes and the like: terms that are no plain JavaScript. */
+/** Pids, atoms, bytes and the like: terms that have no plain JavaScript form. */
 export function isTermObject(value: object): value is Term & object {
   return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
 }
@@ -52,8 +52,8 @@ export function isBrokenCopy(value: object, here: Term | undefined): boolean {
 }
 
 /**
- * The elements of a list that are no longer in it. `lines.filter(isOpen).map((line) => ({ ...line }))` puts copies in the places
- * of other elements, whose types may differ. So a copy is taken for the element that has most of its scalars.
+ * The elements that have been removed from a list. Code such as `lines.filter(isOpen).map((line) => ({ ...line }))` puts copies at
+ * the indexes of other elements, whose types may differ. So a copy is matched with the element that shares most of its scalars.
  */
 export class Removed {
   readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
@@ -71,7 +71,7 @@ export class Removed {
     }
   }
 
-  /** @param here the element whose place `copy` has: the answer, unless another one is more like it */
+  /** @param here the element that was at the index of `copy`. It is returned unless another one is more similar */
   originalOf(copy: object, here: Term): Term {
     const entries = Object.entries(Array.isArray(copy) ? copy.slice(0, MAX_PARTS) : copy).slice(0, MAX_PARTS);
     const likeness = (term: Term): number => {

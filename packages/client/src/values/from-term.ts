@@ -1,3 +1,7 @@
+/**
+ * Converts terms to plain JavaScript values. Every object and array remembers its term, so that `to-term.ts` can restore the Elixir
+ * types. That file explains the design.
+ */
 import { isUtf8 } from "node:buffer";
 import { setImmediate } from "node:timers/promises";
 import { Atom, BitString, Float, ImproperList, type Term, TermMap, Tuple } from "@isthmus/etf";
@@ -7,21 +11,21 @@ import { rememberNew } from "./memory.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 import { STRUCT, structForm } from "./structs.ts";
 
-/** Conversion is recursive, and a peer chooses how deep its terms are: this takes a quarter of the stack. */
+/** The conversion is recursive, and the other node decides how deep a term is. This depth uses about a quarter of the stack. */
 export const MAX_DEPTH = 250;
 const ELIXIR = "Elixir.";
 
 /** Options of {@link fromTerm}, and of calls and subscriptions. */
 export interface TextOptions {
   /**
-   * Whether a binary that is UTF-8 arrives as text. With `false` each binary is a `Buffer`, and each Erlang string an array of
-   * numbers: for data that is not text, but may look like it. @default true
+   * Whether a binary that is valid UTF-8 arrives as a string. With `false`, every binary is a `Buffer` and every charlist is an
+   * array of numbers. Use that for raw data that might happen to look like text. @default true
    */
   readonly text?: boolean | undefined;
 }
 
 /**
- * Converts a term to plain JavaScript; the README's page about values has the table. Objects remember their term.
+ * Converts a term to plain JavaScript, as in the guide's table of values. Objects and arrays remember their Elixir types.
  * @throws IsthmusError `VALUE_INVALID` for a term that is nested deeper than 250
  */
 export function fromTerm(
@@ -33,22 +37,22 @@ export function fromTerm(
 }
 
 /**
- * {@link fromTerm} for a term that has just arrived and belongs to the client: its binaries become texts and
- * copies in the term, too, so that a small part of a long reply does not keep all of it in memory. The program does other work while a
- * long one is converted.
+ * Like {@link fromTerm}, for a term that has just arrived and that nobody else uses. The binaries inside the term are replaced by
+ * strings or copies, so that keeping a small part of a large reply does not keep all of it in memory. A large term is converted in
+ * slices, and then the result is a promise.
  */
 export function fromReceived(term: Term, profile: ProfileName, { text = true }: TextOptions): unknown {
   const reading = new Reading(PROFILES[profile], text, true);
-  return spare(term, LONG) < 0 ? reading.inSlices(term) : reading.value(term, 0);
+  return spare(term, MANY_PARTS) < 0 ? reading.inSlices(term) : reading.value(term, 0);
 }
 
 /** Terms with more parts, at any depth, are converted in slices. */
-const LONG = 1000;
-/** The program does something else at least so often. */
+const MANY_PARTS = 1000;
+/** The longest that one slice blocks the event loop. */
 const SLICE_MS = 10;
 const NO_PARTS: readonly Term[] = [];
 
-/** `count` less the number of parts of a term; it stops below 0. */
+/** Subtracts the number of a term's parts from `count`. It stops counting once the result is negative. */
 function spare(term: Term, count: number): number {
   const parts = partsOf(term);
   let left = count - parts.length;
@@ -94,7 +98,7 @@ class Reading {
     return this.#owns ? detached(term) : term;
   }
 
-  /** {@link Reading.value} for a long term: other code runs between its parts. */
+  /** {@link Reading.value} for a large term. It yields to the event loop between the parts. */
   async inSlices(term: Term): Promise<unknown> {
     const ready = new Map<Term, unknown>();
     this.#ready = ready;
@@ -110,14 +114,14 @@ class Reading {
       const made: unknown[] = [];
       for (let i = 0; i < parts.length; i++) {
         const part = parts[i] as Term;
-        const left = spare(part, LONG);
+        const left = spare(part, MANY_PARTS);
         if (left < 0) await prepare(part, depth + 1);
         if (isForm) continue;
         const value = this.#part(parts, i, depth);
         if (isList) made.push(value);
         else if (partsOf(part).length > 0) ready.set(part, value);
-        done += 1 + LONG - Math.max(left, 0);
-        if (done < LONG) continue;
+        done += 1 + MANY_PARTS - Math.max(left, 0);
+        if (done < MANY_PARTS) continue;
         done = 0;
         if (performance.now() - start < SLICE_MS) continue;
         await setImmediate();
@@ -188,12 +192,12 @@ class Reading {
   }
 }
 
-/** A view of less than half of its memory is copied. */
+/** Copies a view that uses less than half of its buffer, so that the rest can be freed. */
 function copyOfPart(bytes: Uint8Array): Uint8Array {
   return bytes.length * 2 < bytes.buffer.byteLength ? Buffer.from(bytes) : bytes;
 }
 
-/** A term that stays one, without views of the message that it came with. */
+/** For a term that the program gets as it is: removes its references to the buffer of the message. */
 function detached(term: Term): Term {
   if (term instanceof Uint8Array) return copyOfPart(term);
   if (Array.isArray(term)) return term.map(detached);
@@ -214,7 +218,7 @@ interface Layout {
   readonly hasPrototype: boolean;
 }
 
-/** Layouts of maps whose keys are atoms or short texts: the rows of a table have the same. */
+/** A cache for maps whose keys are atoms or short strings, because the rows of a table all have the same keys. */
 const layouts: ({ readonly keys: readonly Term[]; readonly layout: Layout | undefined } | undefined)[] = [];
 const MAX_LAYOUTS = 256;
 
@@ -222,7 +226,7 @@ const MAX_LAYOUTS = 256;
 function layoutOf(flat: readonly Term[]): Layout | undefined {
   const first = flat[0];
   const last = flat[flat.length - 2];
-  if (!(isName(first) && isName(last)) || flat.length > LONG) return newLayout(flat);
+  if (!(isName(first) && isName(last)) || flat.length > MANY_PARTS) return newLayout(flat);
   const slot = (hashOf(first) * 31 + hashOf(last) + flat.length) & (MAX_LAYOUTS - 1);
   const known = layouts[slot];
   if (known !== undefined && hasKeys(flat, known.keys)) return known.layout;
@@ -265,7 +269,7 @@ function newLayout(flat: readonly Term[]): Layout | undefined {
     isText &&= key instanceof Uint8Array || typeof key === "string";
     names.push(name);
   }
-  // different binaries are different texts
+  // only mixed keys, such as :a and "a", can collide
   if (!isText && new Set(names).size < names.length) return undefined;
   return { names, isStruct: !isText && flat.includes(STRUCT), hasPrototype: names.includes("__proto__") };
 }
@@ -306,7 +310,7 @@ function textOf(binary: Uint8Array): string | undefined {
     ? binary
     : Buffer.from(binary.buffer, binary.byteOffset, binary.length);
   const text = bytes.toString();
-  // this character stands for what is not UTF-8, and for itself
+  // the replacement character may stand for invalid UTF-8, or may really be in the text
   return text.includes("\ufffd") && !isUtf8(binary) ? undefined : text;
 }
 
@@ -324,7 +328,7 @@ function isPrintable(code: Term): boolean {
 /** The text of a list of characters. */
 export function textOfCharacters(list: readonly number[]): string {
   let text = "";
-  // a function takes so many arguments
+  // in chunks, because the number of arguments is limited
   for (let i = 0; i < list.length; i += 8192) text += String.fromCodePoint(...list.slice(i, i + 8192));
   return text;
 }

@@ -1,4 +1,4 @@
-/** Values that plain JavaScript cannot express. */
+/** Constructors for the Elixir values that plain JavaScript cannot express. */
 import { isDate, isMap } from "node:util/types";
 import { type Atom, Float, atom as internAtom, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { originOf, remember } from "./memory.ts";
@@ -12,7 +12,7 @@ export type AtomOf<Text extends string> = Atom & { readonly text: Text };
 
 declare const KIND: unique symbol;
 
-/** An array that is a tuple for the other side. */
+/** An array that is sent as a tuple. */
 export type TupleOf<Elements extends readonly unknown[]> = Elements & { readonly [KIND]: "tuple" };
 
 /** A keyword list: an array of names and values. */
@@ -20,22 +20,22 @@ export type KeywordOf<Fields extends object> = [keyof Fields & string, Fields[ke
   readonly [KIND]: "keyword";
 };
 
-/** A struct whose JavaScript form is text, such as `Decimal`. */
+/** A struct whose JavaScript form is a string, such as `Decimal`. */
 export type StructOf<Name extends string> = TermMap & { readonly [KIND]: Name };
 
-/** Stands for a part without a type: it says nothing about the value in its place. */
+/** A placeholder in an origin. The value in its place is converted by the default rules. */
 const ANY = undefined as unknown as Term;
 
 /**
- * The atom `:name`. For a module write its full name: `atom("Elixir.MyApp.Orders")`. Do not call it with text from
- * outside: an atom is never freed.
+ * The atom `:name`. For a module write its full name: `atom("Elixir.MyApp.Orders")`. Do not call it with
+ * untrusted input, because atoms are never freed.
  * @throws IsthmusError `ETF_ATOM_INVALID`
  */
 export function atom<const Text extends string>(text: Text): AtomOf<Text> {
   return internAtom(text) as AtomOf<Text>;
 }
 
-/** A float, also when it is whole: `float(1)` is `1.0`. */
+/** A float, even if the number is whole: `float(1)` is `1.0`. */
 export function float(value: number): Float {
   return new Float(value);
 }

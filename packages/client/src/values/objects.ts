@@ -1,4 +1,4 @@
-/** What the objects of a program say about themselves. */
+/** Questions that the conversion asks about a program's objects. */
 import { isMap } from "node:util/types";
 import { Atom, kindOf, type Term, TermMap } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
@@ -6,8 +6,8 @@ import { isKeyword, type Siblings } from "./siblings.ts";
 import { structName } from "./structs.ts";
 
 /**
- * The type of a value with a new key: that of all other values, if they have one. A map with atom keys may be a record, whose
- * fields have nothing in common: then a text and an object are taken only for what they say.
+ * The type for the value of a key that was added to a map: the type that all other values share, if there is one. A map with atom
+ * keys may be a record of unrelated fields, so there a string never silently becomes an atom, nor an unrelated object a struct.
  */
 export function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
   if (isObject(value) && typeof value["__struct__"] === "string") return others;
@@ -34,7 +34,7 @@ export function isObject(value: unknown): value is Plain {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The name of the struct that an object says to be; undefined when `__struct__` is a key like others. */
+/** The name of the struct that an object claims to be. Undefined when `__struct__` is an ordinary key. */
 export function ownName(value: Plain, here: Term | undefined): string | undefined {
   const name = Object.hasOwn(value, "__struct__") ? value["__struct__"] : undefined;
   const isKey =
@@ -51,13 +51,13 @@ export function definedEntries(value: object): [string, unknown][] {
 
 export type Plain = Readonly<Record<string, unknown>>;
 
-/** Also of another realm: Jest has an `Object` of its own. */
+/** This also works for objects from another realm. Jest, for example, has its own `Object`. */
 export function isPlainObject(value: object): value is Plain {
   const prototype = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Whether a value takes its types from its place: one that `struct` has made knows only its name. */
+/** Whether a value takes its types from its surroundings. The result of `struct()` does too, since it knows only its name. */
 export function takesTypes(
   origin: Term | undefined,
   here: Term | undefined,

@@ -1,13 +1,13 @@
 import { type Atom, atom } from "@isthmus/etf";
 
-/** Whose habits the other side has; see `ConnectOptions.profile`. */
+/** Which language's conventions the other node follows. See `ConnectOptions.profile`. */
 export type ProfileName = "elixir" | "erlang";
 
 /** What differs between Elixir and Erlang in the conversion of values. */
 export interface Profile {
   /** The atom for `null`. */
   readonly none: Atom;
-  /** Whether text is a list of characters. */
+  /** Whether strings are charlists. */
   readonly charlists: boolean;
   /** Whether `{ok, Value}` is converted to the value, and `{error, Reason}` to an error. */
   readonly unwrapsReplies: boolean;

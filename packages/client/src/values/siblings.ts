@@ -10,7 +10,7 @@ export function isKeyword(term: Term): boolean {
   return Array.isArray(term) && term.length > 0 && term.every(isPair);
 }
 
-/** What a program can write for a value of the type that `term` has. */
+/** The kinds of JavaScript value that can stand for this term's type. */
 export function writtenAs(term: Term): readonly Written[] {
   switch (kindOf(term)) {
     case "atom":
@@ -39,7 +39,7 @@ export function elementsOf(term: Term | undefined): readonly Term[] {
   return kindOf(elements) === "map" ? [...(elements as TermMap).keys()] : [];
 }
 
-/** The type of a term for people: `atom`, `text`, `%Credit{}`. */
+/** A term's type as error messages name it: `atom`, `text`, `%Credit{}`. */
 function typeName(term: Term): string {
   const struct = structName(term);
   if (struct !== undefined) return `%${struct.text.replace("Elixir.", "")}{}`;
@@ -52,9 +52,9 @@ function typeName(term: Term): string {
 export type Field = readonly [key: Term, here: Term | undefined, beside?: Siblings];
 
 /**
- * Terms of one list or map, or of one field of all its elements. They give a new value its type, and never a value: so a new
- * line of an order is a `%Line{}`, but has no field of another line. All answers are kept, so that many new values cost no more
- * than one.
+ * The terms of one list or map, or of one field across all its elements. A newly added value takes its type from them, but no
+ * data: a new line of an order becomes a `%Line{}`, without getting any field from another line. Results are cached, so adding many
+ * values costs no more than adding one.
  */
 export class Siblings {
   readonly terms: readonly Term[];
@@ -64,7 +64,7 @@ export class Siblings {
   #tagged: ReadonlyMap<string, Siblings> | undefined;
   #fields: ReadonlyMap<string, Field> | undefined;
 
-  /** @param terms `undefined` and `none` say nothing, and are left out */
+  /** @param terms `undefined` and `none` have no type, so they are left out */
   constructor(terms: readonly (Term | undefined)[], none: Atom) {
     this.terms = terms.filter((term) => term !== undefined && term !== none) as Term[];
     this.none = none;
@@ -76,7 +76,7 @@ export class Siblings {
     return this.#types;
   }
 
-  /** Those that can be written so. */
+  /** The terms whose type this kind of JavaScript value can stand for. */
   written(written: Written): Siblings {
     return this.#part(written, (term) => (writtenAs(term).includes(written) ? [term] : []));
   }
@@ -91,7 +91,7 @@ export class Siblings {
     return this.#part("elements", elementsOf);
   }
 
-  /** What tuples have at an index: those of this size, and with the same first element if there are any. */
+  /** The elements at one index of all tuples of this size. Tuples with the same tag are preferred. */
   at(index: number, size: number, tag: unknown): Siblings {
     const alike = index > 0 ? this.#withTag(`${tag}`) : undefined;
     return (alike ?? this).#part(`${index} of ${size}`, (term) => {

@@ -1,16 +1,16 @@
-/** Structs of Elixir that have a form in JavaScript: dates are dates, decimals text. All others are plain objects. */
+/** The Elixir structs that have a natural JavaScript form: dates and times, decimals, and sets. All others become plain objects. */
 import { isDate, isSet } from "node:util/types";
 import { Atom, atom, kindOf, type Term, TermMap, Tuple, tuple } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** How a program writes a value. One way can stand for several types of Elixir: a text for an atom, a binary, a date. */
+/** A kind of JavaScript value. One kind can stand for several Elixir types: a string may be an atom, a binary or a date. */
 export type Written = "text" | "number" | "array" | "object" | "date" | "set";
 
 /** Converts one struct. */
 interface StructForm {
-  /** What can be written for it. */
+  /** The kinds of JavaScript value that are accepted for it. */
   readonly written: readonly Written[];
   /** Undefined when the fields are not as expected; then the struct becomes a plain object. */
   fromStruct(struct: Fields, convert: (part: Term) => unknown): unknown;
@@ -115,9 +115,9 @@ function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
       return date === undefined || time === undefined ? undefined : [date, time].filter(Boolean).join("T");
     },
     toFields(value, old) {
-      // without a time zone: that of the server would be another one on each machine
+      // in UTC, because the local time zone differs from machine to machine
       const given = isDate(value) && hasDate && hasTime ? isoText(value) : textOf(value);
-      // JSON makes such a text of a Date
+      // a Date that has been through JSON ends in Z
       const text = hasDate && hasTime ? given.replace(/Z$/, "") : given;
       const [, date, time] = /^(\d{4}-\d\d-\d\d)?(?:[T ]?(\d\d:\d\d:\d\d(?:\.\d{1,6})?))?$/.exec(text) ?? [];
       if ((date !== undefined) !== hasDate || (time !== undefined) !== hasTime) return undefined;
@@ -170,7 +170,7 @@ function dateFields(moment: Date): FieldValues {
 /** @param text the time in ISO 8601, because a JavaScript `Date` has no microseconds */
 function timeFields(moment: Date, text: string, old: Fields | undefined): FieldValues {
   const fraction = /\.(\d{1,6})/.exec(text)?.[1] ?? "";
-  // Ecto refuses another precision than that of its type
+  // keep the old precision, because Ecto refuses any other than its field type's
   const precision = (old && microsecond(old)?.[1]) ?? fraction.length;
   return {
     hour: moment.getUTCHours(),
@@ -211,7 +211,7 @@ const dateTimeForm: StructForm = {
   },
 };
 
-/** `new Date(text)` finds a date in nearly any text, in the time zone of its machine. Here a text without a zone is in UTC. */
+/** Stricter than `new Date(text)`, which accepts almost any string and assumes local time. A string without a zone is UTC here. */
 function momentOf(text: string): Date {
   if (/\d\d:\d\d (GMT|UTC)/.test(text)) return new Date(text);
   const [, date = "none", time = "00:00", zone = "Z"] =
@@ -225,7 +225,7 @@ function textOf(value: unknown): string {
   return Array.isArray(value) || isDate(value) ? "" : `${value}`;
 }
 
-/** Text, because a `number` rounds: `"12.50"`. */
+/** A decimal is a string, because a `number` would round it: `"12.50"`. */
 const decimalForm: StructForm = {
   written: ["text", "number"],
   fromStruct(struct) {

@@ -1,3 +1,27 @@
+// How JavaScript values become terms
+//
+// Elixir has more types than JavaScript. An atom, a binary and a decimal all arrive as a string, and a tuple and a list both arrive
+// as an array. That makes replies easy to use, but a string alone no longer says what it should become on the way back.
+//
+// So every object and array that `from-term.ts` creates remembers the term it was made from, called its origin (`memory.ts`). The
+// constructors in `make.ts` use the same mechanism: `tuple(1, 2)` is an array whose origin is a tuple of two unknown elements.
+// The conversion walks the value and its origin side by side, and takes each part's type from the first of these that applies:
+//
+// 1. The part is a term already, such as `atom("open")` or a pid, or it has an origin of its own.
+// 2. `here`, the term that was at the same place in the origin. An unchanged scalar gives back that very term, so nothing is lost
+//    to rounding. A changed one takes its type: "paid" in place of `:open` becomes `:paid`.
+// 3. `beside`, the other terms of the same list or map, for a part that has been added (`siblings.ts`). If they have several
+//    types that fit, the conversion fails instead of guessing.
+// 4. The defaults: a string is a binary, an array is a list, and an object is a map with atom keys.
+//
+// Only types are taken from the origin, never values. The one exception is `like`, which fills in missing struct fields.
+//
+// Lists need extra care, because programs sort, filter and map them, and an index then no longer identifies an element. Objects
+// are recognized by their origin, scalars by their value, and copies by their similarity to the removed elements (`copies.ts`).
+// Structs that have a natural JavaScript form, such as dates, decimals and sets, are converted in `structs.ts`.
+//
+// Do not add more inference here. Every rule must be one that users can predict from the guide.
+
 import { isDate, isMap, isSet } from "node:util/types";
 import { Atom, atom, Float, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { adoptTerm, clientValues } from "@isthmus/etf/internal";
@@ -25,8 +49,8 @@ import { STRUCT, structForm, structName, structOf, type Written } from "./struct
 type Fields = ReadonlyMap<Term, Term>;
 
 /**
- * Converts a JavaScript value to a term. What came from the other side goes back as it came; what is put in its place, or into
- * its list or map, takes the type that is there, never a value; all else follows the table of the README's page.
+ * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, also where it has been
+ * changed. Everything else follows the table of values in the guide.
  * @param here the term that `value` replaces
  * @throws IsthmusError `VALUE_INVALID`, `ATOM_LIMIT`
  */
@@ -51,7 +75,7 @@ clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : to
 class Conversion {
   readonly #profile: Profile;
   readonly #nothing: Siblings;
-  /** Keys and indexes down to the current part, whose depth is `#depth`; what follows is old. */
+  /** The keys and indexes that lead to the current part. Entries from `#depth` on are left over from earlier parts. */
   readonly #keys: (string | number)[] = [];
   #depth = 0;
 
@@ -67,7 +91,7 @@ class Conversion {
   }
 
   /**
-   * @param here the term at the place of `value`, which it replaces or still is
+   * @param here the term that was at this place in the origin
    * @param beside the other terms of the same list or map
    */
   convert(value: unknown, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
@@ -99,9 +123,9 @@ class Conversion {
     return this.convert(value, here, beside, depth + 1);
   }
 
-  /** The terms whose type a new value takes: the one in its place, or those beside it. */
+  /** The terms that determine a new value's type: the one it replaces, or else its siblings. */
   #types(written: Written, here: Term | undefined, beside: Siblings | undefined): Siblings {
-    // in place of a date or a decimal, everything else is a mistake
+    // a date or a decimal can only be replaced by another one, so any other value must be refused
     if (here !== undefined && (structForm(here) !== undefined || writtenAs(here).includes(written)))
       return new Siblings([here], this.#profile.none);
     const fitting = beside?.written(written) ?? this.#nothing;
@@ -154,15 +178,17 @@ class Conversion {
     }
     const stray = strayProperty(value, here);
     if (stray !== undefined) {
-      const cure = isMap(value) ? "Call set(key, value)." : `Change or push the pair ["${stray}", value].`;
-      throw invalid(`The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} is not sent. ${cure}`);
+      const advice = isMap(value) ? "Call set(key, value)." : `Change or push the pair ["${stray}", value].`;
+      throw invalid(
+        `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} is not sent. ${advice}`,
+      );
     }
     if (isMap(value)) return this.#jsMap(value, kindOf(here) === "map" ? (here as Fields) : undefined, depth);
     if (isSet(value) || Array.isArray(value)) return this.#array(value, here, beside, depth);
     if (!isPlainObject(value)) throw unsupported(`an object of the class ${value.constructor?.name}`);
     if (isBrokenCopy(value, here))
       throw invalid("A term such as a pid or an atom is lost in a copy. Take this part from the original.");
-    // what JSON makes of bytes
+    // a Buffer that has been through JSON
     if (kindOf(here) === "binary" && value["type"] === "Buffer" && Array.isArray(value["data"]))
       return Buffer.from(value["data"]);
     return this.#plain(value, here, beside, depth);
@@ -187,7 +213,7 @@ class Conversion {
         parts.map((part, index) => {
           if (own instanceof Tuple) return this.#part(index, part, own.elements[index], undefined, depth);
           const same = types.at(index, parts.length, parts[0]);
-          // the options of a keyword list are not alike, as the values of a map
+          // the values of a keyword list are unrelated, like those of a map, so mixed types are no error
           return this.#part(
             index,
             part,
@@ -206,8 +232,8 @@ class Conversion {
   }
 
   /**
-   * The elements of a list or set. One that was there is the same term, also when it has moved; a new one takes the type of the
-   * one that it replaces, or that all have.
+   * Converts the elements of a list or set. An element that was there before gives the same term, even if it has moved. A new
+   * element takes the type of the one it replaces, or the type that all elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;
@@ -235,7 +261,7 @@ class Conversion {
     });
   }
 
-  /** The elements of a list by what the program got for them. */
+  /** Groups a list's old elements by the JavaScript value that each was converted to. */
   #byValue(old: readonly Term[]): Map<unknown, Term[]> {
     const known = new Map<unknown, Term[]>();
     for (const term of old) {
@@ -287,8 +313,8 @@ class Conversion {
     const unknown = Object.keys(value).find((field) => !fields.has(field));
     if (unknown !== undefined) {
       const similar = nearest(unknown, names);
-      const cure = similar === undefined ? "Correct its name." : `Did you mean "${similar}"?`;
-      throw invalid(`The struct ${name} has no field "${unknown}". ${cure}`);
+      const advice = similar === undefined ? "Correct its name." : `Did you mean "${similar}"?`;
+      throw invalid(`The struct ${name} has no field "${unknown}". ${advice}`);
     }
     const model = modelOf(value);
     const missing = model === undefined ? names.filter((field) => !Object.hasOwn(value, field)) : [];
@@ -350,7 +376,7 @@ class Conversion {
     return Number.isSafeInteger(Number(name)) ? Number(name) : BigInt(name);
   }
 
-  /** A `Map` says the types of its keys: a text is a text. */
+  /** The keys of a `Map` keep their JavaScript types, so a string key is a binary and not an atom. */
   #jsMap(value: ReadonlyMap<unknown, unknown>, here: Fields | undefined, depth: number): Term {
     const others = here && new Siblings([...here.values()], this.#profile.none);
     const old = new Set<unknown>(here?.keys());
@@ -373,7 +399,7 @@ class Conversion {
     return this.#part("key", key, lost, Array.isArray(key) ? keys : undefined, depth);
   }
 
-  /** For errors: the current part is the one with this key. */
+  /** Records the current key, so that an error can name it. */
   #at(key: string, depth: number): void {
     this.#keys[depth] = key;
     this.#depth = depth + 1;
@@ -385,7 +411,7 @@ const DATE_TIME = atom("Elixir.DateTime");
 const MAP_SET = atom("Elixir.MapSet");
 /** Fields of a struct that belong to its type. */
 const FIXED: ReadonlySet<string> = new Set(["__struct__", "__exception__"]);
-/** New values that say their type. */
+/** How to write each kind of value so that its type is explicit. For error messages. */
 const EXPLICIT: Readonly<Record<Written, string>> = {
   text: 'atom("name") or Buffer.from("text")',
   number: 'struct("Decimal", "12.50") or float(12)',
@@ -396,7 +422,7 @@ const EXPLICIT: Readonly<Record<Written, string>> = {
 };
 const noParts = (): Term[] => [];
 
-/** The code points of a text: `~c"hello"` in Elixir, `"hello"` in Erlang. */
+/** Converts a string to a charlist: `~c"hello"` in Elixir, `"hello"` in Erlang. */
 export function charlist(text: string): number[] {
   return Array.from(text, (character) => character.codePointAt(0) as number);
 }

@@ -1,44 +1,59 @@
+// How connections share the time for reading
+//
+// One busy peer can deliver data faster than we process it, and Node.js would keep calling that socket while the others wait. So
+// every chunk that a connection reads counts against the budget for work on arrival (`turns.ts` in wire). While there is budget left,
+// chunks are processed at once and nothing is queued. That is the usual case.
+//
+// When the budget is used up, a connection that has more to read is paused and queued. TCP then applies backpressure to its peer.
+// Chunks under `TURN_BYTES` are exempt, so a lone call or a tick never waits behind bulk traffic. A connection is also paused in the
+// middle of a chunk that takes too long.
+//
+// Fairness has two levels:
+//
+// - Connections that share a `FragmentRoom`, which in a bridge are those of one cluster, share a queue. Each queue is one job of
+//   wire's scheduler, so a cluster does not get more time by opening more connections.
+// - Within a queue, we use fair queuing. Virtual time is measured in bytes. A waiting connection gets a `start`, which is the current
+//   virtual time or later if it has recently read more than the others, and is `due` at `start` plus the size of its chunk. The
+//   earliest `due` reads next. So small chunks overtake large ones, but virtual time keeps advancing and a large one cannot starve.
+
 import { endWork, isTurnOver, runInTurns, startWork, TURN_MS } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "../channel/fragments.ts";
 
-/** Smaller chunks never wait: they have a few messages at most. */
+/** Smaller chunks never wait, because they hold only a few messages. */
 const TURN_BYTES = 1024;
-/** Bytes between two looks at the clock, and the least that a frame counts. */
+/** The clock is read after this many bytes. Each frame counts as at least `LEAST_FRAME_BYTES`. */
 const LOOK_BYTES = 16 * 1024;
 const LEAST_FRAME_BYTES = 1024;
-/** What probably follows a chunk of this size would have to be copied. */
+/** More data probably follows a chunk of this size. Pausing before it arrives saves copying it. */
 const FULL_BYTES = 16 * 1024;
 
-/** What reads and can wait for its turn. */
+/** The receiving side of a connection. */
 interface Reader {
   readonly isReading: boolean;
   pause(): void;
-  /** Reads on, at once if something has arrived. */
+  /** Resumes, and immediately processes what has already arrived. */
   readOn(): void;
 }
 
-/**
- * Connections that wait, the next first. Places are numbers of bytes and not times, so that each gets its share: however many short
- * chunks come, they do not hold up a long one for ever.
- */
+/** The paused connections, ordered by `due`. */
 interface Queue {
   readonly readers: { readonly turns: Turns; readonly start: number; readonly due: number }[];
-  /** Where the present reader has started. */
+  /** The virtual time: the `start` of the connection that was served last. */
   now: number;
-  /** Up to where each has read. */
+  /** The virtual time up to which each connection has been charged. */
   readonly read: WeakMap<Turns, number>;
 }
 
-/** Those that share a room take turns as one, however many they are. */
+/** One queue for each room. */
 const waiting = new Map<FragmentRoom | undefined, Queue>();
 
-/** Decides when one connection reads, beside all others and the other work of the program. */
+/** Decides when one connection may read. */
 export class Turns {
   readonly #reader: Reader;
   readonly #room: FragmentRoom | undefined;
-  /** Start of the turn, if the present chunk is no short one. */
+  /** The result of `startWork`. Undefined for a small chunk, which is not timed. */
   #start: number | undefined;
-  /** Whether it reads because it is next. */
+  /** Whether the scheduler has just given this connection its turn. */
   #isNext = false;
   /** Bytes since the last look at the clock. */
   #unlooked = 0;
@@ -77,7 +92,7 @@ export class Turns {
     if (isTurnOver() && bytes >= FULL_BYTES) this.#wait(bytes);
   }
 
-  /** Reads on, and what has arrived at once. */
+  /** Gives this connection its turn. */
   next(): void {
     this.#isNext = true;
     this.#reader.readOn();
@@ -104,7 +119,7 @@ export class Turns {
   }
 }
 
-/** @returns whether no one waits any more */
+/** @returns whether the queue is now empty */
 function readNext(room: FragmentRoom | undefined): boolean {
   const queue = waiting.get(room)!;
   const { turns, start } = queue.readers.shift()!;
