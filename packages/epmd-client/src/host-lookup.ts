@@ -6,6 +6,7 @@
 import { type LookupAddress, type LookupOptions, promises } from "node:dns";
 import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
+import { isNodeJs } from "@isthmus/wire/internal";
 import { epmdError } from "./errors.ts";
 import { type HostFiles, hostsEntries, type LookupPlan, lookupPlan, MACHINE_FILES } from "./host-files.ts";
 import { askNameServers, delay } from "./name-servers.ts";
@@ -98,8 +99,8 @@ class HostFinder {
   }
 
   async #search(host: string, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses> {
-    // other systems have name servers that are in no file, such as those of a VPN
-    if (process.platform !== "linux") return await this.#askSystem(host);
+    // Other systems have name servers that are in no file, such as those of a VPN. Bun and Deno have their own resolvers.
+    if (process.platform !== "linux" || !isNodeJs()) return await this.#askSystem(host);
     const plan = lookupPlan(host, this.#sources);
     const inFile = inOrder(hostsEntries(host, this.#sources));
     if (inFile.length > 0 && !plan.isDnsFirst) return inFile;
@@ -147,7 +148,7 @@ class HostFinder {
 export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
   const finder = new HostFinder(sources);
   return (host, { all, family = 0, signal }: LookupOptions & { signal?: AbortSignal }, callback) => {
-    const only = Number(String(family).slice(-1));
+    const only = Number(String(family).slice(-1)) || 0;
     finder.find(host, only === 6 ? 6 : 4, signal).then(
       (addresses) => {
         const wanted = addresses.filter((one) => only === 0 || one.family === only);

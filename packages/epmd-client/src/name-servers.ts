@@ -31,9 +31,10 @@ export interface DnsLookup {
 /** Returns the addresses of the first name that has any. */
 export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   const { names, families, servers = new promises.Resolver().getServers(), signal } = lookup;
-  const resolvers = servers.map((server) => {
+  const resolvers = servers.map((server, i) => {
     const resolver = new promises.Resolver(QUERY);
-    resolver.setServers([server]);
+    // a new resolver starts with the machine's first server, and knows the interface of a link-local one
+    if (i > 0 || lookup.servers !== undefined) resolver.setServers([server]);
     return resolver;
   });
   signal.addEventListener("abort", () => {
