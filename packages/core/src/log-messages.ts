@@ -3,40 +3,42 @@ import type { LogFacts } from "@isthmus/wire/internal";
 /** The messages that this package logs, each with its meaning. */
 export const CORE_LOG = {
   "PubSub listener failed": {
-    meaning: "A listener of your program threw an error. Other listeners are called.",
-    cure: "Correct the listener; the error has its stack.",
+    meaning: "One of your listeners threw an error. The other listeners were still called.",
+    cure: "Fix the listener. The logged error includes its stack trace.",
   },
   "PubSub message ignored": {
-    meaning: "A message to the PubSub server has an unknown form.",
+    meaning: "A message to the PubSub server has an unknown format.",
   },
   "connection not allowed": {
-    meaning: "`peer` allows only some nodes to connect, but not `node`, which may be a mirror.",
+    meaning: "`peer` accepts only certain nodes, and `node` (which may be a mirror) is not one of them.",
     cure: "Allow the name `node` there with `net_kernel:allow/1`.",
   },
   "event loop blocked": {
-    meaning: "Your program kept the thread busy for so long that nodes can take the connection for dead.",
-    cure: "Move long work to a worker thread.",
+    meaning:
+      "Your program blocked the event loop for so long that other nodes may consider the connection dead.",
+    cure: "Move long-running work to a worker thread.",
   },
   "exit callback failed": {
-    meaning: "A callback for the end of a process threw an error.",
-    cure: "Correct the callback; the error has its stack.",
+    meaning: "A process's exit callback threw an error.",
+    cure: "Fix the callback. The logged error includes its stack trace.",
   },
   "incoming connection refused": {
-    meaning: "A node could not connect; `code` says why.",
-    cure: "Compare cookies and releases. Without a known `peer`, check who can reach the port.",
+    meaning: "Another node could not connect to this one. `code` says why.",
+    cure: "Compare the cookies and OTP releases. If `peer` is missing or unknown to you, check who can reach the port.",
   },
   "local signal failed": {
     meaning: "A signal between two processes of this node failed.",
-    cure: "Report it with the error.",
+    cure: "Report this as a bug, and include the error.",
   },
   "mailbox full": {
     meaning:
-      "A process reads more slowly than messages arrive. Further ones are lost, and the reader gets an error.",
+      "A process reads more slowly than messages arrive. New messages are dropped, and the reader gets an error.",
     cure: "Read faster, raise `mailboxLimit`, or set `mailboxOverflow`.",
   },
   "messages lost": {
-    meaning: "Messages waited for a node that could not be connected, or too many waited; `code` says why.",
-    cure: "Do what `reason` says. Await `writable` when you send much.",
+    meaning:
+      "Queued messages were dropped because their node could not be reached or the queue was full. `code` says which.",
+    cure: "Follow the advice in `reason`. If you send a lot, await `writable` for backpressure.",
   },
   "peer cannot connect back": {
     meaning:
@@ -44,11 +46,11 @@ export const CORE_LOG = {
     cure: "Give `node` a name that sorts after `peer`, or make the firewall reject connections instead of dropping them.",
   },
   "pg listener failed": {
-    meaning: "A listener of your program threw an error. Other listeners are called.",
-    cure: "Correct the listener; the error has its stack.",
+    meaning: "One of your listeners threw an error. The other listeners were still called.",
+    cure: "Fix the listener. The logged error includes its stack trace.",
   },
   "pg member limit exceeded": {
-    meaning: "A node announces more group members than the limit.",
+    meaning: "A node announced more group members than the limit allows.",
     cure: "Look for the node that joins groups in a loop, or raise the limit.",
   },
   "pg message ignored": {
@@ -57,42 +59,43 @@ export const CORE_LOG = {
   },
   "process crashed": {
     meaning: "A handler threw an error, so its process ended.",
-    cure: "Correct the handler; the error has its stack.",
+    cure: "Fix the handler. The logged error includes its stack trace.",
   },
   "remote function output": {
-    meaning: "A function that this node runs on another one has printed this.",
+    meaning: "A function that this node called on another node printed this output.",
   },
   "server handler failed": {
-    meaning: "A handler threw an error or returned no term. Its caller got the reason; the server lives.",
-    cure: "Correct the handler; the error has its stack.",
+    meaning:
+      "A handler threw an error or returned a value that is not a term. The caller received the reason, and the server keeps running.",
+    cure: "Fix the handler. The logged error includes its stack trace.",
   },
   "spawn request refused": {
-    meaning: "Another node asked this one to run a function, and there is no room for a process.",
-    cure: "Raise `maxProcesses`, or look for the node that asks so often.",
+    meaning: "Another node asked this one to run a function, but the process limit has been reached.",
+    cure: "Raise `maxProcesses`, or find the node that sends so many requests.",
   },
   "suspended server dropped message": {
-    meaning: "A server is suspended by `sys`, and too many messages wait for it.",
+    meaning: "A server is suspended by `sys`, and its queue of waiting messages is full.",
     cure: "Resume the server.",
   },
   "message refused": {
-    meaning: "A message of `node` exceeds a limit, or cannot be read. Only this message is lost.",
-    cure: "Follow `reason`: send less at once, or raise the limit.",
+    meaning: "A message from `node` exceeds a limit, or cannot be read. Only this message is lost.",
+    cure: "Send smaller messages, or raise the limit that `reason` names.",
   },
   "message ignored": {
-    meaning: "One of our own servers does not know the message.",
+    meaning: "One of the node's built-in servers received a message that it does not handle.",
   },
   "message to a missing process": {
-    meaning: "No process here has the name to which `node` sent a message.",
+    meaning: "`node` sent a message to a name that is not registered here.",
     cure: "Register the process, or correct the name in the sender.",
   },
   "remote call failed": {
     meaning:
       "A function that was called without waiting for its result (`erpc:cast`, `rpc:cast`, `spawn`) failed, or is not exposed.",
-    cure: "Follow `reason`.",
+    cure: "Follow the advice in `reason`.",
   },
   "unknown term ignored": {
     meaning:
-      "A message has a term that only later releases of Erlang/OTP have. It was dropped, and the connection stays.",
+      "A message contains a term from a newer Erlang/OTP release. The message was dropped, and the connection stays up.",
     cure: "Upgrade Isthmus.",
   },
 } satisfies LogFacts;

@@ -19,7 +19,7 @@ export interface EpmdAddress {
   readonly family?: 4 | 6;
 }
 
-/** Options of each request. */
+/** Where to send a request, and its limits. */
 export interface EpmdRequestOptions extends EpmdAddress {
   /** Time limit in milliseconds for the whole request, connecting included. Default 5000. */
   readonly timeoutMs?: number;
@@ -103,7 +103,7 @@ export async function exchange<T>(
   });
 }
 
-/** `epmd at 10.0.0.5:4369`, for error texts. */
+/** `epmd at 10.0.0.5:4369`, for error messages. */
 export function epmdAt(host: string, port: number): string {
   return `epmd at ${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -4,44 +4,44 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 /** The codes that this package throws. Those from `EPMD_REQUEST_MALFORMED` on are only logged, as `epmd request refused`. */
 export const EPMD_ERRORS = {
   HOST_LOOKUP_FAILED: {
-    meaning: "No name server has answered for the host of a node, or of its epmd.",
+    meaning: "No name server answered the lookup of a host name.",
     cure: "Check the host's spelling, the name servers in `/etc/resolv.conf` and the network, or add the host to `/etc/hosts`.",
   },
   EPMD_UNREACHABLE: {
-    meaning: "No connection to epmd.",
-    cure: "Start the node there with a name, which also starts epmd, or `epmd -daemon`, or `startEpmdServer`; check host and port.",
+    meaning: "epmd could not be reached.",
+    cure: "Check the host and the port. To start epmd there, start a named node or run `epmd -daemon`. For nodes that run without epmd, give their port instead (`discovery.port` or `--port`).",
   },
   EPMD_TIMEOUT: {
-    meaning: "Epmd did not answer in time.",
-    cure: "Check the load of its host and the network; raise `timeoutMs`.",
+    meaning: "epmd did not answer in time.",
+    cure: "Check whether a firewall drops the connection or the host is overloaded, or raise `timeoutMs`.",
   },
   EPMD_ABORTED: {
     meaning: "Your `AbortSignal` aborted the request.",
     cure: "Nothing.",
   },
   EPMD_NO_REPLY: {
-    meaning: "Epmd closed the connection without an answer.",
-    cure: "Check that the port is epmd's.",
+    meaning: "epmd closed the connection without an answer.",
+    cure: "Check that the program on that port is epmd.",
   },
   EPMD_REPLY_MALFORMED: {
-    meaning: "The answer is not one of epmd.",
-    cure: "Check that the port is epmd's.",
+    meaning: "The reply does not follow the epmd protocol.",
+    cure: "Check that the program on that port is epmd.",
   },
   EPMD_REPLY_TOO_LARGE: {
-    meaning: "The answer is longer than `maxReplyBytes`.",
+    meaning: "The reply is larger than `maxReplyBytes`.",
     cure: "Raise `maxReplyBytes` if so many nodes are registered.",
   },
   EPMD_NAME_INVALID: {
-    meaning: "Epmd does not accept the name: empty, too long, with `@` or NUL.",
+    meaning: "epmd does not accept a name that is empty, too long, or contains `@` or NUL.",
     cure: "Use the part of the node name before `@`.",
   },
   EPMD_NAME_TAKEN: {
-    meaning: "A running node has the name.",
+    meaning: "Another running node is registered with this name.",
     cure: "Choose another name, or stop the other node.",
   },
   EPMD_REGISTRATION_LOST: {
-    meaning: "The connection that holds the registration is lost.",
-    cure: "Check that epmd is running; with `keep: false`, register again.",
+    meaning: "The connection that holds the registration with epmd was lost.",
+    cure: "Check that epmd is running. If you set `keep: false`, register again.",
   },
   EPMD_OPTIONS_INVALID: {
     meaning: "An option has a value that cannot be used.",
@@ -52,7 +52,7 @@ export const EPMD_ERRORS = {
     cure: "Correct or remove the variable.",
   },
   NODE_NOT_REGISTERED: {
-    meaning: "Epmd or the static table does not know the node.",
+    meaning: "The node is not registered with epmd, or is missing from the table of static ports.",
     cure: "Start the node, or check its name.",
   },
   EPMD_PORT_IN_USE: {

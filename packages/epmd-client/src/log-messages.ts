@@ -3,26 +3,26 @@ import type { LogFacts } from "@isthmus/wire/internal";
 /** The messages that this package logs, each with its meaning. */
 export const EPMD_LOG = {
   "epmd registration failed": {
-    meaning: "epmd did not take the node's name. The attempt is repeated.",
-    cure: "Check that epmd runs.",
+    meaning: "The node could not register with epmd, and will try again.",
+    cure: "Check that epmd is running.",
   },
   "epmd registration lost": {
-    meaning: "The connection to epmd is lost. Other nodes cannot find this one until it is restored.",
-    cure: "Check that epmd runs.",
+    meaning: "The connection to epmd was lost. Other nodes cannot find this one until it is restored.",
+    cure: "Check that epmd is running.",
   },
   "epmd registration restored": {
-    meaning: "epmd has the node's name again.",
+    meaning: "The node is registered with epmd again.",
   },
   "epmd request refused": {
     meaning: "The embedded epmd refused a request that is malformed or not allowed.",
   },
   "epmd server started": {
-    meaning: "The embedded epmd listens.",
+    meaning: "The embedded epmd is listening on `addresses`.",
   },
   "epmd server stopped": {
-    meaning: "The embedded epmd does not listen any more.",
+    meaning: "The embedded epmd has stopped.",
   },
   "node registered with epmd": {
-    meaning: "The node can be found by its name.",
+    meaning: "Other nodes can now find this node by its name.",
   },
 } satisfies LogFacts;

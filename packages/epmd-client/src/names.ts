@@ -4,11 +4,11 @@ import { epmdError } from "./errors.ts";
 /** "normal" is 77, "hidden" is 72. epmd stores the number and does not interpret it. */
 export type EpmdNodeType = "normal" | "hidden" | number;
 
-/** The data that epmd has of a node. */
+/** What epmd stores about a node. */
 export interface EpmdNodeInfo {
   /** The part of the node name before `@`. */
   readonly name: string;
-  /** The port on which the node takes distribution connections. */
+  /** The port on which the node accepts distribution connections. */
   readonly port: number;
   /** A BEAM registers "normal" even when it is hidden; erl_interface registers "hidden". */
   readonly nodeType: EpmdNodeType;

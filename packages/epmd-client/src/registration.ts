@@ -35,7 +35,7 @@ export interface RegisterOptions extends Alive2Fields {
   readonly random?: () => number;
 }
 
-/** A change of a registration. */
+/** What can happen to a registration after it has first succeeded. */
 export type RegistrationChange =
   /** The connection to epmd is lost: other nodes cannot find this one. */
   | { readonly type: "lost"; readonly error: IsthmusError }

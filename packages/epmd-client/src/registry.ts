@@ -9,11 +9,11 @@ export interface RegisteredNode extends ReplyNode {
   readonly owner: number;
 }
 
-/** Limits of a {@link NodeRegistry}. */
+/** Bounds the memory that a {@link NodeRegistry} can use. */
 export interface RegistryLimits {
-  /** Maximum of registered names. Default 1000. */
+  /** The maximum number of registered names. Default 1000. */
   readonly maxNames?: number;
-  /** Unused names whose creation counter is kept; beyond it the oldest is forgotten. Default 1000, as in epmd. */
+  /** How many unused names keep their creation counter. The oldest is forgotten first. Default 1000, as in epmd. */
   readonly maxUnusedNames?: number;
 }
 
@@ -24,7 +24,7 @@ export type RegisterResult =
 
 /**
  * The table of epmd: registered names, their connections, and a creation counter per name that continues when a name is
- * registered again. Pure. Names are compared as bytes.
+ * registered again. It does no I/O. Names are compared as bytes.
  */
 export class NodeRegistry {
   readonly #maxNames: number;
@@ -34,7 +34,7 @@ export class NodeRegistry {
   readonly #byOwner = new Map<number, string>();
   /** By name, in the order in which they were unregistered. */
   readonly #unused = new Map<string, RegisteredNode>();
-  /** The reply with all names, until they change: many may ask at once. */
+  /** The encoded NAMES reply. It is cached until the names change, because many clients may ask at once. */
   namesReply: Buffer | undefined;
 
   constructor(limits: RegistryLimits = {}) {

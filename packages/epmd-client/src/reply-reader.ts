@@ -11,7 +11,7 @@ import {
 /** Default of `maxReplyBytes`: about ten thousand names. */
 export const DEFAULT_MAX_REPLY_BYTES = 1024 * 1024;
 
-/** How one kind of reply is found in the stream: replies have no length prefix. */
+/** Replies have no length prefix, so each kind says here how to find its end. */
 export interface ReplyFormat<T> {
   /** Length of the reply, if known from its first bytes; `Infinity` if it ends when epmd closes the connection. */
   need(start: Buffer): number;
@@ -42,7 +42,7 @@ export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
 export const namesFormat: ReplyFormat<EpmdNames> = { need: () => Infinity, decode: decodeNamesReply };
 
 /**
- * Gathers one reply from chunks of any size. Pure: call `push` for each chunk, and `end` when epmd has closed the
+ * Assembles one reply from chunks, without I/O. Call `push` for each chunk, and `end` when epmd has closed the
  * connection. The work grows linearly with the bytes received.
  */
 export class ReplyReader<T> {
@@ -91,7 +91,7 @@ export class ReplyReader<T> {
   }
 
   /**
-   * epmd has closed the connection: returns a reply that lasts until then.
+   * Call this when epmd has closed the connection, which is how some replies end.
    * @throws IsthmusError `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
    */
   end(): { readonly reply: T } {

@@ -13,7 +13,7 @@ export interface NodeEndpoint {
   readonly lowVersion: number;
 }
 
-/** Options of one resolution. */
+/** Limits how long a resolver may take. */
 export interface ResolveOptions {
   readonly signal?: AbortSignal;
   /** Milliseconds; default 5000. */
@@ -23,10 +23,10 @@ export interface ResolveOptions {
 /** Finds the address of a node. Rejects with `NODE_NOT_REGISTERED` when the node is unknown. */
 export type NodeResolver = (node: NodeName, options: ResolveOptions) => Promise<NodeEndpoint>;
 
-/** Names in an error text. */
+/** How many registered names an error message lists. */
 const SHOWN = 5;
 
-/** Options of {@link epmdResolver}. */
+/** Which epmd {@link epmdResolver} asks. */
 export interface EpmdResolverOptions {
   /** epmd's port on every host. Default `ERL_EPMD_PORT`, else 4369. */
   readonly port?: number;

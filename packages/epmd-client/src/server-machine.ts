@@ -6,14 +6,14 @@ import type { NodeRegistry } from "./registry.ts";
 import { encodeAlive2Reply, encodeDumpReply, encodeNamesReply, encodePort2Reply } from "./replies.ts";
 import { decodeRequest, type EpmdRequest, MAX_REQUEST_BYTES } from "./requests.ts";
 
-/** Options of {@link ServerConnection}. */
+/** What a {@link ServerConnection} needs to know about its peer and its server. */
 export interface ServerConnectionOptions {
-  /** Number of the connection: `owner` in the registry. */
+  /** Identifies the connection. The registry stores it as `owner`. */
   readonly id: number;
   readonly registry: NodeRegistry;
   /** Whether the peer is on this host; see {@link isLocalPeer}. */
   readonly local: boolean;
-  /** The port in the answer to NAMES. A BEAM refuses an answer with another port than it asked. */
+  /** The port in the answer to NAMES. A BEAM rejects the reply if this is not the port that it connected to. */
   readonly epmdPort: number;
   /** Whether local peers may remove the names of running nodes, as with epmd's `-relaxed_command_check`. Default false. */
   readonly relaxedCommandCheck?: boolean;

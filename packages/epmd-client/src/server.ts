@@ -17,7 +17,7 @@ import { isAnnouncing } from "./registration.ts";
 import { NodeRegistry, type RegistryLimits } from "./registry.ts";
 import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machine.ts";
 
-/** Options of `startEpmdServer`. */
+/** Where an embedded epmd listens, and its limits. */
 export interface EpmdServerOptions extends RegistryLimits {
   /**
    * IP addresses to listen on; 127.0.0.1 and ::1 are always added. Default `ERL_EPMD_ADDRESS`, else loopback only:
@@ -33,7 +33,7 @@ export interface EpmdServerOptions extends RegistryLimits {
   readonly relaxedCommandCheck?: boolean;
   /** Time limit in milliseconds for sending a request and reading the answer. Default 60 000. */
   readonly packetTimeoutMs?: number;
-  /** Maximum of connections without a registration; beyond it the oldest is closed. Default 256. */
+  /** The maximum number of connections without a registration. Beyond it, the oldest is closed. Default 256. */
   readonly maxConnections?: number;
   /** Called when a node of another process has registered. Such a node cannot be found while this server is down. */
   readonly onForeignNode?: (name: string) => void;
@@ -317,7 +317,7 @@ const ENSURE_ATTEMPTS = 3;
  * It answers byte for byte like the epmd of OTP 25 to 29, with these differences:
  * - It listens on loopback only by default.
  * - With too many connections it closes the oldest without a registration, not the newest.
- * - It keeps the creation of 1000 unused names; epmd keeps as many more as were in use at once.
+ * - It remembers the creations of 1000 unused names. epmd adds to that the most names that were ever in use at once.
  * - The time limit of a request starts when it is accepted, as in OTP 29, not at its last byte.
  * - `epmd -kill` ends the server, not the process. There is no socket activation (`-systemd`).
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`

@@ -5,7 +5,7 @@ import { type Clock, type Logger, pause } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import { nodesChanged } from "./node-changes.ts";
 
-/** How often a node is asked that does not tell when its connections change; others too, in case a change was missed. */
+/** How often each node is polled, in case it cannot report changes to its connections or a report was missed. */
 const ASK_MS = 10_000;
 
 /** What {@link ClusterMembers} needs. */
@@ -28,7 +28,7 @@ export interface ClusterMembersContext {
 export class ClusterMembers implements Strategy {
   /**
    * Whether the bridge has been connected to all nodes at once; false while one is out of reach, and undefined before that is known.
-   * Once true it stays: to hide mirrors again would look like a partition, too.
+   * Once true it stays true, because hiding the mirrors again would look like a partition, too.
    */
   isWhole: boolean | undefined;
   readonly #context: ClusterMembersContext;
@@ -55,7 +55,7 @@ export class ClusterMembers implements Strategy {
     this.#unsubscribe?.();
   }
 
-  /** Reports the nodes again: another cluster may have some of them by now. */
+  /** Reports the nodes again, because some of them may have turned out to belong to another cluster. */
   refresh(): void {
     const { cluster, isElsewhere } = this.#context;
     if (this.#answers.size === 0) return;
@@ -100,11 +100,11 @@ export class ClusterMembers implements Strategy {
 
   async #changed(peer: Atom): Promise<void> {
     const { cluster, clock } = this.#context;
-    const isTold = await nodesChanged(cluster.node, peer).catch(() => false);
-    if (!isTold) await pause(clock, ASK_MS);
+    const reportsChanges = await nodesChanged(cluster.node, peer).catch(() => false);
+    if (!reportsChanges) await pause(clock, ASK_MS);
   }
 
-  /** Asks a node after each change of its connections, as long as ours with it lasts. */
+  /** Asks a node for `nodes()` whenever its connections change, for as long as we are connected to it. */
   async #follow(peer: Atom, signal: AbortSignal): Promise<void> {
     const { cluster, clock } = this.#context;
     const { node } = cluster;

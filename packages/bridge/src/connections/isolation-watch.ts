@@ -16,7 +16,7 @@ export interface DirectConnection {
 
 /** What {@link IsolationWatch} needs. */
 export interface IsolationWatchContext {
-  /** The present clusters of this site. */
+  /** The current clusters of this site. */
   readonly clusters: () => readonly Router[];
   /** The cluster of another site that has a node, if its nodes are mirrored here. */
   readonly remoteClusterOf: (node: string) => string | undefined;
@@ -27,9 +27,12 @@ export interface IsolationWatchContext {
 }
 
 /**
- * Notices when nodes of two clusters are connected directly: then no rule applies, and groups must not deliver a second time. Asks one
- * node after the other for `nodes()`. Connected BEAMs introduce their nodes to each other, so after the first such connection all are
- * asked. Visible mirrors are in `nodes()`, too: they are no direct connections, but groups must leave them out.
+ * Detects nodes of two clusters that are connected directly. No rule applies to their traffic, and groups must not deliver to them a
+ * second time.
+ *
+ * The nodes take turns being asked for `nodes()`. One direct connection soon leads to more, because BEAMs introduce their peers to each
+ * other, so after the first finding every node is asked. Visible mirrors appear in `nodes()` too. They are not reported, but groups must
+ * still leave them out.
  */
 export class IsolationWatch {
   readonly #context: IsolationWatchContext;
@@ -80,7 +83,7 @@ export class IsolationWatch {
     const call = cluster.node.processes.erpc.call(node, "erlang", "nodes", [], { timeoutMs: TURN_MS });
     const peers = await call.catch(() => []);
     const others = clusters().filter((other) => other !== cluster);
-    // the node may answer anything, and as often as it likes
+    // the answer is untrusted, and may have any shape or repeat names
     const found = [...new Set<unknown>(Array.isArray(peers) ? peers : [])].flatMap((name) => {
       if (!(name instanceof Atom) || cluster.connected.has(name)) return [];
       const to = others.find(({ connected }) => connected.has(name))?.id ?? remoteClusterOf(name.text);

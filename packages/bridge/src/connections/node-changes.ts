@@ -8,9 +8,9 @@ const SIGNAL = atom("signal");
 /**
  * Resolves at the next node event (up or down, hidden or visible) of a BEAM. One process there subscribes to node events and
  * hibernates; the first event ends it. Losing our connection is such an event, so the process never leaks. It uses functions that
- * every release has, and loads no code.
- * @returns false when the node cannot run this process: then poll
- * @throws IsthmusError when the node is lost
+ * every OTP release has, and loads no code.
+ * @returns false when the node cannot run this process, in which case the caller must poll
+ * @throws IsthmusError when the node disconnects
  */
 export async function nodesChanged(
   own: HiddenNode,

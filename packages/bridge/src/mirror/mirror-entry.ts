@@ -55,7 +55,7 @@ export interface MirrorEntryContext {
   readonly clock: Clock;
 }
 
-/** When a node that is not at the host in its name is looked at again: discovery may have found it. */
+/** How soon we check again on a node whose address does not match its name. Discovery may have found it by then. */
 const HOST_RETRY_MS = 10_000;
 
 /** A mirror, or the announcement of a node to another site. */
@@ -76,7 +76,7 @@ export class MirrorEntry {
   readonly #ports = new Map<number, string>();
   readonly #stopping = new Map<NodeMirror, Promise<void>>();
   readonly #unsubscribes: readonly (() => void)[];
-  /** Nodes that are not at the host in their name, until they are looked at again. */
+  /** Nodes whose address does not match their name, until the next check. */
   readonly #elsewhere = new Set<string>();
   #isFull = false;
   #leaving = false;
@@ -96,7 +96,7 @@ export class MirrorEntry {
     this.#mirrorAll();
   }
 
-  /** Whether the names of the mirrors do not lead to them. Then they do not listen, and connect to the nodes by themselves. */
+  /** Whether nodes cannot find the mirrors by name. Such mirrors do not listen, and connect to the nodes themselves. */
   get #dials(): boolean {
     return this.options.as === OWN_NAMES || this.#context.cluster()?.epmd === false;
   }
@@ -107,15 +107,19 @@ export class MirrorEntry {
     return Array.from(this.#mirrors.values(), ({ name, of, port, failed = [] }) => {
       const missing = Array.from(failed, ([node, error]) => ({ node, error }));
       return {
-        ...{ from, to, name, of, port },
+        from,
+        to,
+        name,
+        of,
+        port,
         missing: missing.filter(({ node }) => connected.has(internWeakly(node))),
       };
     });
   }
 
   /**
-   * A node of `to` has connected to a mirror of another node. Its own mirror comes first, or its processes would be seen under the
-   * bridge's name, too.
+   * A node of `to` has connected to a mirror of another node. Hold that connection until the node's own mirror has started,
+   * or its processes would also appear under the bridge's name.
    */
   precede(connection: Connection): void {
     const { to, clock } = this.#context;
@@ -199,7 +203,7 @@ export class MirrorEntry {
    */
   #mirror(node: string): void {
     const { from, to, siteNodes, visible, names, onNode, logger, clock } = this.#context;
-    // another site can announce any text
+    // another site can announce any string
     if (!isNodeName(node)) return;
     const announced = to.isRemote ? siteNodes?.get(node) : undefined;
     const connection = to.node.connection(announced?.node ?? internWeakly(node));
@@ -272,8 +276,8 @@ export class MirrorEntry {
   }
 
   /**
-   * Whether a node is at the host that its mirror's name leads to. When the mirror is gone, nodes of `from` dial that host, and prove
-   * their cookie there. So no node may send them to a third one.
+   * Whether a node really runs on the host in its mirror's name. Once the mirror is gone, nodes of `from` dial that host and start a
+   * handshake with their cookie, so a node must not be able to point them at a host of its choice.
    */
   #isAtItsHost({ peer, remoteAddress }: Connection): boolean {
     const { from, to } = this.#context;
@@ -310,7 +314,7 @@ export class MirrorEntry {
     const { from, to, visible, limits, names, logger, clock } = this.#context;
     await names.stopping(from.id, name);
     const cluster = this.#context.cluster()!;
-    // also while that node is down: a mirror would receive its messages, and keep it from coming back
+    // this holds while that node is down too, because a mirror would receive its messages and keep it from coming back
     if (
       name === cluster.node ||
       this.#context.hosts().includes(name) ||

@@ -29,7 +29,7 @@ const MAX_OWNED = 10_000;
 /** The names of all mirrors, by cluster. */
 export class MirrorNames {
   readonly #taken = new Set<string>();
-  /** By the cluster of the mirrored nodes: what they were called. While one is down, no node of another cluster gets its name. */
+  /** The names that each cluster's mirrors have had. While a node is down, no node of another cluster can take its mirror's name. */
   readonly #owned = new Map<string, Set<string>>();
   readonly #stopping = new Map<string, Promise<void>>();
 

@@ -1,3 +1,4 @@
+// The bridge's own node in one cluster: its options, its epmd, and the discovery that decides which nodes it dials.
 import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import type { FragmentRoom } from "@isthmus/core/channel";
@@ -20,7 +21,7 @@ import { endpointToDial } from "../connections/known-hosts.ts";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
 
-/** All that a hidden node can do, and the mark of a bridge. */
+/** Every capability of a hidden node, plus the flag by which bridges recognize each other. */
 export const BRIDGE_FLAGS: bigint = HIDDEN_FULL | FLAG.BRIDGE;
 
 /** The topology of configured nodes: those in `hosts`, and the targets of routes and rules. */
@@ -29,8 +30,8 @@ const LISTED = "hosts";
 const MEMBERS = "nodes()";
 
 /**
- * Limits of a message to a process of the bridge. Decoding more would block all other signals. Scopes of `pg` read their long
- * messages themselves.
+ * Limits for a message to one of the bridge's own processes, because decoding a larger one would block all other signals. `pg` scopes
+ * decode their large messages themselves.
  */
 const MESSAGE = { maxElements: 2 ** 14, maxInflatedBytes: 2 ** 18, checkKeys: false };
 /** Options of all our nodes. The router limits the bytes that wait for a node, and gives each sender a share. */
@@ -42,15 +43,15 @@ export const COMMON_OPTIONS = {
 };
 
 /**
- * Delays between attempts to connect to a node, in milliseconds. A node that starts again is soon needed, and finds mirrors only when
- * the bridge has found it: Mnesia looks for the other nodes once, a second after the start.
+ * The delays between connection attempts are short, because a restarted node sees mirrors only once the bridge has reconnected to it.
+ * Mnesia, for example, looks for the other nodes only once, a second after it starts.
  */
 const REDIAL = { firstMs: 100, maxMs: 500 };
 
-/** For a node that discovery does not name any more. */
+/** How long a node that has dropped out of discovery has to show that it is still running. */
 const ANSWER_MS = 10_000;
 
-/** Limits of the connections of a bridge: a message that is too long is answered, and the connection stays. */
+/** The limits of a bridge's connections. A message that is too large is refused, and the connection stays up. */
 export function connectionLimits(maxMessageBytes: number, room?: FragmentRoom): Partial<ConnectionLimits> {
   return {
     fragments: { maxFragmentBytes: maxMessageBytes, ...(room === undefined ? {} : { room }) },
@@ -89,7 +90,7 @@ export function nodeOptions(
   };
 }
 
-/** What decides about a node that runs. All else in the options of a cluster can change without a new node. */
+/** The options of a cluster that cannot change without restarting the bridge's node there. */
 export function fixedOptions(cluster: OwnClusterOptions): unknown {
   const { node, listen, epmd, embeddedEpmd, tls } = cluster;
   return { node, listen, epmd, embeddedEpmd, ...nodeSettings(cluster), isEncrypted: tls !== undefined };
@@ -131,14 +132,19 @@ export async function startMembership(options: MembershipOptions): Promise<Membe
     const allow = (peer: string): boolean | undefined =>
       router.isOpen ? !router.isOwnName(peer) || givesWay(peer) : undefined;
     const node = await startNode({
-      ...{ ...own, allow, name: cluster.node, router, logger, clock },
+      ...own,
+      allow,
+      name: cluster.node,
+      router,
+      logger,
+      clock,
       ...(options.replacesOthers ? { replaces: () => true } : {}),
     });
     return new Membership(options, node, server);
   } catch (error) {
     await server?.close();
     if (!isIsthmusError(error) || error.code !== "EPMD_UNREACHABLE") throw error;
-    // the advice of startNode is for programs
+    // startNode's advice is about its API, so replace it with advice about the configuration file
     const { cause, code, context } = error;
     const advice =
       "Or let the bridge start one (epmd.embedded: auto), or do without (epmd.register: false) if every node knows its port.";
@@ -146,7 +152,7 @@ export async function startMembership(options: MembershipOptions): Promise<Membe
   }
 }
 
-/** The bridge's node in one cluster: one of this site, or one of another. */
+/** The bridge's node in one cluster, which may belong to this site or to another. */
 export interface Member {
   readonly node: HiddenNode;
   /** Whether its mirrors may be visible; undefined until that is known. See {@link ClusterMembers.isWhole}. */
@@ -159,7 +165,7 @@ export interface Member {
    * @param hasVisible whether the cluster has visible mirrors: then all its nodes are dialled
    */
   configure(options: NodeConfiguration, hosts: readonly string[], hasVisible: boolean): Promise<void>;
-  /** The nodes of another cluster have changed. */
+  /** Call this when the nodes of another cluster have changed. */
   refresh(): void;
   /** Deregisters, and stops dialling. Connections stay. */
   leave(): Promise<void>;
@@ -174,7 +180,7 @@ export class Membership implements Member {
   readonly #epmd: EpmdUse | undefined;
   readonly #topologies = new Map<string, TopologySpecification>();
   readonly #members: ClusterMembers;
-  /** Nodes that stop are no failures, and the bridge closes no connection of theirs. */
+  /** The topology of all cluster members. It is normal for them to stop, and the bridge never disconnects them. */
   readonly #allNodes: TopologySpecification;
   #discovery: Cluster | undefined;
 
@@ -189,7 +195,11 @@ export class Membership implements Member {
     // the other nodes stay connected to one that leaves
     cluster.connected.isLeaving = ({ text }) => this.#discovery?.isLeaving(text, MEMBERS) === true;
     this.#members = new ClusterMembers({
-      ...{ cluster, isElsewhere, onChange, logger, clock },
+      cluster,
+      isElsewhere,
+      onChange,
+      logger,
+      clock,
       topology: () => this.topologies().find(({ topology }) => topology === MEMBERS),
     });
     this.#allNodes = { strategy: this.#members, removal: "never", guard: { confirmations: 1 } };
@@ -256,7 +266,7 @@ export class Membership implements Member {
           })
           .then(
             () => true,
-            // also a refusal is an answer
+            // a refusal is an answer too
             (error: unknown) => !isIsthmusError(error) || error.code !== "CALL_TIMEOUT",
           ),
     };

@@ -9,7 +9,7 @@ import { coreError } from "../errors.ts";
 export interface DialTarget {
   readonly host: string;
   readonly port: number;
-  /** For error texts. */
+  /** For error messages. */
   readonly node: string;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -107,21 +107,24 @@ export function listen(
   });
 }
 
-/** Larger ones are no faster, and leave the cache of the CPU. */
+/** A larger buffer is no faster, and does not fit in the CPU cache. */
 const received = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
- * Reads a connected socket into one buffer that all sockets share: 64 KiB of new memory for each read, as Node.js does it, cost a
- * long message more than copying it. The option is only for sockets that are made with it, so the system's socket gets a new object.
+ * Makes a connected socket read into one buffer that all sockets share. By default Node.js allocates 64 KiB for every read, which costs
+ * a large message more than copying it. `onread` can only be set when a socket is created, so the handle moves to a new `Socket`.
  * @param receive gets bytes that are valid during the call only
- * @returns the stream to use; `stream` itself when it is not plain TCP, has data that waits, or runs elsewhere than on Node.js
+ * @returns the stream to use; this is `stream` itself if it is not plain TCP, has buffered data, or the runtime is not Node.js
  */
 export function readShared(stream: Duplex, receive: (bytes: Buffer) => boolean): Duplex {
   const old = stream as Duplex & { _handle?: object | null; connecting?: boolean };
   const isPlain = old.constructor === (Socket as unknown) && !old.connecting && isNodeJs();
   if (!isPlain || !old._handle || stream.readableLength + stream.writableLength > 0) return stream;
   const options = {
-    ...{ handle: old._handle, pauseOnCreate: true, readable: true, writable: true },
+    handle: old._handle,
+    pauseOnCreate: true,
+    readable: true,
+    writable: true,
     onread: { buffer: received, callback: (bytes: number) => receive(received.subarray(0, bytes)) },
   };
   old._handle = null;

@@ -5,7 +5,7 @@ import { type Clock, parseNodeName } from "@isthmus/wire";
 import { openSocket } from "../net/socket.ts";
 import type { NodeTls } from "./options.ts";
 
-/** Options of {@link dialNode}. */
+/** How to find a node and secure the connection to it. */
 export interface DialOptions {
   readonly resolver: NodeResolver;
   readonly tls: NodeTls | undefined;
@@ -16,7 +16,7 @@ export interface DialOptions {
   readonly clock: Clock;
 }
 
-/** Where a node listens, if its name and epmd do not say so. */
+/** Overrides the host or port that a node's name and epmd would give. */
 export interface DialEndpoint {
   /** @default the host in its name */
   readonly host?: string | undefined;

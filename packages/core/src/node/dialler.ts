@@ -4,15 +4,15 @@ import { coreError } from "../errors.ts";
 import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
 import type { DynamicName } from "./options.ts";
 
-/** Options of {@link Dialler}. */
+/** Our node's name, and how {@link Dialler} makes sure that no other node is using it. */
 export interface DiallerOptions extends DialOptions {
-  /** Our present name. */
+  /** Our current name. */
   readonly name: string;
   /** Set if other nodes assign our name. */
   readonly dynamicName?: DynamicName | undefined;
-  /** Another node has assigned our name. */
+  /** Called when another node has assigned us a name. */
   readonly onNamed: (name: string, creation: number) => void;
-  /** Whether another living node is connected with `peer` under our name. With `warns` that node gets a warning. */
+  /** Whether another running node is connected to `peer` under our name. If `warns` is set, that node logs a warning. */
   readonly hasTwin: (
     peer: string,
     cookies: LocalSide["cookies"],
@@ -21,10 +21,10 @@ export interface DiallerOptions extends DialOptions {
   ) => Promise<boolean>;
 }
 
-/** Until another node with our name gets the next warning, however often we try. */
+/** The minimum time between two warnings to another node that has our name. */
 const WARNING_MS = 600_000;
 
-/** Connects to other nodes under our name, which must be ours alone. */
+/** Connects to other nodes, without taking over the connection of another node that has our name. */
 export class Dialler {
   readonly #options: () => DiallerOptions;
   readonly #local: () => LocalSide;
@@ -43,7 +43,7 @@ export class Dialler {
   async dial(peer: string, attempt: Attempt): Promise<Dialled> {
     const { dynamicName } = this.#options();
     if (dynamicName === undefined) return await this.#dialNamed(peer, attempt);
-    // one node names us, also when we connect to several at once
+    // only one node may assign our name, even when we connect to several at once
     while (this.#naming !== undefined) await this.#naming.catch(() => undefined);
     if (this.#namer !== undefined) return await this.#dialNamed(peer, attempt);
     const named = this.#dialNameless(peer, dynamicName, attempt);
@@ -73,7 +73,7 @@ export class Dialler {
     return dialled;
   }
 
-  /** If the peer has a connection with our name, that is an old one of ours, or that of another node. */
+  /** The peer may already have a connection under our name. We replace it if it is a stale one of ours, but not if it is in use. */
   async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
     const dial = (replaces: () => boolean): Promise<Dialled> =>

@@ -24,7 +24,7 @@ import { acceptFailed, connectFailed } from "./diagnostics.ts";
 import type { Dialled } from "./dial.ts";
 import { Dialler, type DiallerOptions } from "./dialler.ts";
 
-/** Options of {@link Peers}. */
+/** The node's identity and limits, and the callbacks through which {@link Peers} reports to it. */
 export interface PeersOptions extends DiallerOptions {
   readonly creation: () => number;
   readonly flags: bigint;
@@ -67,7 +67,10 @@ interface Dialing {
   retry?: Timer;
 }
 
-/** All connections of one node: outgoing, incoming, simultaneous, replaced and lost. */
+/**
+ * Keeps at most one connection to each other node. It dials, accepts, decides between simultaneous attempts, and replaces the
+ * connection of a node that has restarted.
+ */
 export class Peers implements ConnectionSink {
   readonly signal: ConnectionSink["signal"];
   #options: PeersOptions;
@@ -84,7 +87,7 @@ export class Peers implements ConnectionSink {
     () => this.#local(),
   );
   readonly #names = new AssignedNames();
-  /** Number of outgoing attempts. */
+  /** The number of outgoing attempts in flight. */
   #dialling = 0;
   #closed = false;
 
@@ -192,7 +195,7 @@ export class Peers implements ConnectionSink {
               clock: options.clock,
             });
       if (stream !== socket) {
-        // it has completed TLS, so idle connections are closed before it
+        // it has completed TLS, so move it behind the idle connections that are closed first
         this.handshaking.delete(socket);
         this.handshaking.add(socket);
       }
@@ -223,7 +226,7 @@ export class Peers implements ConnectionSink {
       if (assigned !== undefined) this.#names.refused(assigned);
       const reason = normalize(error, claimed?.text ?? "a peer");
       const peer = claimed?.text ?? reason.context["peer"];
-      // no problem: probes of the port, two nodes that connect to each other at the same time, and one that comes too early
+      // these are normal: port probes, simultaneous attempts, and nodes that connect before we are ready
       const isExpected =
         socket.bytesRead === 0 ||
         reason.code === "HANDSHAKE_NOK" ||
@@ -286,7 +289,7 @@ export class Peers implements ConnectionSink {
     this.#options.onDown(connection, reason);
   }
 
-  /** Our name may be assigned to another node from now on. The next node that we connect to assigns another one. */
+  /** The node that assigned our name may now give it to someone else, so we stop using it. The next connection assigns a new one. */
   #nameLost(namer: string): void {
     const why = `${namer} had assigned the name ${this.#options.name}, and the connection with it is lost. Connect again, under a new name.`;
     for (const connection of this.connections())
@@ -401,7 +404,7 @@ export class Peers implements ConnectionSink {
         ),
       );
     }
-    // read again: a listener that was notified of the loss may have started an attempt
+    // read the state again, because a listener that saw the old connection close may have started dialing
     const before = this.#states.get(node);
     if (before?.t === "dialing") {
       before.abort.abort(new Error("the peer connected first"));

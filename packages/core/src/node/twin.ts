@@ -2,8 +2,8 @@ import { atom, type Term, TermMap, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { HiddenNode } from "./node.ts";
 
-/** Time for an answer of the other node. */
-const PATIENCE_MS = 2000;
+/** How long the other node has to answer. */
+const ANSWER_TIMEOUT_MS = 2000;
 
 /** A log event for the other node, which cannot notice that its name is used twice. */
 function warning(name: string, peer: string): Term {
@@ -14,11 +14,11 @@ function warning(name: string, peer: string): Term {
 }
 
 /**
- * Whether a living node has a connection with `peer` under the name that we use, too. Only the peer can reach it, so we ask there, under a
- * name that the peer assigns.
+ * Finds out whether another running node is connected to `peer` under our name. Only the peer can reach that node, so we connect under a
+ * temporary name and have the peer ask it.
  * @param warns whether the other node gets a warning in its log
- * @param start starts a node with such a name
- * @returns false also when the peer cannot be asked: it is no BEAM, or does not allow other names
+ * @param start starts a node with a temporary name
+ * @returns false too if the peer cannot be asked, because it is not a BEAM or does not allow other names
  */
 export async function hasTwin(
   peer: string,
@@ -27,17 +27,17 @@ export async function hasTwin(
   start: () => Promise<HiddenNode>,
 ): Promise<boolean> {
   const twin = internWeakly(name);
-  const ask = { timeoutMs: 2 * PATIENCE_MS };
+  const ask = { timeoutMs: 2 * ANSWER_TIMEOUT_MS };
   try {
     await using asking = await start();
     const { erpc } = asking.processes;
     // a call to a node that is not connected would make the peer look for it
     const connected = await erpc.call(peer, "erlang", "nodes", [atom("connected")], ask);
     if (!Array.isArray(connected) || !connected.includes(twin)) return false;
-    // not net_adm:ping, which disconnects the name when it fails: that would be our new connection
+    // net_adm:ping disconnects the name when it fails, which could close our new connection
     const question = tuple(atom("is_auth"), internWeakly(peer));
     const called = tuple(atom("net_kernel"), twin);
-    const answer = await erpc.call(peer, "gen_server", "call", [called, question, PATIENCE_MS], ask);
+    const answer = await erpc.call(peer, "gen_server", "call", [called, question, ANSWER_TIMEOUT_MS], ask);
     if (answer !== atom("yes")) return false;
     const logger = tuple(atom("logger_proxy"), twin);
     if (warns) await erpc.call(peer, "erlang", "send", [logger, warning(name, peer)], ask);

@@ -16,7 +16,7 @@ const cookieText = v.pipe(
   ),
 );
 
-/** By value, from a file, or OTP's own `.erlang.cookie`. */
+/** A cookie is given by value, as a file, or as OTP's own `.erlang.cookie`. */
 export const cookieSchema = either(
   isRecord,
   either(
@@ -35,7 +35,7 @@ export const cookieSchema = either(
 /** Reads a cookie file, as `Cookie.fromFile` does. */
 export type ReadCookieFile = (path: string, options: { readonly checkPermissions: boolean }) => Cookie;
 
-/** Sources of a cookie. */
+/** What is needed to find and read a cookie file. */
 export interface CookieSource {
   /** The configuration file: relative paths start from its folder. */
   readonly file: string;
@@ -69,7 +69,7 @@ export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: Co
   throw missing;
 }
 
-/** Resolves a path of a configuration: relative to its folder, with `~/` to the home folder. */
+/** Resolves a path in a configuration file against that file's folder, or against the home folder if it starts with `~/`. */
 export function resolvePath(path: string, { file, env }: Pick<CookieSource, "file" | "env">): string {
   const full = path.startsWith("~/") ? join(env["HOME"] ?? homedir(), path.slice(2)) : path;
   return resolve(dirname(file), full);

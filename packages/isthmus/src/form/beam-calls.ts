@@ -32,7 +32,7 @@ export class BeamCalls {
 
   readonly #epmdPort: number | undefined;
 
-  /** @param hidden our own node @param node the BEAM's name @param epmdPort port of the epmds in its cluster */
+  /** @param hidden our own node @param node the BEAM's name @param epmdPort the epmd port of its cluster */
   constructor(hidden: HiddenNode, node: string, epmdPort?: number) {
     this.#hidden = hidden;
     this.#epmdPort = epmdPort;
@@ -89,7 +89,7 @@ export class BeamCalls {
    */
   async leave(signal: AbortSignal): Promise<void> {
     await this.#call(signal, CONNECT_MS, "global", "disconnect", []);
-    // those that `global` does not know, such as with `-connect_all false`
+    // disconnect the nodes that `global` does not know, such as with `-connect_all false`
     for (const peer of nodeNames(await this.#call(signal, ASK_MS, "erlang", "nodes", [])) ?? [])
       await this.disconnect(peer, signal);
   }
@@ -107,7 +107,7 @@ export class BeamCalls {
   /**
    * Resolves at the next node event (up or down, hidden or visible) of the local node. One process there subscribes to node
    * events and hibernates; the first event ends it. Losing our connection is such an event, so the process never leaks.
-   * @returns false when the local node cannot run this process: then poll
+   * @returns false when the local node cannot run this process, in which case the caller must poll
    */
   async changed(signal: AbortSignal): Promise<boolean> {
     const funs = [fun("net_kernel", "monitor_nodes", 2), fun("erlang", "hibernate", 3)];

@@ -1,3 +1,5 @@
+// The running `isthmus form`. It keeps our hidden node connected to the local BEAM node, and while that connection is up, it runs the
+// topologies with hooks that make the BEAM node do the connecting.
 import { type HiddenNode, startNode } from "@isthmus/core";
 import {
   type Cluster,
@@ -18,7 +20,7 @@ import { LocalNode } from "./local-node.ts";
 import { removeNode } from "./removal.ts";
 import { endpointWarner } from "./unused-endpoints.ts";
 
-/** Options of {@link startFormation}. */
+/** Where a formation logs, and the clock for its timers. */
 export interface FormationOptions {
   readonly logger: Logger;
   readonly clock?: Clock;
@@ -80,7 +82,7 @@ export class Formation implements AsyncDisposable {
   readonly #link: Topology;
   readonly #hooks: ClusterHooks;
   readonly #warnOfEndpoint: ReturnType<typeof endpointWarner>;
-  /** Aborted when the local node is lost, and by {@link Formation.stop}. */
+  /** Aborted when the local node disconnects, and by {@link Formation.stop}. */
   #session = new AbortController();
   #cluster: Cluster | undefined;
   /** Serializes starts and stops of the cluster. */
@@ -119,7 +121,7 @@ export class Formation implements AsyncDisposable {
     });
   }
 
-  /** The present state. */
+  /** The current state. */
   status(): FormationStatus {
     const { facts, connected } = this.#local;
     return {
@@ -226,7 +228,7 @@ export class Formation implements AsyncDisposable {
   }
 
   #endSession(): void {
-    // before the abort: a running cluster would log aborted calls as failures
+    // stop before the abort, or the running cluster would log aborted calls as failures
     const stopped = this.#stopCluster();
     this.#session.abort();
     this.#enqueue(async () => {
@@ -276,7 +278,9 @@ export class Formation implements AsyncDisposable {
     const hooks =
       own.get(key) ??
       mfaHooks({
-        ...{ node, logger: this.#logger, ...functions },
+        node,
+        logger: this.#logger,
+        ...functions,
         rpc: (module, fun, args, options) =>
           erpc.rpc(node, module, fun, args, { timeoutMs: CONNECT_TIMEOUT_MS, ...options }),
       });

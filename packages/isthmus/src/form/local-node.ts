@@ -3,13 +3,13 @@ import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import { BeamCalls, type BeamFacts } from "./beam-calls.ts";
 
-/** Options of {@link LocalNode}. */
+/** Which BEAM node to track, and through which of our nodes. */
 export interface LocalNodeOptions {
   /** Our own node. The caller keeps it connected to the BEAM node. */
   readonly hidden: HiddenNode;
   /** The BEAM's name. */
   readonly name: string;
-  /** Port of the epmds in its cluster. @default that of the environment */
+  /** The epmd port of the node's cluster. @default `ERL_EPMD_PORT`, or 4369 */
   readonly epmdPort?: number | undefined;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -193,7 +193,7 @@ export class LocalNode {
       this.#compare(await this.calls.connected(signal));
       this.#hasFailed = false;
     } catch (error) {
-      // a lost connection has an event of its own
+      // a lost connection is reported by its own event
       if (signal.aborted) return;
       const { logger, name } = this.#options;
       const level = this.#hasFailed ? "debug" : "warn";

@@ -1,11 +1,12 @@
 import { listNames } from "@isthmus/epmd-client";
 import { isLongHost, parseNodeName } from "@isthmus/wire";
 
-const PATIENCE_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 /**
- * Why `node` cannot connect to `peer`, if the reason is a name, the most frequent one: the kinds of names differ, or epmd on the host
- * of the peer does not list it. @returns undefined when the names are right, or epmd does not answer
+ * Checks for the two most common reasons why `node` cannot connect to `peer`: one has a long name and the other a short one, or the
+ * peer is not registered with the epmd on its host.
+ * @returns undefined when the names are right, or epmd does not answer
  */
 export async function nameProblem(
   node: string,
@@ -22,7 +23,7 @@ export async function nameProblem(
   const listed = await listNames({
     host,
     signal,
-    timeoutMs: PATIENCE_MS,
+    timeoutMs: TIMEOUT_MS,
     ...(port === undefined ? {} : { port }),
   }).catch(() => undefined);
   const names = listed?.nodes.map((one) => one.name);

@@ -28,7 +28,7 @@ export interface TopologyPlan {
   readonly error: IsthmusError | undefined;
 }
 
-/** Options of {@link makePlan}. */
+/** The time limit and the logger of a dry run. */
 export interface PlanOptions {
   /** How long to wait for the local node, and for discovery. Milliseconds. */
   readonly timeoutMs: number;

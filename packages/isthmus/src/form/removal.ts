@@ -2,7 +2,7 @@ import { type Clock, type Logger, pause } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import type { LocalNode } from "./local-node.ts";
 
-/** Options of {@link removeNode}. */
+/** What {@link removeNode} needs from the running formation. */
 export interface RemovalOptions {
   readonly local: LocalNode;
   /** Whether a topology has discovered the node again. */
@@ -15,7 +15,7 @@ export interface RemovalOptions {
 
 /** A node must answer within this time; otherwise it counts as hanging. */
 const ANSWER_MS = 3000;
-/** Between two checks of a postponed removal. */
+/** The time between two checks of a postponed removal. */
 const INTERVAL_MS = 5000;
 
 /**

@@ -2,8 +2,8 @@ import type { Endpoint } from "@isthmus/strategies";
 import { type Logger, parseNodeName } from "@isthmus/wire";
 
 /**
- * Returns a function that warns, once, of a port or address from discovery. Only an epmd module inside a BEAM could use them: no
- * function of OTP connects to a given port.
+ * Returns a function that warns once when discovery supplies a port or an address. We cannot use them, because no OTP function
+ * connects to a given port. That would take a custom epmd module inside the BEAM.
  */
 export function endpointWarner(logger: Logger): (node: string, endpoint: Endpoint | undefined) => void {
   let hasWarned = false;
