@@ -17,32 +17,33 @@ export const CORE_ERRORS = {
   },
   FRAGMENT_LIMIT: {
     meaning:
-      "Too many long messages come at once. Some from the address that sends most are refused, or one of its connections is closed.",
+      "Too many large messages are arriving at once. Messages from the address that sends the most are refused, or one of its connections is closed.",
     cure: "Send fewer at once, or raise the limit that the message names.",
   },
   TICK_TIMEOUT: {
-    meaning: "A peer sent nothing for the whole tick time; its connection is closed.",
-    cure: "Check that node and the network; set the same `net_ticktime` on both.",
+    meaning: "A peer has been silent for the whole tick time. The connection is closed.",
+    cure: "Check that node and the network, and use the same `net_ticktime` on both nodes.",
   },
   BACKLOG_EXCEEDED: {
     meaning:
-      "More than `maxBacklogBytes` (in a bridge: the limit `backlog`) wait for a peer; its connection is closed.",
-    cure: "Await `writable`, or send less; check the load and the network of that node.",
+      "The data waiting to be sent to a peer exceeds `maxBacklogBytes`, which a bridge calls `backlog`. The connection is closed.",
+    cure: "Await `writable` or send less, and check that node's load and network.",
   },
   PEER_STALLED: {
-    meaning: "A peer read nothing for `stallMs` while data waits; its connection is closed.",
+    meaning:
+      "A peer has read nothing for `stallMs` although data is waiting for it. The connection is closed.",
     cure: "Check that node and the network, then connect again.",
   },
   CONNECTION_CLOSED: {
     meaning: "The connection was closed or lost.",
-    cure: "Look for the reason in the peer's log; connect again.",
+    cure: "Look for the reason in the peer's log, and connect again.",
   },
   CONNECTION_REPLACED: {
     meaning: "The node connected again.",
     cure: "Use the new connection.",
   },
   INTERNAL_ERROR: {
-    meaning: "A bug of Isthmus has closed the connection.",
+    meaning: "A bug in Isthmus has closed the connection.",
     cure: "Report it with its `cause`.",
   },
   NODE_CLOSED: {
@@ -50,11 +51,11 @@ export const CORE_ERRORS = {
     cure: "Start a new node.",
   },
   NODE_NAME_TAKEN: {
-    meaning: "A node is connected with another node that has the name of this one.",
+    meaning: "The peer is already connected to another node with the same name as this one.",
     cure: "Stop the other node, or give one of them another name.",
   },
   NODE_IS_SELF: {
-    meaning: "The name is that of this node.",
+    meaning: "The node tried to connect to its own name.",
     cure: "Connect to another node.",
   },
   LISTEN_FAILED: {
@@ -62,7 +63,7 @@ export const CORE_ERRORS = {
     cure: "Choose another address or port.",
   },
   NAME_TAKEN: {
-    meaning: "The name belongs to another process, or the function is exposed already.",
+    meaning: "The name belongs to another process, or the function is already exposed.",
     cure: "Unregister the name first, or choose another.",
   },
   NO_PROCESS: {
@@ -74,8 +75,8 @@ export const CORE_ERRORS = {
     cure: "Check that the node is running and reachable.",
   },
   CALL_TIMEOUT: {
-    meaning: "No answer arrived in time.",
-    cure: "Check the called process; raise `timeoutMs`.",
+    meaning: "No answer arrived in time, or a message could not be sent in time.",
+    cure: "Check the called process, or raise `timeoutMs`.",
   },
   CALL_EXIT: {
     meaning: "The called process exited; `context.reason` is its exit reason.",
@@ -87,30 +88,30 @@ export const CORE_ERRORS = {
   },
   RECEIVE_TIMEOUT: {
     meaning: "No matching message arrived in time.",
-    cure: "Check the sender; raise `timeoutMs`.",
+    cure: "Check the sender, or raise `timeoutMs`.",
   },
   MAILBOX_FULL: {
     meaning: "Messages or events were lost, because they were not read fast enough.",
-    cure: 'Read faster; raise `mailboxLimit` or `maxQueuedEvents`; or set `mailboxOverflow: "pause"`.',
+    cure: 'Read faster, raise `mailboxLimit` or `maxQueuedEvents`, or set `mailboxOverflow: "pause"`.',
   },
   OPTION_INVALID: {
     meaning: "An option or argument has an invalid value.",
-    cure: "Correct what the message names.",
+    cure: "Correct the option or argument that the message names.",
   },
   RPC_FAILED: {
     meaning: "The remote function raised an error; `context.reason` is its reason.",
     cure: "Correct the call or the function.",
   },
   SPAWN_REFUSED: {
-    meaning: "The node did not spawn the process; `context.reason`: `notsup`, `badopt`, `system_limit`.",
-    cure: "`notsup`: use `rpc`; `badopt`: correct the options; `system_limit`: raise that node's process limit.",
+    meaning: "The node did not spawn the process. `context.reason` is `notsup`, `badopt` or `system_limit`.",
+    cure: "For `notsup`, use `rpc`. For `badopt`, correct the options. For `system_limit`, raise that node's process limit.",
   },
   SYS_REFUSED: {
     meaning: "A process answered a `sys` request with an error; `context.reason` is the answer.",
     cure: "Check the callbacks of that process.",
   },
   PROCESS_LIMIT: {
-    meaning: "There are `maxProcesses` processes.",
+    meaning: "This node has reached its limit of `maxProcesses` processes.",
     cure: "Raise the limit, or find the code that spawns so many.",
   },
   RELATION_LIMIT: {

@@ -42,7 +42,7 @@ export interface ErlangJsNamespace {
   readonly OtpErlangFunction: Constructor;
 }
 
-/** Options of {@link erlangJs}. */
+/** How the adapter converts `null` and whole floats, and its depth limit. */
 export interface ErlangJsOptions {
   /** The atom for `null`, as set with `Erlang.set_undefined`. Default `undefined`. */
   readonly undefined?: string;

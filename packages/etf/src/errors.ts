@@ -4,7 +4,7 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 /** The codes that this package throws. Errors about bytes have `context.offset`, the index in the input. */
 export const ETF_ERRORS = {
   ETF_TRUNCATED: {
-    meaning: "The input ends within a term.",
+    meaning: "The input ends in the middle of a term.",
     cure: "Pass the complete term.",
   },
   ETF_VERSION: {
@@ -17,42 +17,42 @@ export const ETF_ERRORS = {
   },
   ETF_TAG_UNKNOWN: {
     meaning: "A tag is unknown, or not allowed at this point.",
-    cure: "Check the sender; upgrade this package if the sender is newer.",
+    cure: "Check the sender. If it runs a newer OTP release, upgrade this package.",
   },
   ETF_MALFORMED: {
-    meaning: "A field has an invalid value.",
-    cure: "Check the sender: the bytes are damaged or hostile.",
+    meaning: "A field has an invalid value, or the input is not bytes.",
+    cure: "Check the sender, because the data is corrupt.",
   },
   ETF_ATOM_INVALID: {
     meaning: "An atom is not UTF-8, too long, or missing in the atom cache.",
-    cure: "Use another text; for input, check the sender.",
+    cure: "Use a different name. If the atom was received, check the sender.",
   },
   ETF_DUPLICATE_KEY: {
     meaning: "A map has the same key twice.",
-    cure: "Remove one of them; for input, check the sender.",
+    cure: "Remove one of them. If the map was received, check the sender.",
   },
   ETF_COMPRESSED_INVALID: {
-    meaning: "Compressed data is damaged, or has another size than announced.",
+    meaning: "Compressed data is damaged, or its size differs from the announced one.",
     cure: "Check the sender.",
   },
   ETF_DEPTH_LIMIT: {
     meaning: "A term is nested deeper than `maxDepth`.",
-    cure: "Raise the limit if you expect such terms; when encoding, check that the term does not contain itself.",
+    cure: "Raise the limit if you expect such terms. When encoding, check that the term does not contain itself.",
   },
   ETF_ELEMENTS_LIMIT: {
     meaning: "A term has more than `maxElements` elements.",
     cure: "Raise the limit if you expect such terms.",
   },
   ETF_BIGNUM_LIMIT: {
-    meaning: "An integer is longer than `maxBignumBytes`.",
+    meaning: "An integer is larger than `maxBignumBytes`.",
     cure: "Raise the limit if you expect such numbers.",
   },
   ETF_INFLATED_LIMIT: {
-    meaning: "A compressed term is longer than `maxInflatedBytes`.",
+    meaning: "A compressed term expands to more than `maxInflatedBytes`.",
     cure: "Raise the limit if you expect such terms.",
   },
   ETF_UNEXPECTED_TERM: {
-    meaning: "The next term has another type than requested.",
+    meaning: "The next term does not have the requested type.",
     cure: "Read it with `term`, or refuse the message.",
   },
   ETF_NUMBER_UNSAFE: {
@@ -61,10 +61,10 @@ export const ETF_ERRORS = {
   },
   ETF_UNREPRESENTABLE: {
     meaning: "A value is not a term, or the receiver cannot decode it.",
-    cure: "Use the constructors of this package, or `toTerm` of `@isthmus/client`; upgrade the receiver.",
+    cure: "Use the constructors of this package, or `toTerm` of `@isthmus/client`. If the receiver is too old for the term, upgrade it.",
   },
   ETF_SIZE_LIMIT: {
-    meaning: "A part is longer than the format or the copier allows.",
+    meaning: "Part of a term is larger than the format or the copier allows.",
     cure: "Split the term.",
   },
   ETF_TEXT_INVALID: {

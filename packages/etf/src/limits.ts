@@ -19,9 +19,9 @@ export interface TermLimits {
  * The defaults.
  *
  * - `maxDepth` 10 000: this package does not use recursion, but most code that walks a term does, and the JavaScript
- *   stack holds about   ten thousand calls.
+ *   stack holds about ten thousand calls.
  * - `maxElements` 2^24: an element has at least one byte in the input and eight in memory, so 16 MiB of input need at
- *   most 128 MiB.   2^24 - 1 is also the BEAM's largest tuple.
+ *   most 128 MiB. 2^24 - 1 is also the BEAM's largest tuple.
  * - `maxBignumBytes` 256 Ki: numbers of 600 000 decimal digits. Longer ones take seconds to print.
  * - `maxInflatedBytes` 64 Mi: zlib compresses up to a thousand times, so compressed terms need their own limit.
  */

@@ -15,9 +15,9 @@ export interface Clock {
   after(ms: number, run: () => void, options?: TimerOptions): Timer;
 }
 
-/** Options of {@link Clock.after}. */
+/** How a timer affects the process's lifetime. */
 export interface TimerOptions {
-  /** Whether the process must not end before: for what a program waits for. @default false */
+  /** Whether the timer keeps the process running. Set it when the program is awaiting the result. @default false */
   readonly keepAlive?: boolean;
 }
 

@@ -1,7 +1,7 @@
 import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 
-/** A stream that keeps nothing of a buffer once it is written, as a socket does. */
+/** A stream that, like a socket, keeps no reference to a buffer once it has been written. */
 export interface CopyingStream extends Duplex {
   readonly copiesWrites: true;
 }

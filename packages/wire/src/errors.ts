@@ -1,6 +1,6 @@
 const BRAND = Symbol.for("@isthmus/error");
 
-/** Options of {@link IsthmusError}. */
+/** The details that an {@link IsthmusError} carries besides its code and message. */
 export interface IsthmusErrorOptions {
   /** What caused it, kept as it was thrown. */
   readonly cause?: unknown;

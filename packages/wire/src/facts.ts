@@ -18,15 +18,15 @@ export function codesOf<Facts extends ErrorFacts>(facts: Facts): readonly [keyof
 /** The codes that `@isthmus/wire` throws. */
 export const WIRE_ERRORS = {
   NODE_NAME_INVALID: {
-    meaning: "The text is not a valid node name.",
+    meaning: "The string is not a valid node name.",
     cure: "Write it as `name@host`, without spaces.",
   },
   FRAME_TOO_LARGE: {
-    meaning: "A peer announced a longer frame than the limit.",
-    cure: "Raise the limit if you expect such messages; otherwise check what connects to this port.",
+    meaning: "A peer announced a frame that is larger than the limit.",
+    cure: "Raise the limit if you expect such messages. Otherwise, check what is connecting to this port.",
   },
   PEER_DEPENDENCY_MISSING: {
     meaning: "An optional npm package is not installed.",
-    cure: "Run the `npm install` of the message.",
+    cure: "Run the `npm install` command that the message shows.",
   },
 } satisfies ErrorFacts;

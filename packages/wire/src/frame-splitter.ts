@@ -1,6 +1,6 @@
 import { IsthmusError } from "./errors.ts";
 
-/** Receives long frames chunk by chunk, where gathering them first would only be one more copy. */
+/** Receives large frames chunk by chunk, where gathering them first would only be one more copy. */
 export interface FrameStream {
   /**
    * The first bytes `[start, end)` of a frame of `length` bytes that is not complete yet.
@@ -11,11 +11,11 @@ export interface FrameStream {
   next(bytes: Buffer, start: number, end: number, left: number): void;
 }
 
-/** Options of {@link FrameSplitter}. */
+/** A stream's framing, and the callbacks that receive its frames. */
 export interface FrameSplitterOptions {
   /** Size of the big-endian length before each frame. */
   readonly lengthBytes: 2 | 4;
-  /** Longer frames are refused as soon as their length is read. See `onOversized`. */
+  /** Larger frames are refused as soon as their length is read. See `onOversized`. */
   readonly maxFrameBytes: number;
   /**
    * Called instead of refusing a frame that is longer than `maxFrameBytes`, with its length and its first {@link

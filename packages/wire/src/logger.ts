@@ -4,7 +4,7 @@ import type { Clock } from "./clock.ts";
 /** One level of a {@link Logger}. */
 export type LogMethod = (fields: Readonly<Record<string, unknown>>, message: string) => void;
 
-/** The logger interface of all Isthmus packages. A pino logger fits as it is. */
+/** The logger interface of all Isthmus packages. You can pass a pino logger as it is. */
 export interface Logger {
   readonly debug: LogMethod;
   readonly info: LogMethod;
@@ -24,9 +24,9 @@ export const stderrLogger: Logger = { ...silentLogger, warn: print, error: print
 
 /** Log lines are counted in periods of this length. */
 const WINDOW_MS = 30_000;
-/** Lines with the same message about one cluster in a period. */
+/** The limit for lines with the same message about one cluster in a period. */
 const MAX_LINES = 200;
-/** Of these, lines about one node or address, so that one peer cannot hide the others. */
+/** The part of that limit that one node or address may use, so that one peer cannot hide the others. */
 const MAX_SOURCE_LINES = 50;
 
 interface Window {
@@ -40,8 +40,8 @@ interface Window {
 const bounded = new WeakSet<Logger>();
 
 /**
- * Limits the lines that peers can cause: for each message and `cluster` 200 in 30 seconds, 50 of them for one
- * `address`, `node` or `peer`. One line then reports how many were omitted. Debug lines are not limited.
+ * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds for each `cluster`, and at
+ * most 50 times for one `address`, `node` or `peer`. One line then reports how many were omitted. Debug lines are not limited.
  */
 export function boundedLogger(logger: Logger, clock: Clock): Logger {
   if (bounded.has(logger)) return logger;

@@ -19,7 +19,7 @@ const QUOTED = /^(?::?(["'`])([^"']*)\1|:([\w.@-]+)|(?:iex)?\(([^()]+)\)\d*>?)$/
 
 /**
  * A node name as people copy it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, the prompt of either, `"a@10.0.0.5"` or
- * `RELEASE_NODE=a@10.0.0.5` from a shell or an environment file, with blanks around it. Other text stays as it is.
+ * `RELEASE_NODE=a@10.0.0.5` from a shell or an environment file, with spaces around it. Other text stays as it is.
  */
 export function plainNodeName(text: string): string {
   const bare = text.trim().replace(AROUND, "");

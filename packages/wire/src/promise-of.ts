@@ -1,5 +1,5 @@
 /**
- * What a callback returned, as a promise of this realm; undefined when it is not a promise. `instanceof` would miss those
+ * Converts any thenable to a promise of this realm, and returns undefined for other values. `instanceof` would miss those
  * that Jest and other contexts make, and the thenables of libraries.
  */
 export function promiseOf<T>(value: T | PromiseLike<T>): Promise<T> | undefined {

@@ -4,40 +4,40 @@ import type { Duplex } from "node:stream";
 import { type Clock, systemClock } from "./clock.ts";
 import { runInTurns } from "./turns.ts";
 
-/** Time that each connection has to show who it is, however many others come. */
+/** The grace period that every connection gets to authenticate, however many others arrive. */
 const GRACE_MS = 250;
 
 /**
- * Connections that have not shown who they are. Beyond `max` the oldest are closed, so that idle ones keep no one out. Each has a
- * quarter of a second first: otherwise a storm of connections would end every handshake.
+ * Limits the number of unauthenticated connections. Beyond `max`, the oldest are closed, so that idle ones cannot keep others out.
+ * Each gets a quarter of a second first, because otherwise a flood of connections would interrupt every handshake.
  */
 export class Strangers<Connection> {
   readonly #max: number;
   readonly #close: (connection: Connection) => void;
   readonly #clock: Clock;
-  /** When they came, the oldest first. */
+  /** When each connection arrived, oldest first. */
   readonly #since = new Map<Connection, number>();
   #isWaiting = false;
 
-  /** @param close called with a connection that makes room */
+  /** @param close called with a connection that must be closed to make room */
   constructor(max: number, close: (connection: Connection) => void, clock: Clock = systemClock) {
     this.#max = max;
     this.#close = close;
     this.#clock = clock;
   }
 
-  /** The used part of `max`; more than 1 while new ones have their first moment. */
+  /** The fraction of `max` that is in use. It can exceed 1 while new connections are in their grace period. */
   get usage(): number {
     return this.#since.size / this.#max;
   }
 
-  /** For a new connection, or one that may stay for another moment. */
+  /** Adds a new connection, or gives a known one another grace period. */
   add(connection: Connection): void {
     this.#since.set(connection, this.#clock.now());
     if (!this.#isWaiting) this.#makeRoom();
   }
 
-  /** For a connection that has shown who it is, or is closed. */
+  /** Removes a connection that has authenticated or closed. */
   delete(connection: Connection): void {
     this.#since.delete(connection);
   }
@@ -78,14 +78,15 @@ export function closeOldestFirst(server: Server, max: number): (socket: Socket) 
   };
 }
 
-/** The same for a TLS socket and its raw socket: Node.js has no public way from one to the other. */
+/** A key that is the same for a TLS socket and its raw socket, because Node.js has no public way to get from one to the other. */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 /**
- * The option `IncomingMessage` of an HTTP server for strangers. Node.js parses all requests of a connection that have arrived in one
- * go; with it each first one ends HTTP, as an upgrade does, and is emitted as one. Bun and Deno still emit `request`.
+ * Pass this as the `IncomingMessage` option of an HTTP server that unauthenticated clients can reach. Node.js would parse all
+ * pipelined requests of a connection in one go. With this option, it treats the first request as an upgrade and stops parsing.
+ * Bun and Deno still emit `request`.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   class OnlyRequest extends Request {}
@@ -95,7 +96,7 @@ export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMes
   return OnlyRequest;
 }
 
-/** Strangers have one turn of the event loop at a time, however many they are. */
+/** All unauthenticated connections together get one turn of the event loop at a time. */
 const runAsStranger = (run: () => void): void =>
   runInTurns(Strangers, {
     step: () => {
@@ -105,19 +106,20 @@ const runAsStranger = (run: () => void): void =>
   });
 
 /**
- * Calls `start` when a connection has sent something, to begin its TLS handshake. A signature takes long, and every stranger can
- * ask for one.
+ * Calls `start` when a connection has sent something, to begin its TLS handshake. Signing is expensive, and anyone
+ * can make us do it.
  */
 export function takeTurn(socket: Duplex, start: () => void): void {
   socket.once("readable", () => runAsStranger(start));
 }
 
-/** Bytes of a stranger that are read in one turn. */
+/** How many bytes are read from an unauthenticated connection in one turn. */
 const PIECE_BYTES = 1024;
 
 /**
- * Lets strangers' sockets emit their data in small pieces, which take turns: 64 KiB can be ten thousand frames. Closes those that send
- * more than a handshake needs. Call it before others listen; remove all `readable` listeners when the peer has shown who it is.
+ * Makes an unauthenticated socket emit its data in small pieces over several turns, because 64 KiB can hold ten thousand frames.
+ * Closes the socket if it sends more than a handshake needs. Call this before adding other listeners, and remove all `readable`
+ * listeners once the peer has authenticated.
  */
 export function readInTurns(socket: Duplex): void {
   const isStranger = (): boolean => socket.listenerCount("readable") > 0;

@@ -3,7 +3,7 @@ import type { Server } from "node:net";
 import { devNull } from "node:os";
 import type { Logger } from "./logger.ts";
 
-/** Errors of the system that name one of its limits, and what to do. */
+/** The system errors that mean a resource limit was reached, with advice for each. */
 const LIMITS: Readonly<Record<string, string>> = {
   EMFILE:
     "This process has as many open files and connections as it may have. Raise its limit: `LimitNOFILE=` of systemd, `--ulimit nofile=` of Docker, `ulimit -n` of a shell.",
@@ -16,7 +16,7 @@ const LIMITS: Readonly<Record<string, string>> = {
 const LOOK_MS = 1000;
 const QUIET_MS = 60_000;
 
-/** Why an error of the system has nothing to do with the peer, and what to do; undefined for other errors. */
+/** Advice for an error that a local resource limit has caused, and not the peer. Undefined for other errors. */
 export function limitAdvice(error: unknown): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   return code === undefined ? undefined : LIMITS[code];
@@ -28,8 +28,8 @@ let timer: NodeJS.Timeout | undefined;
 let warnedAt = Number.NEGATIVE_INFINITY;
 
 /**
- * Warns when a server accepts no connections because of a limit of the system. It accepts again when there is room. Without files Node.js
- * closes new connections and reports nothing, so a file is opened now and then to see whether that is possible.
+ * Warns when a system limit keeps a server from accepting connections. When Node.js runs out of file descriptors, it closes new
+ * connections without reporting anything, so this function detects that by opening a file now and then.
  */
 export function warnOfLimits(server: Server, logger: Logger): void {
   servers.set(server, logger);

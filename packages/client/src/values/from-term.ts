@@ -103,7 +103,7 @@ class Reading {
     const ready = new Map<Term, unknown>();
     this.#ready = ready;
     let start = performance.now();
-    /** Parts since the last look at the clock. */
+    /** Parts since the last clock check. */
     let done = 0;
     const prepare = async (container: Term, depth: number): Promise<void> => {
       if (depth > MAX_DEPTH) throw tooDeep();

@@ -9,7 +9,7 @@ import type { LocalProcess } from "../process/local-process.ts";
 import { contextWith } from "../process/term-shape.ts";
 import { GEN_CALL, GEN_CAST } from "./gen-messages.ts";
 
-/** Options of calls. */
+/** How long to wait for an answer, and how to abort. */
 export interface CallOptions {
   /** Time limit in milliseconds; `Infinity` for none. @default 5000 */
   readonly timeoutMs?: number;
@@ -20,7 +20,7 @@ export interface CallOptions {
 /** Default of {@link CallOptions.timeoutMs}, as in `gen_server:call/2`. */
 export const DEFAULT_CALL_TIMEOUT_MS = 5000;
 
-/** How often a call whose time is over looks whether its answer has been decoded. */
+/** How often a call that has timed out checks whether a message that is still being decoded is its answer. */
 const DECODING_MS = 10;
 
 /**

@@ -17,7 +17,7 @@ const WHICH_HANDLERS = atom("which_handlers");
 export type EventHandler = string | Atom | Tuple;
 
 /**
- * OTP's `gen_event`: sends events and requests to event managers of any node. Connects by itself.
+ * OTP's `gen_event`: sends events and requests to event managers of any node. Connects if necessary.
  *
  * Requests reject with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (`context.reason`: the exit reason),
  * `NODE_CLOSED`, a code of `@isthmus/etf`, or the signal's reason. Events to one manager arrive in order.

@@ -4,7 +4,7 @@ import { callerOf, isCast, reply } from "./gen-messages.ts";
 import { logRemoteError, logRemoteEvent } from "./remote-log.ts";
 import { unanswered } from "./unanswered.ts";
 
-// Servers of OTP's kernel application to which other nodes send by themselves.
+// The servers of OTP's kernel application that other nodes expect every node to have.
 
 const IS_AUTH = atom("is_auth");
 const YES = atom("yes");

@@ -88,7 +88,7 @@ function layOut(printed: Printed, lineLength: number, column: number): string {
   return new Lines(lineLength, printed.length, 1, false).text(printed, start, start - 1, 0, 0);
 }
 
-/** Breaks a printed term into lines. Columns start at 1; `indent` is the number of blanks of the next line. */
+/** Breaks a printed term into lines. Columns start at 1; `indent` is the number of spaces of the next line. */
 class Lines {
   readonly #length: number;
   /** Characters in a line without its indentation. */

@@ -21,7 +21,7 @@ import { startRex } from "./rex.ts";
 import { type ServerHandlers, type ServerOptions, serve } from "./server.ts";
 import { SystemCalls } from "./sys.ts";
 
-/** Options of {@link ProcessTable}. */
+/** Limits for local processes, and where the output of remote functions goes. */
 export interface ProcessTableOptions extends Partial<ProcessLimits> {
   /**
    * Receives the text that remote functions print when this node calls them.
@@ -30,7 +30,7 @@ export interface ProcessTableOptions extends Partial<ProcessLimits> {
   readonly io?: IoSink;
 }
 
-/** Options of {@link ProcessTable.call}. */
+/** {@link CallOptions}, and which local process makes the call. */
 export interface TableCallOptions extends CallOptions {
   /** The calling process; its messages and calls to one process arrive in order. @default an internal one */
   readonly as?: Process;

@@ -14,7 +14,7 @@ const ALIASES: Fix = [
 export const PRIORITIES: Fix = [[17, 0, 6]];
 
 /**
- * Asks a BEAM for its version when the first long message was sent to it in one frame, because the handshake does not tell
+ * Asks a BEAM for its version when the first large message was sent to it in one frame, because the handshake does not tell
  * (`SignalWriter.fragmentsAliases`, `SignalWriter.fragmentsPriorities`).
  */
 export function learnRelease(connection: Connection, calls: RemoteCalls): void {

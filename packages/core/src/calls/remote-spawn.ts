@@ -11,7 +11,7 @@ const LINK = atom("link");
 const MONITOR = atom("monitor");
 const LINK_FLAG = 1;
 
-/** Options of `ProcessTable.spawnOn`. */
+/** Whether to link to or monitor a process that `ProcessTable.spawnOn` starts. */
 export interface RemoteSpawnOptions extends CallOptions {
   /** Links the new process to ours before it starts. @default false */
   readonly link?: boolean;

@@ -20,7 +20,7 @@ export interface ServerContext {
  * The callbacks of a server. They run one at a time, but the server does not wait for a promise before it handles the
  * next message.
  *
- * A callback that throws or rejects is logged, and the server lives. For its caller the call ends as if the server had
+ * A callback that throws or rejects is logged, and the server keeps running. For its caller the call ends as if the server had
  * crashed: `GenServer.call` exits with the reason ({@link raise} chooses it; other errors become `{js_error, Message}`).
  * For expected errors, answer `{error, Reason}`.
  */
@@ -41,7 +41,7 @@ export interface ServerHandlers {
 const MAX_SUSPENDED = 10_000;
 const UNDEFINED = atom("undefined");
 
-/** Options of a server. */
+/** The options of `spawn` that also apply to a server's process. */
 export type ServerOptions = Pick<SpawnOptions, "trapExit" | "copyBinaries" | "groupLeader">;
 
 /** Starts a process that others use as a gen_server. */

@@ -6,8 +6,8 @@ import type { LocalProcess } from "../process/local-process.ts";
 import type { Runtime } from "../process/runtime.ts";
 
 /**
- * One of our own servers does not know a message. A call ends with `noproc`, as if there were no such server: its caller would wait for
- * nothing. Anything else is logged.
+ * Handles a message that one of our built-in servers does not understand. A call ends with `noproc`, so that its caller does not wait
+ * in vain. Anything else is logged.
  */
 export function unanswered(runtime: Runtime, server: LocalProcess, message: Term): void {
   const call = requestOf(message);

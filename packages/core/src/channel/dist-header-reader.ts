@@ -14,7 +14,7 @@ export class DistHeaderReader {
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #hold: (bytes: number) => void;
   #refs: readonly Atom[] = NO_ATOMS;
-  /** The last atoms of headers with few, by their number: signals of a kind have as many. */
+  /** The most recent atom list for each small number of atoms. Signals of the same kind tend to repeat the same list. */
   readonly #lists: (readonly Atom[])[] = new Array(SHORT).fill(NO_ATOMS);
 
   /** @param hold is called when the atom cache holds more or fewer bytes */
@@ -23,8 +23,8 @@ export class DistHeaderReader {
   }
 
   /**
-   * The atoms of the current header, by the index that cache references use. The list never changes: other atoms are in a new
-   * one.
+   * The atoms of the current header, by the index that cache references use. The list is never modified. A header
+   * with different atoms gets a new list.
    */
   get atomRefs(): readonly Atom[] {
     return this.#refs;

@@ -32,7 +32,7 @@ export class FrameReader {
     flags: bigint,
     limits: {
       readonly fragments?: Partial<FragmentLimits>;
-      /** Of longer fragmented messages, only the first bytes are kept ({@link Signal.missingBytes}). */
+      /** Of larger fragmented messages, only the first bytes are kept ({@link Signal.missingBytes}). */
       readonly maxMessageBytes?: number | undefined;
       /** See {@link FragmentRoom}. */
       readonly giveWay?: () => void;

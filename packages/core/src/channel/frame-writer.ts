@@ -49,10 +49,10 @@ interface Frame {
 
 /**
  * Puts signals into frames, with pass-through framing, or with distribution header, atom cache and fragments. The
- * fragments of a long message are sent one by one ({@link FrameWriter.nextFragment}), between the signals of other
+ * fragments of a large message are sent one by one ({@link FrameWriter.nextFragment}), between the signals of other
  * processes.
  *
- * Later signals of the same sender wait for its long message ({@link SenderQueues}).
+ * Later signals of the same sender wait for its large message ({@link SenderQueues}).
  */
 export class FrameWriter {
   readonly out: TermWriter;
@@ -60,7 +60,7 @@ export class FrameWriter {
   /** Whether frames have a distribution header, and its atom cache. */
   readonly #hasHeader: boolean;
   readonly #cache: DistHeaderWriter | undefined;
-  /** The atoms of a frame whose body brings none. */
+  /** Collects the atoms of a frame whose body has no list of its own. */
   readonly #references = new AtomReferences();
   readonly #fragments: boolean;
   /** Bytes that must be sent before those in `out`. */
@@ -204,7 +204,7 @@ export class FrameWriter {
     return isTooLong && this.#isWhole;
   }
 
-  /** Makes a fragment of a long message ready to send, or about as much of the frames behind it; senders take turns. */
+  /** Makes a fragment of a large message ready to send, or about as much of the frames behind it; senders take turns. */
   nextFragment(): void {
     let frame = this.#queues.next();
     for (let room = SIZES.fragmentBytes; room > 0 && frame !== undefined; ) {
@@ -227,13 +227,13 @@ export class FrameWriter {
   }
 
   /**
-   * Frames without a body are not fragmented, nor those of an unknown sender: all others would have to wait for them.
+   * Frames without a body are not fragmented. Nor are those of an unknown sender, because all other frames would have to wait for them.
    */
   get #isFragmented(): boolean {
     return this.#fragments && this.#bodyAt >= 0 && (this.#from !== undefined || this.#isLast);
   }
 
-  /** Lets the current frame wait if it must, or is long. @returns whether it does */
+  /** Queues the current frame if it is large or must follow a queued one. @returns whether it was queued */
   #enqueue(references: AtomReferences | undefined, isLong: boolean): boolean {
     const from = this.#from;
     const node = from instanceof Pid ? from.creation : from;

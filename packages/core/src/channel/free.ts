@@ -5,17 +5,17 @@ const { port1: closed } = new MessageChannel();
 closed.close();
 
 /**
- * Frees the memory of a buffer now. All its views are empty afterwards. Otherwise it waits for V8, which counts the memory of
- * buffers as old: a full garbage collection every few megabytes would cost more than forwarding them.
+ * Frees a buffer's memory at once, which leaves all its views empty. V8 counts that memory towards a full garbage collection, and
+ * one of those every few megabytes would cost more than forwarding the data.
  */
 export function free({ buffer }: Buffer): void {
   try {
     closed.postMessage(null, [buffer as ArrayBuffer]);
   } catch {
-    // other run times have memory that cannot be transferred
+    // other runtimes have memory that cannot be transferred
   }
 }
 
-// glibc returns freed memory to the system, and new pages cost a long message more than copying it. After it has freed a block of
-// 32 MiB, the longest from which it learns, it keeps up to 64 MiB.
+// glibc returns large freed blocks to the system, and faulting in new pages costs more than copying a message. Its threshold adapts to
+// the largest block freed so far, up to 32 MiB. Freeing one such block now makes it keep up to 64 MiB for reuse.
 free(Buffer.allocUnsafeSlow(32 * 1024 * 1024 - 64 * 1024));

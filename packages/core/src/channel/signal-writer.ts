@@ -36,13 +36,13 @@ export class SignalWriter {
   /** Whether messages to aliases arrive: some foreign nodes have none. */
   readonly aliases: boolean;
   /**
-   * Whether long messages to aliases are fragmented, so that others need not wait for them. When the alias has ended, as that of a call
-   * after its timeout, fragments leak memory in OTP 25 up to 25.3.2.7, and can end OTP 26.0 and 26.1.
+   * Whether large messages to aliases are fragmented, so that others need not wait for them. If the alias is no longer active, as after a call's
+   * timeout, the fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
    */
   fragmentsAliases: boolean;
-  /** The same for priority messages. Their fragments can end OTP 28, and OTP 29 up to 29.0.5. */
+  /** The same for priority messages. Their fragments can crash OTP 28, and OTP 29 up to 29.0.5. */
   fragmentsPriorities = false;
-  /** Called for the first long message that was not fragmented, although the peer may have a later release. */
+  /** Called for the first large message that was not fragmented, although the peer may have a later release. */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
   readonly #sendSender: boolean;

@@ -47,7 +47,7 @@ export class Signal {
   /** The body (message, reason or arguments) without a version byte; `bodyEnd` is 0 when there is none. */
   bodyStart = 0;
   bodyEnd = 0;
-  /** The body of a long signal that was decoded before its delivery. It throws what decoding has thrown. */
+  /** The body of a large signal that was decoded before its delivery. It throws what decoding has thrown. */
   body: (() => Term) | undefined = undefined;
   /**
    * The seq_trace token, `{Flags, Label, Serial, From, PreviousSerial}`; `tokenEnd` is 0 when there is none.
@@ -66,7 +66,7 @@ export class Signal {
   detach(): Signal {
     const copy = Object.assign(new Signal(), this);
     copy.isGathered = false;
-    // they may be kept, unless most of their memory has another use or none
+    // keep the bytes without copying, unless that would pin a much larger buffer
     if (this.size * 2 > this.bytes.buffer.byteLength) return copy;
     const token = this.bytes.subarray(this.tokenStart, Math.max(this.tokenStart, this.tokenEnd));
     const options = this.bytes.subarray(this.optionsStart, Math.max(this.optionsStart, this.optionsEnd));

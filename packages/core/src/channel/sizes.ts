@@ -2,7 +2,7 @@
 export interface Sizes {
   /** Larger terms are copied in slices. */
   largeTermBytes: number;
-  /** The work that a slice does between two looks at the clock. */
+  /** The work that a slice does between two clock checks. */
   stepUnits: number;
   /** Larger messages are sent in fragments, as a BEAM sends them. */
   fragmentBytes: number;

@@ -1,3 +1,10 @@
+/**
+ * Splits work on a large message into slices for the scheduler in wire's `turns.ts`. Callers try `runSlice` first, because most
+ * messages finish within one turn, and pass the rest to `addJob`.
+ *
+ * A message that is being processed still occupies memory. Its size therefore counts in its cluster's `FragmentRoom`, which stops
+ * reading further large messages from that cluster while too many are unfinished.
+ */
 import { runInTurns, runNow } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "./fragments.ts";
 import { SIZES } from "./sizes.ts";
@@ -9,11 +16,11 @@ export const LONG_TERM_BYTES = 64 * 1024;
 export interface Job {
   /** Length of the message. */
   readonly bytes: number;
-  /** That of the sending cluster: it receives no further long messages while too many are being processed. */
+  /** The sending cluster's room. It also identifies the job's owner for the scheduler. */
   readonly room?: FragmentRoom | undefined;
-  /** Whether it must not continue now. */
+  /** Whether the job is blocked at the moment. */
   waits?(): boolean;
-  /** Continues for about so much work. It must not throw. @returns whether it is done */
+  /** Does about this many units of work. It must not throw. @returns whether it is done */
   readonly step: (units: number) => boolean;
 }
 

@@ -17,7 +17,7 @@ import { Ticks } from "./ticks.ts";
 export interface ConnectionSink {
   /** A signal arrived; `signal` is valid during the call only. */
   signal(connection: Connection, signal: Signal): void;
-  /** The peer reads again, after {@link Connection.blocked} was true. */
+  /** The peer is reading again, after {@link Connection.blocked} was true. */
   writable(connection: Connection): void;
   /** The connection is closed. Called once, as the last call. */
   closed(connection: Connection, reason: IsthmusError): void;
@@ -25,10 +25,10 @@ export interface ConnectionSink {
 
 /** Limits of one connection. */
 export interface ConnectionLimits {
-  /** Longest accepted frame. @default 128 MiB */
+  /** Largest accepted frame. @default 128 MiB */
   readonly maxFrameBytes: number;
   /**
-   * What to do with a longer frame: "close" the connection, or "skip" the frame and report its first bytes ({@link
+   * What to do with a larger frame: "close" the connection, or "skip" the frame and report its first bytes ({@link
    * Signal.missingBytes}). "skip" also applies to fragmented messages, by their total length and by
    * `fragments.maxFragmentBytes`. @default "close"
    */
@@ -36,11 +36,11 @@ export interface ConnectionLimits {
   /** The connection is `blocked` while more than this waits to be sent. @default 1 MiB */
   readonly highWaterBytes: number;
   /**
-   * Maximum of waiting bytes when a new message is written, not counting the longest waiting message. Beyond it the
-   * connection is closed (`BACKLOG_EXCEEDED`). The new message may have any length. @default 512 MiB
+   * The connection is closed (`BACKLOG_EXCEEDED`) if the backlog exceeds this when a new message is written. The new message and the
+   * largest waiting one are not counted, so a single message may have any size. @default 512 MiB
    */
   readonly maxBacklogBytes: number;
-  /** What may wait for several connections together. The address with most of it loses one. @default each by itself */
+  /** A limit for the backlogs of several connections together. The address with the largest share loses a connection. @default none */
   readonly backlogs?: FragmentRoom;
   /**
    * The connection is closed (`PEER_STALLED`) when data waits and the peer reads nothing for this time, in
@@ -48,7 +48,7 @@ export interface ConnectionLimits {
    */
   readonly stallMs?: number;
   /**
-   * Pause in milliseconds between chunks of a one-way stream of short messages. A BEAM makes a system call for each
+   * Pause in milliseconds between chunks of a one-way stream of small messages. A BEAM makes a system call for each
    * message that is read at once; larger chunks cost both sides less. There is no pause while we send, while a caller
    * waits for an answer, or when chunks are large. 0 for none.
    * @default 1
@@ -92,14 +92,14 @@ export class Connection {
   readonly hidden: boolean;
   /** Whether the peer is a bridge: its pids then have many creations. */
   readonly peerIsBridge: boolean;
-  /** The address of the peer; undefined on a stream that is no socket. */
+  /** The address of the peer; undefined if the stream is not a socket. */
   readonly remoteAddress: string | undefined;
-  /** Whether the peer is a BEAM. Other nodes answer no monitors of missing names, and run no functions. */
+  /** Whether the peer is a BEAM. Other nodes do not answer monitors of missing names, and cannot run functions. */
   readonly isBeam: boolean;
   /** Our name and creation on this connection. */
   readonly localName: string;
   readonly localCreation: number;
-  /** What its long messages share with those of other connections. */
+  /** The memory budget for large messages that this connection shares with others. */
   readonly room: FragmentRoom | undefined;
   /** Encodes signals to this peer. They are sent at the end of the turn, in order. */
   readonly signals: SignalWriter;
@@ -190,14 +190,14 @@ export class Connection {
     else done(this.closeReason);
   }
 
-  /** Frees the bytes of a long message when they are sent. Nothing else may use them; see {@link Signal.isGathered}. */
+  /** Frees the bytes of a large message when they are sent. Nothing else may use them; see {@link Signal.isGathered}. */
   freeWhenSent(bytes: Buffer): void {
     this.#outgoing.freeWhenSent(bytes);
   }
 
   /**
-   * Stops reading until {@link Connection.resume} was called as often; ticks are still sent.
-   * @param atOnce whether signals that have arrived wait, too
+   * Stops reading until each `pause` has been matched by a {@link Connection.resume}. Ticks are still sent.
+   * @param atOnce whether to also hold back signals that have already arrived
    */
   pause(atOnce = true): void {
     this.#incoming.pause(atOnce);

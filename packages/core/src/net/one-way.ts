@@ -5,7 +5,7 @@ const FULL_BYTES = 16 * 1024;
 /** When less than this arrives in a pause, it is not a stream. */
 const TRICKLE_BYTES = 512;
 
-/** Finds one-way streams of short messages. After a pause their messages come in larger chunks, which cost both sides less. */
+/** Detects one-way streams of small messages. Pausing briefly batches them into larger chunks, which costs both sides less CPU. */
 export class OneWay {
   /** Whether someone was answered, or waits for an answer, since the last chunk. */
   answered = false;

@@ -1,3 +1,19 @@
+// How a connection sends
+//
+// Sending never blocks. A signal is encoded at once, and then passes through three buffers:
+//
+//   signal -> FrameWriter -> queue of parts -> stream -> operating system
+//
+// Everything that is encoded in one turn of the event loop is flushed together with `process.nextTick`, so a burst of messages costs
+// one system call. Small messages usually skip the queue.
+//
+// The stream is given only `SIZES.writeBytes` at a time, and more when it emits "drain". Large messages stay in the FrameWriter until
+// then, so that signals of other processes can be sent between their fragments. Small writes also tell a slow peer, which still makes
+// progress, from a stalled one (`stall-watch.ts`).
+//
+// The three buffers together are the backlog. Above `highWaterBytes` the connection is `blocked`, which asks senders to wait. Above
+// `maxBacklogBytes` it is closed, so that one peer cannot exhaust our memory.
+
 import { FLAG } from "@isthmus/dist-handshake";
 import { TermWriter } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
@@ -9,7 +25,7 @@ import type { ConnectionParts } from "./connection.ts";
 import { backlogExceeded, closedByPeer, stalled } from "./connection-errors.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-/** Binaries of this size or more are sent without a copy. */
+/** Byte ranges of this size or more are not copied into the output buffer. */
 const ATTACH_BYTES = 32 * 1024;
 const NOTHING = Buffer.alloc(0);
 const TICK = Buffer.alloc(4);
@@ -17,7 +33,7 @@ const TICK = Buffer.alloc(4);
 const TURN_STEPS = 2;
 /** The queue is compacted after this many sent parts. */
 const MAX_SENT_PARTS = 1024;
-/** Long messages beyond this are left to garbage collection: a queue may never be empty. */
+/** At most this much waits to be freed. The rest is left to the garbage collector, because the backlog may never become empty. */
 const MAX_SPENT_BYTES = 16 * 1024 * 1024;
 
 /** A caller that waits until a signal has been handed to the operating system. */
@@ -29,7 +45,7 @@ interface Receipt {
   readonly done: (error?: IsthmusError) => void;
 }
 
-/** What a connection sends. Everything that is written in one turn of the event loop leaves in one write. */
+/** The sending side of a connection. */
 export class Outgoing {
   readonly signals: SignalWriter;
   readonly #parts: ConnectionParts;
@@ -44,12 +60,12 @@ export class Outgoing {
   #queuedBytes = 0;
   /** Bytes that the stream was given. */
   #handed = 0;
-  /** Longest message since the backlog was small. */
+  /** Largest message since the backlog was small. */
   #longest = 0;
   #isFull = false;
-  /** What counts in the room that connections share: the data that waits for a peer that is behind. */
+  /** The part of the backlog that is counted against the limit that connections share. */
   #waiting = 0;
-  /** Long messages, to be freed when they are sent. */
+  /** Large messages, to be freed when they are sent. */
   #spent: Buffer[] = [];
   #spentBytes = 0;
   #receipts: Receipt[] = [];
@@ -103,7 +119,7 @@ export class Outgoing {
     return this.signals.frames.bytes + this.#queuedBytes + this.unsent;
   }
 
-  /** Those of them that the stream has. */
+  /** The part of the backlog that the stream has been given. */
   get unsent(): number {
     return this.#parts.stream.writableLength;
   }
@@ -126,7 +142,7 @@ export class Outgoing {
     this.#spentBytes += bytes.length;
   }
 
-  /** Frees the long messages if they are sent. */
+  /** Frees the large messages if they are sent. */
   free(): void {
     if (this.#spentBytes === 0 || this.backlog > 0) return;
     for (const bytes of this.#spent) free(bytes);
@@ -233,7 +249,7 @@ export class Outgoing {
     return left <= 0;
   }
 
-  /** Removes the next part from the queue; fragments of long messages follow when it is empty. */
+  /** Removes the next part from the queue; fragments of large messages follow when it is empty. */
   #nextPart(): Buffer | undefined {
     const queue = this.#queue;
     if (this.#next === queue.length || this.#next > MAX_SENT_PARTS) {

@@ -1,5 +1,5 @@
-// A core that falls asleep between two messages needs longer to wake up than we need for both. With `ISTHMUS_BUSY_WAIT=on` the event
-// loop looks for the next message for a moment before it sleeps, as the schedulers of a BEAM do (`+sbwt`).
+// Waking an idle CPU core can take longer than handling a message. With `ISTHMUS_BUSY_WAIT=on`, the event loop polls for the next
+// message for a moment before it sleeps, as a BEAM's schedulers do (`+sbwt`).
 import { performance } from "node:perf_hooks";
 
 /** How long to look after the last chunk, in milliseconds. */

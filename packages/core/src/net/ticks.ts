@@ -1,4 +1,4 @@
-/** Keeps a connection alive that has nothing to send, and notices when its peer is silent. */
+/** Sends keep-alive ticks on an idle connection, and notices when the peer goes silent. */
 export class Ticks {
   /** Whether something was sent, or received, since the last round. */
   wrote = false;
@@ -23,7 +23,7 @@ export class Ticks {
 
   /** Answers a tick: a peer with a shorter tick time than ours would take our silence for a failure. */
   answer(): void {
-    // of two ticks in a row only one is answered: two nodes that both answer must come to rest
+    // only one of two consecutive ticks is answered, or two nodes would answer each other forever
     if (this.wrote) this.wrote = false;
     else this.#send();
   }

@@ -10,7 +10,7 @@ import type { ConnectionSink } from "./connection.ts";
 
 /** Characters that are printed of addresses and body. */
 const LENGTH = 400;
-/** Longer bodies are not decoded. */
+/** Larger bodies are not decoded. */
 const MAX_BODY_BYTES = 64 * 1024;
 /** A cookie that starts within the printed characters must be whole to be found: 255 bytes, as numbers with commas. */
 const COOKIE_LENGTH = 255 * 5;

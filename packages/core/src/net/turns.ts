@@ -55,7 +55,7 @@ export class Turns {
   #start: number | undefined;
   /** Whether the scheduler has just given this connection its turn. */
   #isNext = false;
-  /** Bytes since the last look at the clock. */
+  /** Bytes since the last clock check. */
   #unlooked = 0;
 
   constructor(reader: Reader, room: FragmentRoom | undefined) {

@@ -15,7 +15,7 @@ export function randomCreation(): number {
 }
 
 /**
- * The names that a node assigns to others (`NAME_ME`). Every BEAM that gets a name keeps it as an atom for ever. So a name is used
+ * The names that a node assigns to others (`NAME_ME`). Every BEAM that gets a name keeps it as an atom forever. So a name is used
  * again when its node is gone, with the next creation.
  */
 export class AssignedNames {
@@ -39,7 +39,7 @@ export class AssignedNames {
     this.#connected.set(name.named, name);
   }
 
-  /** The node has not shown the cookie. A name that no one else knows is forgotten: strangers can ask for any number. */
+  /** The handshake has failed. An unused name is forgotten, because unauthenticated peers can ask for any number of names. */
   refused(name: AssignedName): void {
     if (name.isUsed) this.#release(name);
   }

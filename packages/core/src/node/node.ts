@@ -32,7 +32,7 @@ import type { DynamicName, NodeOptions } from "./options.ts";
 import { DEFAULT_SETUP_TIMEOUT_MS, Peers } from "./peers.ts";
 import { hasTwin } from "./twin.ts";
 
-/** A node was connected or lost. */
+/** A node has connected or disconnected. */
 export type NodeEvent =
   | { readonly type: "up"; readonly node: string; readonly hidden: boolean; readonly creation: number }
   | { readonly type: "down"; readonly node: string; readonly hidden: boolean; readonly reason: IsthmusError };
@@ -45,7 +45,7 @@ export interface ConnectedNode {
   readonly creation: number;
 }
 
-/** Later ticks are logged. */
+/** A tick timer that fires this much too late is logged. */
 const LATE_MS = 1000;
 
 /**
@@ -145,7 +145,7 @@ export class HiddenNode implements AsyncDisposable {
   readonly #options: NodeOptions;
   /** Callbacks of senders that wait until a connection is writable. */
   readonly #senders = new Map<Connection, (() => void)[]>();
-  /** Of the nodes that `connect` is dialing. */
+  /** The endpoints of the nodes that `connect` is dialing. */
   readonly #endpoints = new Map<string, DialEndpoint>();
   #self: Atom;
   #creation: number;
@@ -210,7 +210,7 @@ export class HiddenNode implements AsyncDisposable {
       whenConnected: (node, run) => {
         const before = this.#self;
         this.#peers.whenConnected(node, (connection, error) => {
-          // what waits has our old pids: the other node would close the connection
+          // queued signals carry our old pids, which would make the other node close the connection
           if (before === this.#self) run(connection, error);
           else run(undefined, error ?? renamed(before.text, this.name));
         });
@@ -294,7 +294,7 @@ export class HiddenNode implements AsyncDisposable {
     for (const connection of connections) connection.close(reason);
   }
 
-  /** The used part of `maxPendingHandshakes`: incoming connections that have not shown who they are. */
+  /** The fraction of `maxPendingHandshakes` that unauthenticated incoming connections are using. */
   get strangers(): number {
     return this.#peers.handshaking.usage;
   }
@@ -313,17 +313,17 @@ export class HiddenNode implements AsyncDisposable {
     return this.#peers.failed;
   }
 
-  /** Sends a message; see {@link ProcessTable.send}. Connects by itself. */
+  /** Sends a message; see {@link ProcessTable.send}. Connects if necessary. */
   send(to: Address, message: Term): void {
     this.processes.send(to, message);
   }
 
-  /** A `gen_server:call`; see {@link ProcessTable.call}. Connects by itself. */
+  /** A `gen_server:call`; see {@link ProcessTable.call}. Connects if necessary. */
   call(to: ProcessAddress, request: Term, options?: TableCallOptions): Promise<Term> {
     return this.processes.call(to, request, options);
   }
 
-  /** A `gen_server:cast`. Connects by itself. */
+  /** A `gen_server:cast`. Connects if necessary. */
   cast(to: ProcessAddress, message: Term): void {
     this.processes.cast(to, message);
   }
@@ -340,7 +340,7 @@ export class HiddenNode implements AsyncDisposable {
 
   /**
    * Resolves when `node` is connected and less than `ConnectionLimits.highWaterBytes` wait to be sent to it. Await it
-   * regularly when you send much, so that you send as fast as the node reads. Also resolves when no connection is being
+   * regularly when you send a lot, to apply backpressure. Also resolves when no connection is being
    * made, or when it is lost.
    */
   async writable(node: string): Promise<void> {
@@ -379,7 +379,7 @@ export class HiddenNode implements AsyncDisposable {
     this.#peers.whenConnected(node, run);
   }
 
-  /** Calls `listener` when a node is connected or lost. @returns a function that removes the listener */
+  /** Calls `listener` when a node connects or disconnects. @returns a function that removes the listener */
   onNodeEvent(listener: (event: NodeEvent) => void): () => void {
     this.#events.on("event", listener);
     return () => this.#events.off("event", listener);

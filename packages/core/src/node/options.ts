@@ -44,7 +44,7 @@ export interface DynamicName {
   readonly host?: string;
 }
 
-/** Options of {@link startNode}. */
+/** A node's name and cookie, how it connects to others, and its limits. */
 export interface NodeOptions {
   /**
    * The node name, `name@host`. A host with a dot makes a long name; all nodes of a cluster must use the same kind. Or
@@ -53,7 +53,7 @@ export interface NodeOptions {
    */
   readonly name: string | DynamicName;
   /**
-   * The cookie of the cluster: text, a {@link Cookie}, several (the first is used to connect, all are accepted, so that
+   * The cluster's cookie: a string, a {@link Cookie}, several (the first is used to connect, all are accepted, so that
    * you can change the cookie node by node), or a function of the peer's name.
    */
   readonly cookie: string | Cookie | readonly Cookie[] | ((peer: string) => readonly Cookie[]);
@@ -67,7 +67,7 @@ export interface NodeOptions {
   /** How to find the ports of other nodes. @default epmd on the node's host, on the same epmd port */
   readonly resolver?: NodeResolver;
   /**
-   * Which nodes may connect; others get `not_allowed`. Undefined means not yet, which is no warning in the log.
+   * Which nodes may connect; others get `not_allowed`. Return undefined to refuse a node without a warning in the log.
    * @default all that know the cookie
    */
   readonly allow?: (peer: string) => boolean | undefined;
@@ -79,7 +79,7 @@ export interface NodeOptions {
   readonly replaces?: (peer: string) => boolean;
   readonly tls?: NodeTls;
   /**
-   * `net_ticktime`, in seconds: a peer that sends nothing for this time is lost. Must be the same on all nodes.
+   * `net_ticktime`, in seconds: a peer that is silent for this long counts as down. Must be the same on all nodes.
    * @default 60
    */
   readonly tickTimeSeconds?: number;
@@ -95,11 +95,11 @@ export interface NodeOptions {
    */
   readonly flags?: bigint;
   readonly limits?: Partial<ConnectionLimits>;
-  /** Incoming connections in the handshake; beyond it the oldest is closed. @default 128 */
+  /** The limit for unauthenticated incoming connections. Beyond it, the oldest is closed. @default 128 */
   readonly maxPendingHandshakes?: number;
   /**
-   * Outgoing connections that are being made; further signals fail with `NO_CONNECTION`, and `connect` does not. A peer can
-   * cause one, with a request whose answer goes to a third node. @default 1000
+   * The limit for concurrent outgoing connection attempts, which a peer can trigger with a request whose answer goes to a third
+   * node. Beyond it, signals fail with `NO_CONNECTION`. It does not apply to `connect`. @default 1000
    */
   readonly maxDialling?: number;
   /** Operations that wait for one node to be connected. @default 10000 */

@@ -4,13 +4,13 @@ import { coreError } from "../errors.ts";
 import { nameAtom } from "../process/address.ts";
 import { keyOf, plainKeyOf } from "./group-key.ts";
 
-/** Options of {@link startPg}. */
+/** Which scope to join, and how much other nodes may announce in it. */
 export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
   /**
-   * Memberships that another node may announce; further ones are ignored and logged. When all nodes together have
-   * announced ten times as much, each may announce a hundredth. The same holds for `maxNameBytesPerNode`.
+   * Memberships that another node may announce; further ones are ignored and logged. Once all nodes together have
+   * announced ten times as much, the limit for each drops to a hundredth. The same holds for `maxNameBytesPerNode`.
    * @default 100000
    */
   readonly maxMembersPerNode?: number;

@@ -4,7 +4,7 @@ import { coreError } from "../errors.ts";
 import type { PgEvent } from "./groups.ts";
 import type { KeyedEvent } from "./messages.ts";
 
-/** Options of {@link PgScope.monitor}. */
+/** How a monitor delivers its events: to a callback, or through a bounded queue. */
 export interface PgMonitorOptions {
   /** Called with each event; then the monitor cannot be iterated. */
   readonly onEvent?: (event: PgEvent) => void;

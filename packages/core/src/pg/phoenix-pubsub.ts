@@ -10,7 +10,7 @@ import type { PgMonitor } from "./pg-monitor.ts";
 import { type PgScope, startPg } from "./pg-scope.ts";
 import type { PgNode } from "./scope-peers.ts";
 
-/** Options of {@link startPhoenixPubSub}. */
+/** Which PubSub server to join. */
 export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
   /** Name of the PubSub server as in Elixir, `MyApp.PubSub`. */
   readonly name: string | Atom;
@@ -36,7 +36,7 @@ export interface PhoenixBroadcast {
   readonly dispatcher: Atom;
 }
 
-/** Options of {@link PhoenixPubSub.broadcast}. */
+/** How a broadcast is delivered on the other nodes. */
 export interface PhoenixBroadcastOptions {
   /** The module that delivers the message on the other nodes; it must exist there. @default Elixir.Phoenix.PubSub */
   readonly dispatcher?: string | Atom;
@@ -149,7 +149,7 @@ export class PhoenixPubSub implements Disposable {
 
   /**
    * Sends a message to the subscribers of a topic on one node, as `Phoenix.PubSub.direct_broadcast/5`.
-   * Connects by itself.
+   * Connects if necessary.
    * @throws IsthmusError as {@link PhoenixPubSub.broadcast}
    */
   directBroadcast(

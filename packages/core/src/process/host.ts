@@ -13,7 +13,7 @@ export interface ProcessHost {
   readonly loop: LocalLoop;
   /** Number of nested handler calls. */
   running: number;
-  /** Long messages that have arrived and are being decoded. */
+  /** Large messages that have arrived and are being decoded. */
   readonly decoding: ReadonlySet<Signal>;
   /** The group leader of processes without one of their own. */
   defaultGroupLeader(): Pid;

@@ -17,7 +17,6 @@ export interface SpawnWaiter {
   lost(error: IsthmusError): void;
 }
 
-/** Options of {@link Inbound}. */
 export interface InboundOptions {
   readonly registry: Registry;
   /** Sends the answers. */

@@ -8,7 +8,6 @@ import type { SpawnOptions } from "./process.ts";
 /** @default of {@link SpawnOptions.mailboxLimit} */
 const DEFAULT_MAILBOX_LIMIT = 10_000;
 
-/** Options of {@link Inbox}. */
 export interface InboxOptions {
   readonly clock: Clock;
   /** Called with the seq_trace token of each received message; undefined for none. */
@@ -24,7 +23,7 @@ export class Inbox {
   readonly #options: InboxOptions;
   readonly #mailbox: Mailbox;
   readonly #exits: boolean;
-  /** Connections are not read while as many messages wait. */
+  /** Connections are paused while this many messages are waiting. */
   readonly #pauseAt: number;
   readonly #paused = new Set<Connection>();
   #reported = false;

@@ -64,7 +64,7 @@ export class LocalProcess implements Process {
   #trace: TraceToken | undefined;
   #pid: Pid | undefined;
   #groupLeader: Pid | undefined;
-  /** Created for the first call, as the listeners for the first of them. */
+  /** Created on first use, like the exit listeners. */
   #replies: Replies | undefined;
   #exitListeners: ExitListeners | undefined;
   #exited: Promise<Term> | undefined;
@@ -394,8 +394,8 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * A message from `node` with this reference at its start cannot be delivered. Fails our call that waits for it, or the call of
-   * another process that it is.
+   * Handles an undeliverable message from `node` that starts with this reference. If it is a reply, our call fails. If it is a
+   * request, the sender's call fails.
    * @returns false when it is neither
    */
   refuse(ref: Reference, node: Atom, error: IsthmusError): boolean {

@@ -41,14 +41,13 @@ export interface LocalSignals {
   spawnReply(to: Pid, ref: Reference, flags: number, result: Pid | Atom, from: Atom): void;
 }
 
-/** Options of {@link Outbound}. */
 export interface OutboundOptions {
   readonly context: ProcessContext;
   readonly loop: LocalLoop;
   readonly local: () => LocalSignals;
   /** Called when a node could not be connected; signals for it are lost. */
   readonly lost: (node: Atom, error: IsthmusError) => void;
-  /** Maximum of messages that wait for one node to be connected. Other signals do not count. */
+  /** The maximum number of messages that wait for one node to be connected. Other signals do not count. */
   readonly maxQueuedPerNode: number;
 }
 

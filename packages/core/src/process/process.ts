@@ -8,14 +8,14 @@ export type MailboxOverflow =
   /** The message is lost. The next `receive`, or the `for await` loop, fails with `MAILBOX_FULL` and their number. */
   | "drop"
   /**
-   * The connection that it came on is not read until half of the mailbox is received, which holds up everything that its
-   * node sends to ours: do not call that node from the loop. Messages of local processes are kept without limit.
+   * Applies backpressure: the sender's connection is paused until half of the mailbox has been received. That delays everything
+   * from that node, so do not call it from the receive loop. Messages of local processes are kept without limit.
    */
   | "pause"
   /** The process exits with reason `mailbox_full`. */
   | "exit";
 
-/** Options of `ProcessTable.spawn`. */
+/** A new process's name, its handler or mailbox, and how it treats exits. */
 export interface SpawnOptions {
   /**
    * Called for each message, in order and synchronously. The process then has no mailbox and cannot `receive`. This is
@@ -42,14 +42,14 @@ export interface SpawnOptions {
    * @internal
    */
   readonly encoded?: boolean;
-  /** Maximum of messages in the mailbox, 1 or more. @default 10000 */
+  /** The maximum number of messages in the mailbox, 1 or more. @default 10000 */
   readonly mailboxLimit?: number;
   /** @default "drop" */
   readonly mailboxOverflow?: MailboxOverflow;
   readonly groupLeader?: Pid;
 }
 
-/** A monitored process exited, does not exist (`noproc`), or its node is lost (`noconnection`). */
+/** A monitored process exited, does not exist (`noproc`), or its node has disconnected (`noconnection`). */
 export interface Down {
   readonly ref: Reference;
   /** What was monitored. */
@@ -67,7 +67,7 @@ export interface Down {
  */
 export type AliasMode = "explicit" | "demonitor" | "reply";
 
-/** Options of {@link Process.monitor}. */
+/** How a monitor reports an exit, and whether it is also an alias. */
 export interface MonitorOptions {
   /** Called instead of sending the `'DOWN'` message. */
   readonly onDown?: (down: Down) => void;
@@ -77,7 +77,7 @@ export interface MonitorOptions {
   readonly onMessage?: (message: Term) => void;
 }
 
-/** Options of {@link Process.alias}. */
+/** How long an alias is active, and who gets its messages. */
 export interface AliasOptions {
   /** Deactivate the alias after its first message. @default false */
   readonly once?: boolean;
@@ -117,9 +117,9 @@ export interface Process extends AsyncIterable<Term> {
   readonly dropped: number;
 
   /**
-   * Sends a message. The message waits while its node is being connected, and is lost when that fails: `flushed` of the
-   * node reports it, and the log. Sending never blocks: what a slow peer does not read costs memory, until its connection is closed
-   * (`ConnectionLimits.maxBacklogBytes`). Request answers regularly when you send much.
+   * Sends a message. If its node is not connected, the message is queued until it is. If connecting fails, the message is lost,
+   * which the log and `node.flushed()` report. Sending never blocks, so data for a slow peer piles up in memory until
+   * `ConnectionLimits.maxBacklogBytes` closes the connection. When you send a lot, await `node.writable()` regularly.
    * @throws IsthmusError a code of `@isthmus/etf` when `message` cannot be encoded
    */
   send(to: Address, message: Term): void;

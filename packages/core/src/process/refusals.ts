@@ -11,8 +11,8 @@ const SMALL_TUPLE = 104;
 const NEWER_REFERENCE = 90;
 
 /**
- * Why a term cannot be delivered, although it is valid: it is beyond our limits, or of a newer release. It costs its message, and not
- * the connection.
+ * Returns the error if it concerns a valid term that exceeds our limits or comes from a newer OTP release. Then only the message is
+ * dropped, and the connection stays open.
  * @throws `error` when the term is not valid
  */
 export function refusalOf(error: unknown): IsthmusError {

@@ -40,11 +40,11 @@ export interface ProcessLimits {
   readonly maxQueuedPerNode: number;
   /**
    * Links and monitors in both directions between local processes and one node. Beyond it the connection is closed with
-   * `RELATION_LIMIT`. When all nodes together have ten times as many, each may have a hundredth. @default 1000000
+   * `RELATION_LIMIT`. Once all nodes together have ten times as many, the limit for each drops to a hundredth. @default 1000000
    */
   readonly maxRelationsPerNode: number;
   /**
-   * Limits of the terms in messages, exit reasons and arguments. What is beyond them is refused alone, and its caller told.
+   * Limits of the terms in messages, exit reasons and arguments. A signal that exceeds them is refused, and the connection stays open.
    * @default as `DEFAULT_TERM_LIMITS` of `@isthmus/etf`, but a depth of 1000000 and integers of 16 MiB
    */
   readonly terms?: TermReaderOptions;
@@ -156,7 +156,7 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * A signal could not be delivered because of `error`. If its term is valid, it costs only this signal, and its caller gets an answer.
+   * A signal could not be delivered because of `error`. If its term is valid, only this signal is dropped, and its caller gets an answer.
    * @throws `error` when the term is not valid, so that the connection must be closed
    */
   refuse(connection: Connection, signal: Signal, error: unknown): void {
@@ -294,7 +294,7 @@ export class Runtime implements ProcessHost {
     return to instanceof Reference ? this.registry.aliasOf(to)?.process : this.registry.receiver(to as Atom);
   }
 
-  /** That a process has exited must arrive, with any reason. */
+  /** Decodes an exit reason. The exit must be delivered even if its reason cannot be decoded. */
   #reason(connection: Connection, signal: Signal, { copyBinaries }: LocalProcess): ExitedWith {
     try {
       return { reason: this.#body(signal, copyBinaries) };
@@ -389,8 +389,8 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether a message is lost with its connection: its node may send and close, and it still arrives. But when that node is connected
-   * again, later messages may have arrived already.
+   * Whether to drop a message whose connection closed while it was being decoded. A node may send and then close, so it is normally
+   * delivered. But once that node has reconnected, delivering it could break the order of messages.
    */
   #isLost({ peer }: Connection): boolean {
     return this.#closed || this.context.connection(peer) !== undefined;

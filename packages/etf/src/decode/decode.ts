@@ -7,7 +7,7 @@ import type { Atom } from "../terms/atom.ts";
 import { LocalTerm } from "../terms/scalars.ts";
 import { TermReader, type TermReaderOptions } from "./term-reader.ts";
 
-/** Options of {@link decode}. */
+/** The limits for decoding, and what special input to accept. */
 export interface DecodeOptions extends TermReaderOptions {
   /**
    * Decode LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. Refused by default, as in a BEAM.

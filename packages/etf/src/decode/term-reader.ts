@@ -28,7 +28,7 @@ import {
 } from "./problems.ts";
 import { atomFromBytes } from "./recent-atoms.ts";
 
-/** Options of {@link TermReader}. */
+/** The limits for decoding, and whether binaries are copied. */
 export interface TermReaderOptions extends Partial<TermLimits> {
   /**
    * Whether binaries are copied. By default they are views, which keep the whole input in memory and change when it is
@@ -112,7 +112,7 @@ export class TermReader {
   #paused: Paused | undefined;
   /** Number of captured values of the current fun. */
   #freeCount = 0;
-  /** Mostly the next pid is the same. */
+  /** A cache, because the next pid is usually the same. */
   #lastPid: Pid | undefined;
 
   constructor(options?: TermReaderOptions) {
@@ -162,7 +162,7 @@ export class TermReader {
   }
 
   /**
-   * Decodes so many more terms of the next term, which may have millions, so that other code can run between two calls. Nothing else
+   * Decodes up to `terms` more parts of the next term, so that other code can run while a huge term is decoded. Nothing else
    * may use the reader until the term is complete.
    * @returns undefined when there is more
    * @throws IsthmusError as {@link TermReader.term}

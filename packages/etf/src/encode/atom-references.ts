@@ -1,10 +1,10 @@
 import type { Atom } from "../terms/atom.ts";
 
-/** Maximum of atoms in a distribution header (erts `external.h`: ERTS_MAX_INTERNAL_ATOM_CACHE_ENTRIES). */
+/** The maximum number of atoms in a distribution header (erts `external.h`: ERTS_MAX_INTERNAL_ATOM_CACHE_ENTRIES). */
 const MAX_ATOMS = 255;
-/** Places of the hash table, a power of two. */
+/** Slots in the hash table, a power of two. */
 const PLACES = 512;
-/** A place has the number of the list, which says whether it is in use, and in the lowest eight bits that of an atom. */
+/** A slot holds an atom's number in its lowest eight bits. The other bits number the message, so old slots need no clearing. */
 const MAX_LIST = 2 ** 23 - 1;
 
 /**

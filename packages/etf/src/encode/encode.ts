@@ -4,7 +4,7 @@ import type { Term } from "../term.ts";
 import { LocalTerm } from "../terms/scalars.ts";
 import { TermWriter, type TermWriterOptions } from "./term-writer.ts";
 
-/** Options of {@link encode}. */
+/** Compression, and which OTP release's format to write. */
 export interface EncodeOptions {
   /**
    * Compress the term with zlib when this makes it shorter: true for level 6, or a level from 1 to 9. Default false.
@@ -22,7 +22,7 @@ export interface EncodeOptions {
 const VERSION = 131;
 const COMPRESSED = 80;
 const LOCAL_EXT = 121;
-/** Size of the memory that encoded terms share, as in Node's own pool. A longer term has its own. */
+/** Size of the memory that encoded terms share, as in Node's own pool. A larger term has its own. */
 const SHARED_BYTES = 8 * 1024;
 const LAST_OLD_RELEASE = 25;
 

@@ -13,7 +13,7 @@ import { TermMap } from "../terms/term-map.ts";
 import { BufferView } from "../view.ts";
 import type { AtomReferences } from "./atom-references.ts";
 
-/** Options of {@link TermWriter}. */
+/** How a {@link TermWriter} uses memory, and which format it writes. */
 export interface TermWriterOptions {
   /** Size of a memory slab in bytes. Default 64 KiB. */
   readonly slabBytes?: number;
@@ -46,7 +46,7 @@ interface Attachment {
 }
 
 const DEFAULT_SLAB_BYTES = 64 * 1024;
-/** Longer slabs are not reused, so that a burst does not leave them with each connection. */
+/** Larger slabs are not reused, so that connections do not keep them after a burst. */
 const MAX_REUSED_BYTES = 256 * 1024;
 /** See {@link TermWriterOptions.onLargeCopy}. Freeing a smaller copy costs more than it saves. */
 const LARGE_COPY_BYTES = 128 * 1024;
@@ -73,7 +73,7 @@ const LOOP_STRING_LENGTH = 32;
 
 const NO_WORDS = new DataView(new ArrayBuffer(0));
 
-/** Tails of containers that are no terms; V8 compares objects fastest. Nothing follows the elements of a container. */
+/** Markers for what follows a container's elements, other than a term. They are objects because V8 compares those fastest. */
 const NOTHING: readonly Term[] = [];
 const NIL: readonly Term[] = [];
 /** The size of a fun is written after its captured values. */
@@ -350,7 +350,7 @@ export class TermWriter {
     const size = a.size === 0 ? atomWire(a).length : a.size;
     at = this.#room(size + 8, at);
     const slab = this.#slab;
-    // the next bytes overwrite what the last word has too many
+    // the last word may write past the atom, but later output overwrites those bytes
     slab.setFloat64(at, a.head, true);
     if (size > 8) {
       const words = a.words as DataView;
@@ -500,7 +500,7 @@ export class TermWriter {
         depth++;
         items = opened;
         length = opened.length;
-        // arrays of numbers have other maps in V8, and would make each access to an item slower
+        // V8 gives arrays of numbers another hidden class, which would slow down every element access in this loop
         index = typeof opened[0] === "number" ? this.#numbers(opened, length) : 0;
         tail = openedTail;
         continue;

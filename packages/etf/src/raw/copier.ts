@@ -81,16 +81,17 @@ const SLOW = 8;
 const LONG_KEY_BYTES = 64 * 1024;
 
 /**
- * Maximum growth of a copy, the second for each byte that is read. Without an atom cache, a reference of two bytes becomes an atom of
- * up to a thousand. The first is enough for a header full of atoms, the second for a long list of names.
+ * How much larger than its input a copy may become: a fixed allowance, plus a factor for each byte read. Without an atom cache, a
+ * two-byte reference expands to an atom of up to a thousand bytes. The allowance covers a header full of atoms, and the factor covers
+ * a long list of names.
  */
 const GROWTH_BYTES = 16 * 1024;
 const GROWTH_FACTOR = 16;
-/** Maximum growth of long terms. */
+/** Maximum growth of large terms. */
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
 /** After this growth, room for the maximum is reserved. */
 const SOME_GROWTH_BYTES = 1024 * 1024;
-/** Maximum of unknown node names in a term, because each creates an object. */
+/** The maximum number of unknown node names in a term, because each creates an object. */
 const MAX_NEW_NODES = 10_000;
 const ERL_EVAL = /* @__PURE__ */ atom("erl_eval");
 const ERL_EVAL_TEXT = Buffer.from("erl_eval");
@@ -110,8 +111,8 @@ export class TermCopier {
   /** Findings of the last copy: bits of {@link FOUND}. */
   found = 0;
   /**
-   * Marks where a term of the last copy starts and ends, so that its readers can pass over long arguments of a function: the last tuple
-   * or list at the third level, `X` in `{_, {X, _}}`, that others follow. -1 without one.
+   * The start and end of one term in the last copy, so that readers can skip a function's large arguments without scanning them. It
+   * is the last tuple or list at the third level that is followed by other terms, such as `X` in `{_, {X, _}}`. -1 if there is none.
    */
   readonly inner: { start: number; end: number } = { start: -1, end: -1 };
   readonly #translator: IdentifierTranslator;
@@ -164,7 +165,7 @@ export class TermCopier {
   }
 
   /**
-   * Appends a canonical, translated copy of the term `bytes[start, end)`. `out` may refer to long binaries in `bytes`,
+   * Appends a canonical, translated copy of the term `bytes[start, end)`. `out` may refer to large binaries in `bytes`,
    * and must not have `attachBytes`.
    * @param atomRefs the atoms that ATOM_CACHE_REF refers to
    * @param target the receiver; the copy has only terms that it can decode

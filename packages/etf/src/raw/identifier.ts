@@ -30,7 +30,7 @@ export class RawIdentifier {
   words = 0;
   /** Whether a reference was padded. AtomVM needs it back with two words: a translator then sets `words` to 2. */
   isPadded = false;
-  /** Set by a translator that had to remember a new node: a copy in several steps counts it as much work. */
+  /** Set by a translator that had to remember a new node: an incremental copy counts that as expensive work. */
   isNew = false;
 }
 
@@ -50,7 +50,7 @@ export interface TermTarget {
   readonly records: boolean;
   /** DIST_HDR_ATOM_CACHE: a copy refers to atoms by their numbers in `atomReferences` of its output. */
   readonly atomCache?: boolean;
-  /** The names that the receiver has got. New ones are charged; node names are left to the translator. */
+  /** The names that the receiver already knows. New ones are charged; node names are left to the translator. */
   readonly names?: KnownNames | undefined;
 }
 

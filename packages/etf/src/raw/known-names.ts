@@ -6,7 +6,7 @@ export const NAME = Object.freeze({ ATOM: 0, FUNCTION: 1 });
 type NameKind = (typeof NAME)[keyof typeof NAME];
 
 const FIRST_SLOTS = 256;
-/** What identifies a function: hashes instead of its atoms, which are long, or references. */
+/** A function's identity. It holds hashes of the atoms, because the atoms themselves may be long or may be cache references. */
 const KEY = new Int32Array(8);
 const KEY_BYTES = Buffer.from(KEY.buffer);
 

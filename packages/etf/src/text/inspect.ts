@@ -20,13 +20,13 @@ import {
   type TermSyntax,
 } from "./names.ts";
 
-/** Options of {@link inspectTerm}. */
+/** The syntax and length in which a term is printed. */
 export interface InspectOptions {
   /** Default `"erlang"`. */
   readonly syntax?: TermSyntax;
   /** Maximum length; longer text is cut and ends with `...`. Default: no limit. */
   readonly maxLength?: number;
-  /** No blanks after commas and around bars, as `io:format`. Default false. */
+  /** No spaces after commas and around bars, as `io:format`. Default false. */
   readonly compact?: boolean;
   /** Lists and binaries always as numbers, as `~w`. Default false. */
   readonly numeric?: boolean;
@@ -142,7 +142,7 @@ function show(term: Term, style: Style, room: number): Shown {
   }
 }
 
-/** A long integer that must be cut is written in base 16: decimal digits of a million bytes take seconds. */
+/** A large integer that must be cut is written in base 16: decimal digits of a million bytes take seconds. */
 function integerSource(value: number | bigint, syntax: TermSyntax, room: number): string {
   if (typeof value === "number" || room === Number.POSITIVE_INFINITY) return String(value);
   const size = value < 0n ? -value : value;
@@ -174,7 +174,7 @@ function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, room: numbe
   // bytes beyond the limit are not printed
   const cut = bytes.length > room + 4 ? bytes.subarray(0, room + 4) : bytes;
   if (cut.length === 0) return syntax === "erlang" ? "<<>>" : '""';
-  // a character has up to four bytes, and is not parted
+  // a character has up to four bytes, and must not be split
   let end = Math.min(bytes.length, 4 * (room + 4));
   while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
   const start = bytes.subarray(0, end);

@@ -8,7 +8,7 @@ import type { TermSyntax } from "./names.ts";
 import { takeNumber } from "./number-literal.ts";
 import { TextScanner } from "./scanner.ts";
 
-/** Options of {@link parseTerm}. */
+/** Which language's syntax to parse. */
 export interface ParseOptions {
   /** Default `"erlang"`. */
   readonly syntax?: TermSyntax;

@@ -27,7 +27,7 @@ export class TextScanner {
     this.#comment = comment;
   }
 
-  /** Skips blanks and comments. */
+  /** Skips spaces and comments. */
   blanks(): void {
     for (;;) {
       const character = this.text[this.at];
@@ -48,7 +48,7 @@ export class TextScanner {
     return true;
   }
 
-  /** Skips blanks, then `expected` if it is next. */
+  /** Skips spaces, then `expected` if it is next. */
   takeNext(expected: string): boolean {
     this.blanks();
     return this.take(expected);

@@ -1,3 +1,4 @@
+/** Reads the specs, types and docs of a compiled Erlang or Elixir module from the debug information in its `.beam` file. */
 import { gunzipSync } from "node:zlib";
 import { Atom, atom, decode, type Term, Tuple, tuple } from "@isthmus/etf";
 
@@ -32,7 +33,7 @@ export interface BeamModule {
   readonly types: ReadonlyMap<string, BeamType>;
 }
 
-/** The parts of a tuple, such as an abstract form; of anything else none. */
+/** The elements of a tuple, such as an abstract form. Empty for any other term. */
 export function partsOf(term: Term | undefined): readonly Term[] {
   return term instanceof Tuple ? term.elements : [];
 }
@@ -49,7 +50,7 @@ export function listOf(term: Term | undefined): readonly Term[] {
 export function readBeam(file: Uint8Array): BeamModule | undefined {
   const chunks = chunksOf(file);
   const bytes = chunks.get("Dbgi");
-  // `{debug_info_v1, Backend, Data}`; an encrypted one is no term
+  // `{debug_info_v1, Backend, Data}`; when it is encrypted, it is not a term
   if (bytes?.[0] !== 131) return undefined;
   const [, backend, data] = partsOf(decode(bytes));
   const [first] = partsOf(data);

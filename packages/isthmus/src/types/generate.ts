@@ -35,7 +35,7 @@ export async function generateTypes(
     if (modules.length === 0) {
       throw isthmusError(
         "DEBUG_INFO_MISSING",
-        "The modules have no debug information, which releases remove. Use the .beam files of the build, " +
+        "The modules have no debug information, which releases remove. Use the .beam files from your build, " +
           'such as _build/dev/lib/shop/ebin, or keep it in the release: strip_beams: [keep: ["Dbgi"]].',
       );
     }

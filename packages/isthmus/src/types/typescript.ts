@@ -1,7 +1,11 @@
+/**
+ * Translates Erlang's type language into TypeScript. Most types are written twice, once as a result and once as an argument,
+ * because the client converts values differently in the two directions: `:open` arrives as `"open"`, but is sent as `atom("open")`.
+ */
 import { type Atom, atom, type Term } from "@isthmus/etf";
 import { type BeamFunction, type BeamModule, type BeamType, listOf, partsOf } from "./beam.ts";
 
-/** Whose habits the client converts values by: `ConnectOptions.profile` of `@isthmus/client`. */
+/** Which language's conventions the client follows: `ConnectOptions.profile` of `@isthmus/client`. */
 export type Profile = "elixir" | "erlang";
 
 /** What a type is written for. */
@@ -9,7 +13,7 @@ interface Scope {
   readonly module: BeamModule;
   /** Variables: their bound in a specification, or the type in their place. */
   readonly variables: ReadonlyMap<string, Term | { readonly type: string }>;
-  /** Whether it is an argument. A value from the other side knows what it was; for a new one the type has to ask. */
+  /** Whether it is an argument. A received value remembers its Elixir type, but a new one needs a constructor such as `atom()`. */
   readonly input: boolean;
 }
 const NO_VARIABLES: Scope["variables"] = new Map();
@@ -73,10 +77,10 @@ const KNOWN: Readonly<Record<string, Pair>> = {
   "elixir.struct": ["{ [name: string]: unknown }", "object"],
 };
 
-/** How many types a type may be inside of. */
+/** The maximum nesting of types. */
 const MAX_DEPTH = 100;
 
-/** What the made file imports, if it needs it. */
+/** The names that the generated file may import. */
 const IMPORTS = "Atom AtomOf Float KeywordOf OkOf Pid Port Reference StructOf Term TupleOf".split(" ");
 const GLOBALS = "Date Map Modules Opaque ReadonlyMap ReadonlySet Set Uint8Array".split(" ");
 const RESERVED = new Set(
@@ -92,7 +96,7 @@ export interface Opaque<Name extends string> {
 }
 `;
 
-/** Writes the TypeScript for modules. Make a new one when modules that were missing are there. */
+/** Writes the TypeScript for modules. Create a new writer after loading the modules that were missing. */
 export class TypeWriter {
   /** Modules whose types are needed and not in `known`. */
   readonly missing = new Set<string>();
