@@ -14,7 +14,7 @@ export function check(world: World): Violation[] {
     everythingEnds,
     nothingFails,
   ];
-  return [...world.history.violations, ...rules.flatMap((rule) => [...rule(world.history, world)])];
+  return rules.flatMap((rule) => [...rule(world.history, world)]);
 }
 
 const violation = (rule: string, text: string, step: number, ...about: Actor[]): Violation => ({

@@ -24,8 +24,10 @@ Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, w
 Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
 
 let world: World;
-for (const event of ["uncaughtException", "unhandledRejection"])
-  process.on(event, (error) => world.history.violate("no crash", error.stack));
+const crashed = (error: Error) => world.history.violate("no crash", error.stack);
+process.on("uncaughtException", crashed).on("unhandledRejection", crashed);
+// A run that ends before its summary has failed.
+process.exitCode = 2;
 
 function report(seed: number, { rule, text, about, step }: Violation): void {
   const { history, topology } = world;
@@ -43,11 +45,12 @@ let [failed, signals] = [0, 0];
 for (let seed = first; seed <= last; seed++) {
   seedRandom(seed);
   world = new World();
-  await world.run();
-  const violations = check(world);
-  const left = violations.length === 0 ? await world.leftovers() : 0;
-  if (left > 0)
-    violations.push({ rule: "no leak", text: `${left} relations are left`, about: [], step: Infinity });
+  await world.run().catch(crashed);
+  const judged = check(world);
+  const left = judged.length + world.history.violations.length === 0 ? await world.leftovers() : 0;
+  if (left > 0) world.history.violate("no leak", `the bridge still remembers ${left} relations`);
+  await world.stop().catch(crashed);
+  const violations = [...world.history.violations, ...judged];
   for (const rule of new Set(violations.map((one) => one.rule))) {
     if (!seedsByRule.has(rule))
       report(
@@ -64,7 +67,6 @@ for (let seed = first; seed <= last; seed++) {
     const lines = world.history.trace.map((line) => `${line.at} ${line.text()}`);
     print(`${seed} ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
   }
-  await world.stop();
 }
 for (const [rule, seeds] of seedsByRule)
   print(`"${rule}": ${seeds.length} seeds, first ${seeds.slice(0, 12).join(" ")}`);

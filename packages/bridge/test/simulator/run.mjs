@@ -66,6 +66,9 @@ try {
     plugins: [simulatedWorld],
   });
   await import(pathToFileURL(outfile).href);
+} catch (error) {
+  process.stderr.write(`${error.stack}\n`);
+  process.exit(2);
 } finally {
   rmSync(folder, { recursive: true });
 }

@@ -15,8 +15,13 @@ class Event {
     this.run = run;
   }
 
-  ref = () => this;
-  unref = () => this;
+  ref(): this {
+    return this;
+  }
+
+  unref(): this {
+    return this;
+  }
 }
 
 /** The next event is last. */
@@ -55,8 +60,8 @@ export function runFor(ms: number, isDone?: () => boolean): Promise<void> {
       }
       const event = events.pop();
       now = Math.max(now, event.at);
-      event.run();
       if (isLast) batch();
+      event.run();
     };
     const batch = (): void => {
       for (let i = 1; i <= BATCH; i++) realImmediate(step, i === BATCH);
