@@ -40,10 +40,9 @@ export class Announcement {
     this.of = peer.text;
     this.#mirrored = { name: peer, cluster: to, node: peer };
     this.#remote = to.direction(from).translator.export(to, peer, peerCreation);
-    this.starting = previous?.then(() => this.#announce()) ?? Promise.resolve();
+    this.starting = this.#announce(previous);
     // The other site must hear of the node before it gets the node's signals.
-    if (previous === undefined) this.#announce();
-    else from.map.settle(this.#remote, atMost(clock, SETTLE_MS, this.starting));
+    from.map.settle(this.#remote, atMost(clock, SETTLE_MS, this.starting));
   }
 
   async leave(): Promise<void> {}
@@ -75,11 +74,13 @@ export class Announcement {
     this.#context.from.announced.delete(this.#mirrored);
   }
 
-  #announce(): void {
+  async #announce(previous: Promise<void> | undefined): Promise<void> {
     const { from, connection, siteNodes } = this.#context;
+    if (previous !== undefined) await previous;
     if (this.#isClosed) return;
-    this.#remote.isMirrored = true;
     from.announced.set(this.#mirrored);
     this.#withdraw = siteNodes.announce(this.name, connection.peerCreation, this.#remote.index);
+    await siteNodes.sent();
+    this.#remote.isMirrored = !this.#isClosed;
   }
 }

@@ -240,6 +240,7 @@ export class MirrorEntry {
       logger.error({ ...about, code: "MIRROR_NAME_TAKEN", reason }, "mirror name taken");
       return;
     }
+    const previous = names.stopping(from.id, name);
     if (from.isRemote) {
       this.#mirrors.set(
         node,
@@ -248,7 +249,7 @@ export class MirrorEntry {
           to,
           connection,
           siteNodes: siteNodes!,
-          previous: names.stopping(from.id, name),
+          previous,
           clock,
         }),
       );
@@ -256,7 +257,10 @@ export class MirrorEntry {
     }
     const remote = announced && { name: node, creation: announced.id, word: announced.creation };
     const dials = this.#dials;
-    const startMirrorNode: MirrorContext["startMirrorNode"] = (...own) => this.#startMirrorNode(name, ...own);
+    const startMirrorNode: MirrorContext["startMirrorNode"] = async (...own) => {
+      await previous;
+      return this.#startMirrorNode(name, ...own);
+    };
     this.#mirrors.set(
       node,
       new Mirror({
@@ -311,8 +315,7 @@ export class MirrorEntry {
     name: string,
     ...[router, creation, replaced]: Parameters<MirrorContext["startMirrorNode"]>
   ): Promise<HiddenNode> {
-    const { from, to, visible, limits, names, logger, clock } = this.#context;
-    await names.stopping(from.id, name);
+    const { from, to, visible, limits, logger, clock } = this.#context;
     const cluster = this.#context.cluster()!;
     // this holds while that node is down too, because a mirror would receive its messages and keep it from coming back
     if (

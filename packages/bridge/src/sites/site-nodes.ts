@@ -46,6 +46,11 @@ export class SiteNodes {
     return () => void (this.#scope.process.alive && this.#scope.withdraw(group, pids));
   }
 
+  /** Resolves when the announcements so far have been written to the trunk. */
+  sent(): Promise<void> {
+    return this.#scope.sent();
+  }
+
   /** Announces the names of all nodes of our cluster. Must be called when they have changed. */
   name(own: Router, remote: Router): void {
     for (const [node, [creation, withdraw]] of this.#named) {

@@ -16,7 +16,7 @@ const anyConnection = (node) =>
 /** A node that fails has often just sent something, and those are the signals that races lose or reorder. */
 function sendLastWords({ workers }: World, node): void {
   for (const worker of workers)
-    if (worker.process.node === node && worker.process.isAlive && random.chance(0.5)) worker.act(["send"]);
+    if (worker.process.node === node && worker.process.isAlive && random.chance(0.7)) worker.sendToWatchers();
 }
 
 const FAULTS: Record<string, Fault> = {
@@ -26,7 +26,7 @@ const FAULTS: Record<string, Fault> = {
     const { node } = worker.process;
     const name = [...node.names].find(([, process]) => process === worker.process)?.[0].text;
     world.history.fault("exit", `${worker.label} is about to exit`, node.name);
-    worker.act(["send"]);
+    worker.sendToWatchers();
     worker.exit();
     after(30 * random.next(), () => {
       if (!node.isAlive || node.names.has(atom(name ?? ""))) return;

@@ -20,6 +20,8 @@ const [first, last = first] = positionals.map(Number);
 const print = (line: string) => process.stdout.write(`${line}\n`);
 
 simulateTime();
+// Every failed dial makes several errors, and capturing their stacks is slow.
+if (!values.trace) Error.stackTraceLimit = 0;
 Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, writeBytes: 300 });
 Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
 

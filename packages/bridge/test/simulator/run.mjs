@@ -8,6 +8,7 @@ import { Server, Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { setFlagsFromString } from "node:v8";
 import { build } from "esbuild";
 
 const here = fileURLToPath(new URL(".", import.meta.url));
@@ -46,6 +47,9 @@ for (const [prototype, method] of [
     );
     process.exit(2);
   };
+
+// Histories make much short-lived garbage.
+setFlagsFromString("--semi-space-growth-factor=16");
 
 const folder = mkdtempSync(join(tmpdir(), "isthmus-simulator-"));
 try {

@@ -75,6 +75,13 @@ export class Worker implements Actor {
     return relation;
   }
 
+  /** Sends to the processes that monitor it, or else to anyone. */
+  sendToWatchers(): void {
+    const watchers = [...this.process.watchers.values()].filter(({ pid }) => this.#whoIs(pid) !== undefined);
+    for (const { pid } of watchers) for (let i = random.int(1, 2); i > 0; i--) this.send(pid);
+    if (watchers.length === 0) this.act(["send"]);
+  }
+
   exit(): void {
     this.#world.history.note(() => `${this.label} exits`, this);
     this.process.exit();

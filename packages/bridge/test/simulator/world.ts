@@ -47,7 +47,7 @@ export class World implements BeamHost {
     resetNetwork(random.pick([0, 0.03, 0.1]));
     for (const name of Object.values(this.topology.nodes).flat()) this.startNode(name);
     for (const index of this.topology.bridges().keys()) await complete(this.startBridge(index));
-    await runFor(700);
+    await this.#untilCalm(150);
 
     const duration = random.pick([60, 200, 500]);
     const actions = ["call", ...random.some(ACTIONS, 0.7)];
@@ -59,11 +59,25 @@ export class World implements BeamHost {
     await runFor(duration);
     this.history.endedAt = now;
     await complete(this.changes);
-    await runFor(300);
+    await runFor(100);
     setWorking(false);
-    await runFor(1200);
+    await this.#untilCalm(320);
     // A handshake that a fault has interrupted takes seven seconds to time out.
     await runFor(16_000, () => this.isQuiet());
+  }
+
+  /** Runs until nothing has been noted for `ms`, and no signal is waiting for a connection. */
+  async #untilCalm(ms: number): Promise<void> {
+    const { trace } = this.history;
+    const isWaiting = (bridge) => CLUSTERS.some((id) => bridge.router(id).pendingBytes > 0);
+    for (
+      let before = -1, rounds = 0;
+      rounds < 60 && (trace.length > before || this.bridges.some(isWaiting));
+      rounds++
+    ) {
+      before = trace.length;
+      await runFor(ms);
+    }
   }
 
   /** Whether every call has ended, and every monitor and link of a dead process has fired. */
@@ -74,11 +88,9 @@ export class World implements BeamHost {
   /** Ends every process. @returns how many links, monitors and requests the bridges still remember */
   async leftovers(): Promise<number> {
     const count = () => this.bridges.reduce((sum, bridge) => sum + bridge.status().relations, 0);
-    for (const { process } of this.workers) {
-      process.behaviour = {};
-    }
+    for (const { process } of this.workers) process.behaviour = {};
     for (const { process } of this.workers) process.exit();
-    for (let i = 0; i < 50 && count() > 0; i++) await runFor(200);
+    for (let i = 0; i < 250 && count() > 0; i++) await runFor(40);
     return count();
   }
 
@@ -87,7 +99,7 @@ export class World implements BeamHost {
     for (const beam of this.beams.values()) beam.halt();
     // The scheduler is shared by all histories, so it must be idle before the next one starts.
     runInTurns(this, { step: () => true });
-    await runFor(300);
+    await runFor(60);
   }
 
   startNode(name: string): void {

@@ -184,6 +184,11 @@ export class PgScope implements Disposable {
     this.#peers.freeze(node);
   }
 
+  /** Resolves when no change of our members is waiting to be sent to the other nodes. Changes wait when there are many. */
+  sent(): Promise<void> {
+    return this.#peers.sent();
+  }
+
   /** The members of a group on all nodes, in any order; a process that joined twice is listed twice. */
   members(group: Term): Pid[] {
     return this.#groups.members(groupKey(group));

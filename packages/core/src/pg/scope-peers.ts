@@ -69,6 +69,7 @@ export class ScopePeers {
   /** Events of our members that are not announced yet. */
   #events: KeyedEvent[] = [];
   #isAnnouncing = false;
+  readonly #onSent: (() => void)[] = [];
   /** Number of members that were looked at for peers since the last pause. */
   #sent = 0;
 
@@ -139,6 +140,10 @@ export class ScopePeers {
     for (const peer of [...this.#peers.values()]) finish(this.#drop(peer));
   }
 
+  async sent(): Promise<void> {
+    if (this.#isAnnouncing) await new Promise<void>((resolve) => this.#onSent.push(resolve));
+  }
+
   #discovered(pid: Pid, known: Peer | undefined, version: number): void {
     const peer = known ?? this.#add(pid);
     if (peer === undefined) return;
@@ -182,6 +187,7 @@ export class ScopePeers {
     const next = (): void => {
       this.#isAnnouncing = false;
       if (this.#events.length > 0 || [...this.#peers.values()].some(({ waits }) => waits)) this.#start();
+      else for (const resolve of this.#onSent.splice(0)) resolve();
     };
     const ms = Math.min(this.#sent / MEMBERS_PER_MS, MAX_WAIT_MS);
     if (ms < 1) return next();

@@ -66,7 +66,10 @@ export class Gaps {
   /** The sender's node may be connected to mirrors as well as to the bridge's own node. */
   #statesOf({ from }: Direction, source: Connection): ConnectionState[] {
     const connections = [from.node, ...from.mirrors.values()].map((own) => own.connection(source.peer));
-    return connections.flatMap((connection) => (connection && this.#context.states.get(connection)) ?? []);
+    // If the node has restarted since, its new processes have lost nothing.
+    return connections.flatMap(
+      (one) => (one?.peerCreation === source.peerCreation && this.#context.states.get(one)) || [],
+    );
   }
 
   #end(state: ConnectionState, node: Atom, { sender, receiver }: Record<string, End>, reason: Reason): void {

@@ -164,6 +164,7 @@ function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sen
 }
 
 /** DOWN must not overtake messages of this sender: the target, or for a name the whole node. */
-function senderOf({ direction: { from, to }, address, target }: ClusterMonitor): Pid | number | undefined {
-  return address instanceof Pid ? address : to.direction(from).translator.unknownSender(target);
+function senderOf({ direction, target, to }: ClusterMonitor): Pid | number | undefined {
+  const { translator } = direction.to.direction(direction.from);
+  return to instanceof Pid ? translator.pid(to) : translator.unknownSender(target);
 }

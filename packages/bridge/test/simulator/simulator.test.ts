@@ -1,0 +1,40 @@
+import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+
+const program = fileURLToPath(new URL("run.mjs", import.meta.url));
+/** `npm test -- --nightly` asks for many more. */
+const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
+/** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
+const BATCH = 10_000;
+
+function simulate(...args: (string | number)[]): Promise<string> {
+  return new Promise((resolve) =>
+    execFile(process.execPath, [program, ...args.map(String)], (_error, stdout, stderr) =>
+      resolve(stdout + stderr),
+    ),
+  );
+}
+
+const batches = Array.from({ length: Math.ceil(histories / BATCH) }, (_, i) => [
+  i * BATCH + 1,
+  Math.min(histories, (i + 1) * BATCH),
+]);
+
+it.concurrent.each(batches)(
+  "histories %i to %i keep the guarantees",
+  { timeout: 7_200_000 },
+  async (first, last) => {
+    const summary = new RegExp(`^${last - first + 1} histories, [1-9]\\d* signals, 0 with a violation\\n$`);
+    const output = await simulate(first, last);
+    expect(summary.test(output), output).toBe(true);
+  },
+);
+
+it("a seed gives the same history alone as after others", async () => {
+  const digests = (output: string) =>
+    output.split("\n").filter((line) => /^(1[0-9]|20) [0-9a-f]{64}$/.test(line));
+  const [afterOthers, alone] = await Promise.all([simulate(1, 20, "--digest"), simulate(10, 20, "--digest")]);
+  expect(digests(alone)).toHaveLength(11);
+  expect(digests(afterOthers)).toEqual(digests(alone));
+});
