@@ -2,7 +2,8 @@ import { endsOf } from "./pattern.ts";
 
 /**
  * Narrows a long list down to the items whose patterns may match a text, so that the cost of a lookup does not grow with the list.
- * A pattern is filed under the text before its first `*` and after its last one. The caller still has to match what is between.
+ * A pattern is filed under the text before its first `*` and after its last one, or under a part in between if that is longer. The
+ * caller still has to match the whole pattern.
  */
 export class PatternIndex<T> {
   readonly #items: readonly T[];
@@ -10,30 +11,54 @@ export class PatternIndex<T> {
   readonly #byEnds = new Map<string, number[]>();
   /** The lengths of the starts and ends in `#byEnds`. Real configurations have only a few different ones. */
   readonly #lengths = new Map<string, readonly [start: number, end: number]>();
+  readonly #byMiddle = new Map<string, number[]>();
+  readonly #middleLengths = new Set<number>();
+  /** The same text is usually looked up several times in a row, once for each operation. */
+  #last: { readonly text: string; readonly items: readonly T[] } | undefined;
 
   constructor(items: readonly T[], patternsOf: (item: T) => readonly string[]) {
     this.#items = items;
     items.forEach((item, i) => {
-      for (const text of patternsOf(item)) {
-        if (!text.includes("*")) {
-          add(this.#literals, text, i);
-          continue;
-        }
-        const [start, end] = endsOf(text);
-        add(this.#byEnds, `${start}*${end}`, i);
-        this.#lengths.set(`${start.length} ${end.length}`, [start.length, end.length]);
-      }
+      for (const text of patternsOf(item)) this.#add(text, i);
     });
   }
 
-  /** The items that may match `text`, in their original order. */
-  candidates(text: string): T[] {
-    let found = this.#literals.get(text) ?? [];
-    for (const [start, end] of this.#lengths.values()) {
-      if (start + end > text.length) continue;
-      const more = this.#byEnds.get(`${text.slice(0, start)}*${text.slice(text.length - end)}`);
-      if (more !== undefined) found = found.concat(more).sort((a, b) => a - b);
+  #add(text: string, index: number): void {
+    if (!text.includes("*")) {
+      add(this.#literals, text, index);
+      return;
     }
+    const [start, end] = endsOf(text);
+    const middle = text
+      .split("*")
+      .slice(1, -1)
+      .reduce((one, other) => (other.length > one.length ? other : one), "");
+    if (middle.length > Math.max(start.length, end.length)) {
+      add(this.#byMiddle, middle, index);
+      this.#middleLengths.add(middle.length);
+    } else {
+      add(this.#byEnds, `${start}*${end}`, index);
+      this.#lengths.set(`${start.length} ${end.length}`, [start.length, end.length]);
+    }
+  }
+
+  /** The items that may match `text`, in their original order. */
+  candidates(text: string): readonly T[] {
+    if (this.#last?.text !== text) this.#last = { text, items: this.#find(text) };
+    return this.#last.items;
+  }
+
+  #find(text: string): T[] {
+    let found = this.#literals.get(text) ?? [];
+    const include = (more: readonly number[] | undefined): void => {
+      if (more !== undefined) found = found.concat(more).sort((a, b) => a - b);
+    };
+    for (const [start, end] of this.#lengths.values())
+      if (start + end <= text.length)
+        include(this.#byEnds.get(`${text.slice(0, start)}*${text.slice(text.length - end)}`));
+    for (const length of this.#middleLengths)
+      for (let at = 0; at + length <= text.length; at++)
+        include(this.#byMiddle.get(text.slice(at, at + length)));
     return found.filter((index, at) => index !== found[at - 1]).map((index) => this.#items[index]!);
   }
 }

@@ -30,7 +30,7 @@ export interface Question {
   /** One of `OPERATION`. */
   readonly operation: number;
   /** Whether the signal was sent to a mirror instead of the bridge's own node. */
-  readonly isAtMirror?: boolean;
+  readonly isAtMirror?: boolean | undefined;
 }
 
 /** The answer to a {@link Question}. */

@@ -38,11 +38,14 @@ export function routeDenial(plan: Plan, route: AnyRouteOptions): RouteDenial | u
   const kinds = MESSAGES.filter((kind) => kind !== "info" || route.function === undefined);
   const bridge = plan.bridges.get(to);
   const nodes = bridge === undefined ? (route.nodes ?? [undefined]) : [bridge];
-  const asked = { from, to, fromNode: plan.bridges.get(from), ...targetOf(plan, route) };
+  const fromNode = plan.bridges.get(from);
+  const { subject, target } = targetOf(plan, route);
   const messages = new Map<(typeof MESSAGES)[number], string>();
   for (const kind of kinds) {
     const operation = OPERATIONS.indexOf(kind);
-    const [first, ...others] = nodes.map((toNode) => deniedEverywhere(plan, { ...asked, toNode, operation }));
+    const [first, ...others] = nodes.map((toNode) =>
+      deniedEverywhere(plan, { from, to, fromNode, toNode, subject, target, operation }),
+    );
     if (first !== undefined && !others.includes(undefined)) messages.set(kind, first.id);
   }
   return messages.size === 0 ? undefined : { messages, isAll: messages.size === kinds.length };

@@ -1,8 +1,7 @@
 /** The router's view of the policy. It caches the answers of `decide`, and keeps the counters and rate limits of the rules. */
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
-import type { BridgeOptions, PolicyRule } from "../plan/options.ts";
-import { compilePlan, type Plan } from "../plan/plan.ts";
+import type { Plan } from "../plan/plan.ts";
 import type { FunctionExport } from "../plan/routes.ts";
 import { type CompiledRule, FUNCTION } from "../plan/rule.ts";
 import { DEFAULT_DENY, directionKey } from "../plan/rules.ts";
@@ -11,12 +10,6 @@ import { decide, type Question, servingExport, type Verdict } from "./decide.ts"
 import { Decision } from "./decision.ts";
 import { OPERATION, OPERATIONS, type Operation } from "./operation.ts";
 import { deniedEverywhere } from "./outcomes.ts";
-
-/** The entries of a plan, for a policy without a bridge. */
-export interface PolicyOptions extends Pick<BridgeOptions, "routes" | "groups" | "mirrors" | "pairs"> {
-  readonly rules: readonly PolicyRule[];
-  readonly clock: Clock;
-}
 
 /** How many signals a rule has allowed and denied. */
 export interface RuleCount {
@@ -40,11 +33,10 @@ export class Policy {
   readonly #decisions = new Map<CompiledRule, Map<string, Decision>>();
   readonly #directions = new Map<string, DirectionPolicy>();
   readonly #functions = new Map<string, FunctionExport | undefined>();
-  readonly #asRules = new WeakMap<object, PolicyRule>();
 
-  constructor(plan: Plan | PolicyOptions, clock?: Clock) {
-    this.plan = "clock" in plan ? compilePlan({ ...plan, clusters: {}, policy: plan.rules }) : plan;
-    this.#clock = "clock" in plan ? plan.clock : clock!;
+  constructor(plan: Plan, clock: Clock) {
+    this.plan = plan;
+    this.#clock = clock;
   }
 
   /** The decisions about signals from one cluster to another. */
@@ -67,15 +59,6 @@ export class Policy {
     if (this.#functions.size >= MAX_CACHED) this.#functions.clear();
     this.#functions.set(key, found);
     return found;
-  }
-
-  /** The first target of {@link Policy.functionExport}, as a rule. */
-  rpc(from: string, mfa: string, sender: string, operation: number): PolicyRule | undefined {
-    const target = this.functionExport(from, mfa, sender, operation)?.targets[0];
-    if (target === undefined) return undefined;
-    const { to, nodes, balance } = target;
-    if (!this.#asRules.has(target)) this.#asRules.set(target, { action: "allow", to: [to], nodes, balance });
-    return this.#asRules.get(target);
   }
 
   /** Decides whether `from` may see the members that a group has on `node` of `to`. */
@@ -219,17 +202,22 @@ export class DirectionPolicy {
     let bySender = byNode.get(sender);
     let decisions = bySender?.get(node);
     if (decisions !== undefined) return decisions;
-    decisions = this.#verdicts({ ...question, fromNode: sender.text, toNode: node.text }).map(
-      this.#decisionOf,
-    );
+    decisions = this.#verdicts(question, sender.text, node.text).map(this.#decisionOf);
     this.#makeRoom();
     bySender ??= new Map();
     byNode.set(sender, bySender.set(node, decisions));
     return decisions;
   }
 
-  #verdicts(question: CachedDecisions["question"]): Verdict[] {
-    return OPERATIONS.map((_name, operation) => decide(this.#plan, { ...question, operation }));
+  #verdicts(
+    { from, to, subject, target, isAtMirror }: CachedDecisions["question"],
+    fromNode?: string,
+    toNode?: string,
+  ): Verdict[] {
+    // Object spreads are too slow here: a peer that invents names causes a cache miss with every message.
+    return OPERATIONS.map((_name, operation) =>
+      decide(this.#plan, { from, to, fromNode, toNode, subject, target, operation, isAtMirror }),
+    );
   }
 
   #makeRoom(): void {

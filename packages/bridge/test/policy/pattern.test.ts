@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { functionPattern, matchesFunction } from "../../src/plan/mfa.ts";
 import { groupPattern, pattern } from "../../src/plan/pattern.ts";
+import { PatternIndex } from "../../src/plan/pattern-index.ts";
 
 describe("a pattern of groups", () => {
   it.each([
@@ -82,4 +83,17 @@ describe("a function pattern", () => {
   ])("%s is rejected: %s", (text, why) => {
     expect(functionPattern(text)).toContain(why);
   });
+});
+
+it("an index finds every pattern that matches, once and in order", () => {
+  const words = (letters: string, length: number): string[] =>
+    length === 0
+      ? [""]
+      : ["", ...words(letters, length - 1).flatMap((word) => [...letters].map((one) => one + word))];
+  const patterns = words("ab*", 5);
+  const index = new PatternIndex(patterns, (text) => [text]);
+  for (const text of words("ab", 5)) {
+    const matches = (one: string) => pattern(one).matches(text);
+    expect(index.candidates(text).filter(matches)).toEqual(patterns.filter(matches));
+  }
 });

@@ -1,4 +1,3 @@
-import { relative } from "node:path";
 import type { AnyRouteOptions, PolicyRule } from "@isthmus/bridge";
 import {
   DEFAULT_MAX_MIRRORS,
@@ -15,6 +14,7 @@ import { atom, inspectTerm, tuple } from "@isthmus/etf";
 import { registeredName } from "@isthmus/wire";
 import { sharedGroups } from "../../console/rates.js";
 import type { BridgeConfig } from "../config/config.ts";
+import { describeWarnings } from "../config/problem.ts";
 
 /** The text of `isthmus check`: the bridge's node in each cluster, the nodes that it dials, and the names that it exports. */
 export function describeConfig(written: BridgeConfig): string {
@@ -66,15 +66,6 @@ export function describeRule(rule: PolicyRule, i: number): string {
     rule.trace && "with trace tokens",
   ];
   return parts.filter(Boolean).join("; ");
-}
-
-/** What may be a risk or a mistake, each with its line. */
-function describeWarnings({ file, warnings }: BridgeConfig): string[] {
-  const name = relative("", file);
-  const lines = warnings.map(
-    ({ line, column, key, message }) => `  ${name}:${line}:${column}: ${key} ${message}`,
-  );
-  return lines.length === 0 ? [] : [["warnings", ...lines].join("\n")];
 }
 
 function describeCluster(config: BridgeConfig, id: string): string[] {

@@ -1,1 +1,0 @@
-export { anyMatches, groupPattern, nameByPattern, type Pattern, pattern } from "../plan/pattern.ts";

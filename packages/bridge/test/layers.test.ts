@@ -1,0 +1,52 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { posix } from "node:path";
+import { fileURLToPath } from "node:url";
+import { expect, it } from "vitest";
+
+const SOURCE = fileURLToPath(new URL("../src/", import.meta.url));
+
+/** From the bottom up. A file may import from its own layer and from those before it, and that includes types. */
+const LAYERS = [
+  ["errors.ts"],
+  ["plan"],
+  ["policy"],
+  ["identity"],
+  // These three follow the same signal and share its `Delivery`. The linter forbids cycles between their files.
+  ["router", "traffic", "tracing"],
+  ["connections"],
+  ["sites"],
+  ["pool"],
+  ["groups"],
+  ["mirror"],
+  ["runtime"],
+  ["testing", "log-messages.ts"],
+  ["index.ts", "internal.ts"],
+];
+
+/** Files that are in the folder of one layer and belong to another. */
+const MISPLACED: Record<string, string> = {
+  "runtime/membership.ts": "connections",
+  "runtime/cluster-logger.ts": "connections",
+  "sites/node-names.ts": "router",
+};
+
+const layerOf = (file: string) =>
+  LAYERS.findIndex((layer) => layer.includes(MISPLACED[file] ?? file.split("/")[0]!));
+const files = readdirSync(SOURCE, { recursive: true, encoding: "utf8" }).filter((file) =>
+  file.endsWith(".ts"),
+);
+
+it("every source file belongs to a layer", () => {
+  expect(files.length).toBeGreaterThan(LAYERS.length);
+  expect(files.filter((file) => layerOf(file) < 0)).toEqual([]);
+});
+
+it("no import runs upward", () => {
+  const upward = files.flatMap((file) =>
+    Array.from(readFileSync(SOURCE + file, "utf8").matchAll(/(?:from |import\(?\s*)"(\.[^"]+)"/g))
+      .map(([, path]) => posix.join(posix.dirname(file), path!))
+      .filter((imported) => layerOf(imported) > layerOf(file))
+      .map((imported) => `${file} imports ${imported}`),
+  );
+  expect(upward).toEqual([]);
+});
