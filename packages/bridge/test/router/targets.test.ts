@@ -1,7 +1,10 @@
 // Which target and which node get a call. The nodes run in memory; test/e2e/routes.test.ts has the real ones.
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import type { AnyRouteOptions } from "@isthmus/bridge";
 import { startTestClusters, type TestClustersOptions } from "@isthmus/bridge/testing";
 import { atom, encode, type Term, type Tuple, tuple } from "@isthmus/etf";
+import { internWeakly } from "@isthmus/etf/raw";
 import { describe, expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import type { TappedMessage } from "../../src/traffic/tap.ts";
@@ -307,4 +310,22 @@ it("a via name is used only on the node whose own process has it", async () => {
   await t.reach("up", "missing");
   expect(await t.call(2)).toBe("billing1");
   expect(t.seen).toEqual(["billing2 1", "billing1 2"]);
+});
+
+it("names that callers make up for a pattern do not stay in memory", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as () => void;
+  const routes = [{ ...NAME, name: "orders_*", as: "remote_*" }];
+  await using t = await start(routes);
+  const find = (as: string) => t.bridge.router("shop").routes.find(internWeakly(as))!.targets[0]!.name;
+  const name = new WeakRef(find("remote_invented"));
+  expect(name.deref()?.text).toBe("orders_invented");
+  // empties the cache of recent names
+  await t.bridge.reload({ routes });
+  await expect
+    .poll(() => {
+      collect();
+      return name.deref() === undefined;
+    })
+    .toBe(true);
 });
