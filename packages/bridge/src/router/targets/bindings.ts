@@ -1,7 +1,7 @@
 // Keeps a caller with one process for as long as it monitors an exported name.
 //
-// `gen_server:call` is a monitor followed by a request. If the two went to different nodes, the monitor could report `noproc` for
-// a request that was executed. So while a caller monitors a name, all its signals to that name go where the monitor went. A monitor
+// `gen_server:call` is a monitor followed by a request. If the two went to different nodes, the monitor would watch the wrong
+// process. So while a caller monitors a name, all its signals to that name go where the monitor went. A monitor
 // can also end before its request has arrived, and then the request still follows it.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
@@ -97,16 +97,8 @@ export class Bindings<To extends { readonly as: Atom }> {
     return isMessage && mentions(signal, ended?.awaited) ? ended?.destination : undefined;
   }
 
-  /** Passes the ended monitors on to the bindings that replace these after a reload. */
-  handOver(successorOf: (name: Atom) => Bindings<To> | undefined): void {
-    for (const [id, ended] of this.#ended) {
-      const successor = successorOf(ended.destination.as);
-      if (successor !== undefined) successor.#remember(id, ended);
-    }
-  }
-
   #remember(id: string, binding: Binding<To>): void {
-    binding.endedAt ||= this.#clock.now();
+    binding.endedAt = this.#clock.now();
     this.#ended.delete(id);
     this.#ended.set(id, binding);
     this.#expire();

@@ -71,11 +71,8 @@ export class Destination {
     this.target.owner?.bindings?.release(this, caller, ref);
   }
 
-  /** Reports that a caller's monitor has ended with `noproc`. Call it before the monitor is released. */
-  missing(connection: Connection, caller: Pid, ref: Reference): void {
-    const { owner, registered } = this.target;
-    registered?.missing(connection);
-    // even with a single node, a reload could send the request elsewhere
-    if (owner?.binds === false) owner.bindings?.hold(this, caller, ref);
+  /** Reports that a caller's monitor has ended with `noproc`. */
+  missing(connection: Connection, _caller?: Pid, _ref?: Reference): void {
+    this.target.registered?.missing(connection);
   }
 }

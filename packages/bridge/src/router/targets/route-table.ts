@@ -53,7 +53,6 @@ export class RouteTable implements NameTable {
   readonly functions = new Map<FunctionExport, readonly Target[]>();
   /** The targets of all names, patterns and functions. */
   readonly targets: Target[] = [];
-  readonly bindings: Bindings<Destination>[] = [];
   isReplaced = false;
   readonly #parts: RouteTableParts;
   readonly #choices = new Map<PlannedTarget, NodeChoice>();
@@ -154,7 +153,6 @@ export class RouteTable implements NameTable {
       return this.#addTarget(exported, planned, parts, known);
     });
     const bindings = new Bindings<Destination>(this.#parts.context.clock);
-    this.bindings.push(bindings);
     if (exported.isPattern) {
       this.patterns.push({ as: exported.as, targets, bindings });
       return;
@@ -175,7 +173,7 @@ export class RouteTable implements NameTable {
   }
 
   #addTarget(
-    { label, targets }: NameExport | FunctionExport,
+    { label, targets }: Pick<FunctionExport, "label" | "targets">,
     planned: PlannedTarget,
     given: Pick<TargetParts, "kind" | "isRule" | "as" | "name" | "via" | "judgedAs">,
     known: ReadonlyMap<string, Tracked>,
@@ -190,7 +188,7 @@ export class RouteTable implements NameTable {
       planned.ready === undefined
         ? undefined
         : this.#track([planned.ready], { cluster, choice, name: atom(planned.ready) }, true, known);
-    const position = targets.filter(({ to }) => to === planned.to).findIndex((one) => one === planned);
+    const position = targets.filter(({ to }) => to === planned.to).indexOf(planned);
     const seed = seedOf(`${planned.to} ${position}`);
     const calls = context.traffic.of(this.cluster.id, planned.to, label);
     const target = new Target({ ...given, planned, cluster, choice, calls, seed, ready });

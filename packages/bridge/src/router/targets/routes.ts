@@ -65,7 +65,7 @@ export class Routes {
       const choices = polled.filter((one) => one.cluster === cluster).map(({ parts }) => parts.choice);
       cluster.health.phases.want(this.#cluster.id, choices);
     }
-    if (before !== undefined) this.#rebind(before);
+    if (before !== undefined) this.#rebind();
     for (const { health } of clusters.add(this.#cluster)) health.changed();
   }
 
@@ -112,8 +112,7 @@ export class Routes {
   }
 
   /** Binds every caller that holds a monitor, including those of routes that had only one node and so kept no bindings. */
-  #rebind(before: RouteTable): void {
-    for (const bindings of before.bindings) bindings.handOver((as) => before.currentBindings(as));
+  #rebind(): void {
     const cluster = this.#cluster;
     for (const { watching, waiting } of this.#context.states.values()) {
       for (const { direction, route, watcher, ref } of watching.values())
