@@ -1,10 +1,11 @@
 // What a large configuration costs: how long `isthmus check` and a reload take, and the longest that a call waits during the reload.
 //
 //   node bench/reload.mjs [--only 1000] [--rounds 3]
-import { execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { startNode } from "@isthmus/core";
 import { epmdResolver } from "@isthmus/epmd-client";
 import { atom, tuple } from "@isthmus/etf";
@@ -65,7 +66,7 @@ async function row(count) {
   const [rounds] = await turns([bridge], async () => {
     write(file, name, count, ++version);
     const check = await timed(() =>
-      execFileSync(process.execPath, [COMMAND, "check", file], { stdio: "ignore" }),
+      promisify(execFile)(process.execPath, [COMMAND, "check", file], { maxBuffer: Infinity }),
     );
     let reload;
     let longest = 0;

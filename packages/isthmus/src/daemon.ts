@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
   type Bridge,
@@ -215,6 +216,8 @@ class RunningDaemon implements Daemon {
     const before = this.#config;
     const config = await this.#options.load({ onRead });
     const { availability } = before;
+    // checking a large file and applying it both take a while, so let the bridge forward messages in between
+    await setImmediate();
     try {
       await this.#serve(config.admin);
       await this.#bridge?.reload(bridgeOptions(config));

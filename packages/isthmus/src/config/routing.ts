@@ -28,13 +28,7 @@ export const routeSchema = map({
   ...between,
   name: about(
     'The registered name of the process in `to`. A `*` matches any characters and exports every matching name. A `"{:global, name}"` or `"{:via, module, name}"` tuple is written in quotes and needs `as`. A route has either `name` or `function`.',
-    v.optional(
-      either(
-        (input) => typeof input === "string" && input.startsWith("{"),
-        pattern(NAME),
-        name(`${NAME}. Put a {:global, name} or {:via, module, name} tuple in quotes`),
-      ),
-    ),
+    v.optional(name(`${NAME}. Put a {:global, name} or {:via, module, name} tuple in quotes`)),
   ),
   function: about(
     "The functions that `from` may call with `:erpc` or `:rpc`: `Billing.Invoices.create/2`, `invoices:create/2`, or `Billing.Api.*` for all functions of that module.",
