@@ -63,6 +63,7 @@ export function textOf(what: string): Schema<string> {
   return v.pipe(v.string(message), v.nonEmpty(message));
 }
 
+/** Any non-empty string. */
 export const text = textOf("text that is not empty");
 
 /** The path of a file or folder. */
@@ -76,15 +77,18 @@ export function whole(min: number, max: number, what = "a whole number"): Schema
   return v.pipe(number, v.integer(message), v.minValue(min, message), v.maxValue(max, message));
 }
 
+/** A TCP or UDP port to connect to. */
 export const port = whole(1, 65_535, "a port");
 
 /** A port to listen on, where 0 means any free port. */
 export const listenPort = whole(0, 65_535, "a port");
 
+/** A duration in whole seconds. */
 export function seconds(min: number, max: number): Schema<number> {
   return whole(min, max, "a number of seconds");
 }
 
+/** A duration in whole milliseconds, by default up to a day. */
 export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
   return whole(min, max, "milliseconds, a whole number");
 }

@@ -19,10 +19,14 @@ function clustersOf(text: string): string {
     text.matchAll(/\b(?:from: |to: |clusters: \[\w+, )([a-z]\w*)/g),
     ([, name]) => name!,
   );
-  const entries = [...new Set(["shop", "billing", ...named])].map(
-    (name) => `  ${name}: { node: ${name}_bridge@10.0.0.5, cookie: secret }\n`,
+  const far = /\bto: (\w+).*# .*another site/.exec(text)?.[1];
+  const entries = [...new Set(["shop", "billing", ...named])].map((name) =>
+    name === far
+      ? `  ${name}: { site: south, joins: shop }\n`
+      : `  ${name}: { node: ${name}_bridge@10.0.0.5, cookie: secret }\n`,
   );
-  return `clusters:\n${entries.join("")}`;
+  const trunk = `trunk: { site: north, listen: { port: 4400 }, sites: { south: { secret: ${SECRET} } } }\n`;
+  return `clusters:\n${entries.join("")}${far === undefined ? "" : trunk}`;
 }
 const SECRET = "0123456789abcdef0123";
 const NODE = "node: { name: app@10.0.0.5, cookie: secret }\n";

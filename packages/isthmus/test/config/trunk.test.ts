@@ -260,8 +260,8 @@ high_availability: ${lease}
       "high_availability.database has no meaning for kubernetes",
     ],
     ["{ lease: consul, name: a, namespace: b }", "high_availability.namespace has no meaning for consul"],
-    ["{ lease: kubernetes, name: Berlin }", "is no name of a Lease"],
-    ["{ lease: kubernetes, name: a, namespace: B/c }", "is no name of a namespace"],
+    ["{ lease: kubernetes, name: Berlin }", "a Lease. Use lower-case"],
+    ["{ lease: kubernetes, name: a, namespace: B/c }", "namespace. Use lower-case"],
     [
       "{ lease: kubernetes, name: a, url: 'https://u:s3cret@k' }",
       "The address of the Kubernetes API is invalid",
@@ -270,7 +270,7 @@ high_availability: ${lease}
       "{ lease: kubernetes, name: a, url: http://k, token: s3cret }",
       "The token would be sent without encryption",
     ],
-    ["{ lease: kubernetes, name: a, token: s3cret, token_file: t }", "a token and a file with a token"],
+    ["{ lease: kubernetes, name: a, token: s3cret, token_file: t }", "Remove one of them"],
   ])("reports the problem of %s", async (lease, message) => {
     const said = await problems(one(lease));
     expect(said).toContain(message);
