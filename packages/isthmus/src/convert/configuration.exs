@@ -101,6 +101,7 @@ defmodule Configuration do
   def others do
     for folder <- ~w(config/** rel/** apps/* apps/*/config apps/*/rel/**),
         path <- Project.files("#{folder}/*.exs"),
+        not Project.sibling?(path),
         not Project.read?(path) and File.read!(path) =~ ~r/^[^#\n]*strategy: .*Cluster/m,
         do: path
   end

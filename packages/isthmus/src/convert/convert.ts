@@ -1,7 +1,7 @@
 import { Atom, atom, Float, inspectTerm, isCharlist, kindOf, type Term, Tuple } from "@isthmus/etf";
 import { loadStrategy, type StrategyFactory } from "@isthmus/strategies";
 import { isIsthmusError } from "@isthmus/wire";
-import { stringify } from "yaml";
+import { Document, isSeq } from "yaml";
 import { isthmusError } from "../errors.ts";
 import { type Options, port } from "./ports.ts";
 import type { Settings } from "./settings.ts";
@@ -103,7 +103,10 @@ async function convertTopology(name: string, given: unknown, old?: boolean): Pro
       comments.push(`Not converted: ${source(key, value) ?? `${key} has no counterpart.`}`);
     else if (!FUNCTIONS[key]!.includes(`${owner}:${function_}`)) converted[key] = value;
   }
-  return comment(comments) + stringify({ [name]: converted }, { lineWidth: 0, flowCollectionPadding: false });
+  const document = new Document({ [name]: converted });
+  const types = document.getIn([name, "config", "resource_types"]);
+  if (isSeq(types)) types.flow = true;
+  return comment(comments) + document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
 /** The options that cannot be written, each with the reason. */

@@ -124,8 +124,8 @@ defmodule Interpreter do
     Map.merge(Map.new(fields, &if(is_atom(&1), do: {&1, nil}, else: &1)), eval(map, scope))
   end
 
-  defp eval({:%{}, _, [{:|, _, [map, pairs]}]}, scope), do: pairs |> eval(scope) |> Enum.into(value(map, scope)) |> harmless()
-  defp eval({:%{}, _, pairs}, scope), do: pairs |> eval(scope) |> Map.new() |> harmless()
+  defp eval({:%{}, _, [{:|, _, [map, pairs]}]}, scope), do: pairs |> eval(scope) |> Enum.into(value(map, scope))
+  defp eval({:%{}, _, pairs}, scope), do: pairs |> eval(scope) |> Map.new()
 
   defp eval({:config, meta, [app, key, options]}, %{config: _} = scope),
     do: eval({:config, meta, [app, [{:{}, [], [key, options]}]]}, scope)

@@ -90,7 +90,7 @@ defmodule Library do
     examined = Enum.map(examined, &operand(&1, module))
 
     case Enum.find(examined, &open?/1) do
-      nil -> harmless(apply(module, name, examined ++ carried))
+      nil -> apply(module, name, examined ++ carried)
       %Unknown{raises: true} = raised -> raised
       %_{} -> unknown(code)
       # with the variable in it: one helper reads many

@@ -30,6 +30,10 @@ export function port(module: string, options: Options, old?: boolean) {
       if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
       return as("gossip", options, `For libcluster before 3.3 set multicast_addr: ${OLD_GROUP}`);
     }
+    // Our strategy also asks for SRV records by default. The library does not.
+    case "DNSCluster":
+      if ("resource_types" in options || "dns_rr_types" in options) break;
+      return as(module, { ...options, resource_types: ["a", "aaaa"] });
     case "ClusterEC2.Strategy.Tags": {
       const { show_debug: _, ...all } = options;
       const { ip_to_nodename: naming, ...others } = all;

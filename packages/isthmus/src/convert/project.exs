@@ -20,6 +20,32 @@ defmodule Project do
     end)
   end
 
+  # The applications of an umbrella that the given file's application does not depend on. They may be in another release.
+  def siblings do
+    Run.cached(:siblings, fn ->
+      all = Enum.map(files("apps/*/mix.exs"), &Path.dirname/1)
+      own = Enum.filter(all, &String.starts_with?(file(), &1 <> "/"))
+      if own == [], do: [], else: all -- with_dependencies(own, all)
+    end)
+  end
+
+  defp with_dependencies(folders, all) do
+    text = Enum.map_join(folders, &String.replace(File.read!("#{&1}/mix.exs"), ~r/^\s*#.*/m, ""))
+    more = Enum.filter(all -- folders, &(text =~ ~r/\{\s*:#{Regex.escape(Path.basename(&1))}\s*,/))
+    if more == [], do: folders, else: with_dependencies(folders ++ more, all)
+  end
+
+  def sibling?(path), do: Enum.any?(siblings(), &String.starts_with?(path, &1 <> "/"))
+
+  # the first place in the configuration that has been read where `key:` is written
+  def place_of(key) do
+    Enum.find_value(Enum.filter(files("config/**/*.exs"), &read?/1), fn path ->
+      lines = String.split(File.read!(path), "\n")
+      index = Enum.find_index(lines, &(&1 =~ ~r/^[^#]*\b#{Regex.escape("#{key}")}"?:\s/))
+      index && "#{Path.relative_to(path, root())}:#{index + 1}"
+    end)
+  end
+
   def files(pattern) do
     Run.cached({:files, root(), pattern}, fn ->
       for root <- List.wrap(root()), path <- :filelib.wildcard(~c"#{pattern}", ~c"#{root}"), do: Path.join(root, path)

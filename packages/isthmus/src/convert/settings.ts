@@ -1,5 +1,5 @@
 import { type ExecFileException, execFile } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { atom, decode, type Term, Tuple } from "@isthmus/etf";
@@ -21,6 +21,7 @@ export interface Settings {
 
 /** The parts of the Elixir program, which starts in the last one. */
 const PARTS = [
+  "sandbox",
   "value",
   "library",
   "pattern",
@@ -32,6 +33,12 @@ const PARTS = [
   "topologies",
 ];
 
+const MAX_SECONDS = 120;
+const MAX_MEMORY_MIB = 1024;
+/** All of the BEAM's allocators draw from one area of a fixed size, so that even a single huge allocation is refused. */
+const MEMORY_FLAGS = `+MMscs ${MAX_MEMORY_MIB} +MMsco true +MMscrpm false +Musac false`;
+const WAY_OUT = "Set its variables with --env, or ask a running node with --node.";
+
 /**
  * Has `elixir` follow the application that a file belongs to.
  * @param given a configuration, a module, or the folder of a project
@@ -39,28 +46,21 @@ const PARTS = [
  * @throws IsthmusError `CONFIG_UNREADABLE`, `ELIXIR_MISSING`, `ELIXIR_INVALID`, `ELIXIR_FAILED`
  */
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
-  const file = existsSync(join(given, "mix.exs")) ? join(given, "mix.exs") : given;
+  const file = startFile(given);
   readConfigFile(file);
   // as text: the self-contained program has no such file
   const script = PARTS.map((part) =>
     readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),
   );
-  const arguments_ = ["--erl", "+S 1 +fnu", "-e", script.join("\n"), "--", file, ...env];
-  // after SIGTERM the BEAM would end with status 0
-  const limits = { maxBuffer: 2 ** 26, timeout: 120_000, killSignal: "SIGKILL" } as const;
-  const run = promisify(execFile)("elixir", arguments_, limits);
-  const { stdout } = await run.catch((cause: ExecFileException) => {
-    if (cause.killed)
-      throw isthmusError(
-        "ELIXIR_FAILED",
-        `Following ${file} takes too long. Give variables with --env, or ask a running node with --node.`,
-      );
-    if (cause.code !== "ENOENT")
-      throw isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
-    const message =
-      "There is no elixir in PATH. Install Elixir 1.14 or later, or ask a running node with --node.";
-    throw isthmusError("ELIXIR_MISSING", message);
-  });
+  const arguments_ = ["--erl", `+S 1 +fnu ${MEMORY_FLAGS}`, "-e", script.join("\n"), "--", file, ...env];
+  const { stdout } = await promisify(execFile)("elixir", arguments_, {
+    // A BEAM that runs out of memory would otherwise write erl_crash.dump into the project.
+    env: { ...process.env, ERL_CRASH_DUMP_SECONDS: "0" },
+    maxBuffer: 2 ** 26,
+    timeout: MAX_SECONDS * 1000,
+    // After SIGTERM, the BEAM would exit with status 0.
+    killSignal: "SIGKILL",
+  }).catch((cause: ExecFileException) => Promise.reject(failure(file, cause)));
   const answer = decode(Buffer.from(stdout.trimEnd().split("\n").at(-1)!, "base64")) as Tuple;
   const [, options, notes, others] = answer.elements as [Term, Term, Term, Tuple[]];
   if (answer.elements[0] === atom("ok")) {
@@ -72,6 +72,32 @@ export async function evaluate(given: string, env: readonly string[]): Promise<S
     };
   }
   throw isthmusError(String(options) as IsthmusErrorCode, String(notes), { context: { file } });
+}
+
+function startFile(given: string): string {
+  if (existsSync(join(given, "mix.exs"))) return join(given, "mix.exs");
+  if (!existsSync(given) || !statSync(given).isDirectory()) return given;
+  const message = `The folder ${given} has no mix.exs. Give the folder of a Mix project or one of its Elixir files, or ask a running node with --node.`;
+  throw isthmusError("CONFIG_UNREADABLE", message, { context: { file: given } });
+}
+
+function failure(file: string, cause: ExecFileException): Error {
+  if (cause.code === "ENOENT") {
+    const message =
+      "There is no elixir in PATH. Install Elixir 1.14 or later, or ask a running node with --node.";
+    return isthmusError("ELIXIR_MISSING", message);
+  }
+  if (cause.killed)
+    return isthmusError(
+      "ELIXIR_FAILED",
+      `Following ${file} takes more than ${MAX_SECONDS} seconds. ${WAY_OUT}`,
+    );
+  if (/Cannot (re)?allocate|no more index entries/.test(`${cause.stderr}`))
+    return isthmusError(
+      "ELIXIR_FAILED",
+      `Following ${file} needs more memory than the limit of 1 GiB. ${WAY_OUT}`,
+    );
+  return isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
 }
 
 /** The version of libcluster in the `mix.lock` of the project that a folder belongs to. */

@@ -25,6 +25,11 @@ defmodule Supervision do
     error ->
       if caller[:guard] && is_struct(error, ArgumentError), do: throw(:guard_fails)
 
+      if module == Supervisor and name in [:start_link, :init] do
+        for %Unknown{raises: false, place: place, source: source} when place != nil <- List.flatten(Enum.take(arguments, 1)),
+            do: Run.note("#{place}: #{source} cannot be followed. If it starts topologies, they are missing here.")
+      end
+
       # supervisors are among what cannot be called
       if name in [:supervisor, :worker],
         do: children({hd(arguments), hd(Enum.at(arguments, 1))}),

@@ -30,9 +30,9 @@ defmodule Reader do
 
     notes = Enum.flat_map(if(main.filled, do: [main | sides], else: runs), & &1.notes)
     options = if undecided?, do: [], else: main.options
-    others = shown ++ elsewhere(main, given)
+    others = shown ++ unstarted(main, runs) ++ elsewhere(main, given)
     script = if main.filled or others != [], do: script_notes([options, others, deciding]), else: []
-    {:ok, options, Enum.uniq(decisions ++ notes ++ script), others}
+    {:ok, options, Enum.uniq(decisions ++ notes ++ script ++ umbrella_notes(main)), others}
   end
 
   defp decision(%Unknown{} = key, main) do
@@ -53,6 +53,35 @@ defmodule Reader do
         set = Regex.scan(~r/^\s*export +(\w+)=/m, File.read!(path), capture: [1]),
         [_ | _] = names <- [for([name] <- set, name in used, uniq: true, do: name)],
         do: "rel/env.sh.eex sets #{Enum.join(names, ", ")}: start isthmus form from there, or give it the same values."
+  end
+
+  defp umbrella_notes(main) do
+    left_out = Enum.map_join(Project.siblings(), ", ", &Path.basename/1)
+
+    cond do
+      left_out != "" ->
+        ["The umbrella's other applications are left out: #{left_out}. To include them, convert the umbrella's folder."]
+
+      match?([_, _ | _], main.starters) ->
+        ["These topologies come from #{Enum.map_join(main.starters, " and ", &inspect/1)}. If those run in different releases, convert each application's folder."]
+
+      true ->
+        []
+    end
+  end
+
+  # Topologies in the configuration that no run has started. A dependency, which is never followed, may start them.
+  defp unstarted(%{starters: []}, _), do: []
+
+  defp unstarted(main, runs) do
+    started = Enum.flat_map(runs, & &1.options[:topologies])
+    same? = fn {name, options}, {other_name, other} -> name == other_name or options == other end
+    all = in_own_process(fn -> [topologies: elem(configured([]), 0)] end, main.given).options[:topologies]
+
+    for {name, _} = topology <- all, name != :dns_cluster, not Enum.any?(started, &same?.(topology, &1)) do
+      place = Project.place_of(name) || "the configuration"
+      {"a dependency starts this topology from #{place} (no call in the project was found that does)", [topology]}
+    end
   end
 
   # the first of those with topologies that connect something
@@ -86,10 +115,20 @@ defmodule Reader do
     runs = from.(&application/0, given)
     fewer = Map.take(given, ["MIX_ENV", :also])
 
+    usual = if filled?.(runs) or fewer == given, do: [], else: Enum.filter(from.(&application/0, fewer), & &1.filled)
+
     cond do
       filled?.(runs) -> runs
-      fewer != given and filled?.(from.(&application/0, fewer)) -> [%{hd(runs) | notes: ["With these variables it starts none."]}]
+      usual != [] -> [%{hd(runs) | notes: why_none(hd(runs), usual)}]
       true -> runs ++ from.(&pieces/0, given)
+    end
+  end
+
+  # Without the given variables there are topologies. Claim that the variables turn them off only if their branch was understood.
+  defp why_none(run, usual) do
+    case Enum.filter(run.unknown -- Enum.flat_map(usual, & &1.unknown), & &1.place) do
+      [] -> ["With these variables it starts none."]
+      all -> for one <- Enum.take(all, 3), do: "#{one.place}: #{one.source} cannot be followed, and may start topologies."
     end
   end
 
@@ -97,8 +136,7 @@ defmodule Reader do
   defp explore(_, queue, runs) when queue == [] or length(runs) == @runs, do: Enum.sort_by(runs, &map_size(&1.given))
 
   defp explore(start, [{given, before} | queue], runs) do
-    run = Task.await(Task.async(fn -> run(start, given) end), :infinity)
-    with {:error, _, _} <- run, do: exit(run)
+    run = in_own_process(start, given)
     run = Map.put(run, :changed, run.options != before.options)
     main = Enum.find(runs, & &1.whole)
     # An answer leads on by the questions that it brings; by others only on the way to topologies.
@@ -113,6 +151,10 @@ defmodule Reader do
 
     queue = Enum.uniq_by(queue ++ more, &elem(&1, 0))
     explore(start, Enum.sort_by(queue, &(not elem(&1, 1).changed)), runs ++ [run])
+  end
+
+  defp in_own_process(start, given) do
+    with {:error, _, _} = error <- Task.await(Task.async(fn -> run(start, given) end), :infinity), do: exit(error)
   end
 
   defp run(start, given) do
@@ -130,6 +172,8 @@ defmodule Reader do
       whole: Enum.any?(options, &connects?/1) and not raises?,
       idle: Process.get(:idle, false),
       asked: Run.all(:asked),
+      starters: Run.all(:starters),
+      unknown: Run.all(:unknown),
       notes: for({about, note} <- Run.all(:notes), text =~ about, do: note)
     }
   catch
@@ -145,7 +189,12 @@ defmodule Reader do
   defp connects?(_), do: true
 
   defp application do
-    for module <- applications(), do: Supervision.call(module, :start, [:normal, []])
+    for module <- applications() do
+      before = Run.all(:topologies)
+      Supervision.call(module, :start, [:normal, []])
+      if flat(Run.all(:topologies)) != flat(before), do: Run.add(:starters, module)
+    end
+
     [topologies: Run.all(:topologies)]
   end
 
@@ -156,7 +205,17 @@ defmodule Reader do
   end
 
   # those in the file, and those with a trait
-  defp modules(trait), do: for({module, {path, traits}} <- Project.index(), path == Project.file() or trait in traits, do: module)
+  defp modules(trait) do
+    for {module, {path, traits}} <- Project.index(), path == Project.file() or trait in traits, not Project.sibling?(path), do: module
+  end
+
+  # the topologies in the configuration and in `values`; and libcluster's other options and its whole configuration
+  defp configured(values) do
+    siblings = Enum.map(Project.siblings(), &String.to_atom(Path.basename(&1)))
+    {own, others} = Keyword.split(Keyword.drop(Configuration.of([]), siblings), [:libcluster, :skycluster])
+    {topologies, options} = Keyword.pop(Enum.concat(Keyword.values(own)), :topologies)
+    {flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies)), options, own}
+  end
 
   # what is in the configuration, in a script, and in functions that no other one of their module calls
   defp pieces do
@@ -167,9 +226,7 @@ defmodule Reader do
 
     values = [script | Enum.flat_map(modules(:starts), &results/1)]
     Supervision.children(values)
-    {own, others} = Keyword.split(Configuration.of([]), [:libcluster, :skycluster])
-    {topologies, options} = Keyword.pop(Enum.concat(Keyword.values(own)), :topologies)
-    topologies = flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies))
+    {topologies, options, own} = configured(values)
     started = Enum.filter(flat(Run.all(:topologies)), &is_tuple/1)
 
     if started == [] and (applications() != [] or script), do: note_no_call(own)
@@ -209,6 +266,8 @@ defmodule Reader do
 
   defp search(value), do: if(is_list(value), do: Enum.flat_map(value, &search/1), else: [])
 end
+
+Sandbox.close()
 
 given =
   Map.new(tl(System.argv()), fn text ->

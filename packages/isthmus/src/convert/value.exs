@@ -39,6 +39,7 @@ defmodule Value do
 
   def unknown(code) do
     unknown = %Unknown{source: source(code), place: place(code)}
+    Run.add(:unknown, unknown)
     with :set <- Map.get(Run.given(), unknown, :set), do: unknown
   end
 
@@ -108,12 +109,6 @@ defmodule Value do
   end
 
   defp simple?(value), do: is_binary(value) or is_atom(value) or is_number(value)
-
-  # a struct would bring the code of its module, as File.Stream does to Enum
-  def harmless(value) do
-    nil = Enum.find(parts(value), &(is_struct(&1) and &1.__struct__ not in [MapSet, Names, Range, Regex, Unknown, URI]))
-    value
-  end
 
   def parts(value) when is_map(value), do: [value | parts(Map.to_list(value))]
   def parts(value) when is_tuple(value), do: parts(Tuple.to_list(value))

@@ -373,7 +373,7 @@ end`,
     const from = ({ "lib/shop/application.ex": application, ...others }: typeof project) =>
       converted({ "lib/shop/application.ex": application, ...others });
     expect((await from(project)).topologies).toContain(
-      `dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: \${QUERY:-ignore}\nshop:\n${AS_YAML}`,
+      `dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: \${QUERY:-ignore}\n    resource_types: [a, aaaa]\nshop:\n${AS_YAML}`,
     );
   });
 
@@ -391,6 +391,7 @@ dns_cluster:
       - basename: till
         query: till.internal
     interval: 9000
+    resource_types: [a, aaaa]
 `);
     await checkForm(yaml);
   });
@@ -493,7 +494,9 @@ defmodule Shop do
   def find(query, options), do: query && Supervisor.start_link([{DNSCluster, query: query}], options)
 end`,
     });
-    expect(topologies).toBe("dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: ${A:-${B}}\n");
+    expect(topologies).toBe(
+      "dns_cluster:\n  strategy: dns-cluster\n  config:\n    query: ${A:-${B}}\n    resource_types: [a, aaaa]\n",
+    );
   });
 
   it("cannot reach files or programs, and cannot run without an end", async () => {
