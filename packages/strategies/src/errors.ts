@@ -13,8 +13,8 @@ export const STRATEGIES_ERRORS = {
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
   DISCOVERY_FAILED: {
-    meaning: "A source is unreachable, or its answer is invalid.",
-    cure: "Check the source that the message names; discovery retries.",
+    meaning: "A discovery source is unreachable, or its answer is invalid.",
+    cure: "Check the source that the message names. Discovery keeps retrying.",
   },
   HTTP_FAILED: {
     meaning: "An HTTP service is unreachable, too slow, or sends too much.",
@@ -22,38 +22,39 @@ export const STRATEGIES_ERRORS = {
   },
   HTTP_STATUS: {
     meaning: "An HTTP service answered with a status other than 2xx (`context.status`).",
-    cure: "401, 403: check the token and its rights; 404: check the URL.",
+    cure: "For 401 or 403, check the token and its permissions. For 404, check the URL.",
   },
   HTTP_BODY_INVALID: {
-    meaning: "An HTTP service answered with something else than expected.",
-    cure: "Check that the URL is that of the service.",
+    meaning: "An HTTP service sent a response that the strategy does not understand.",
+    cure: "Check that the URL points to the right service.",
   },
   STRATEGY_FAILED: {
     meaning: "A strategy threw an error without a code.",
-    cure: "Fix the strategy; `cause` is the error.",
+    cure: "Fix the strategy. The original error is in `cause`.",
   },
   CONNECT_FAILED: {
-    meaning: "The connect hook failed without a code.",
-    cure: "Check that the node runs and is reachable; `cause` has details.",
+    meaning: "The connect hook threw an error without a code.",
+    cure: "Check that the node is running and reachable. The original error is in `cause`.",
   },
   CONNECT_TIMEOUT: {
     meaning: "The connect hook took too long and was aborted.",
     cure: "Check the network to the node, or raise `connectTimeoutMs`.",
   },
   CONNECT_IGNORED: {
-    meaning: "The BEAM that should connect is not distributed.",
+    meaning: "The BEAM that should make the connection is not running in distributed mode.",
     cure: "Start it with a node name.",
   },
   CONNECT_ABORTED: {
-    meaning: "An attempt was aborted: stopped, draining, or the node left discovery.",
-    cure: "Nothing; this is no fault.",
+    meaning:
+      "A connection attempt was canceled because the topology is stopping or draining, or no longer lists the node.",
+    cure: "No action is needed.",
   },
   DISCONNECT_FAILED: {
-    meaning: "The disconnect hook failed without a code.",
-    cure: "Nothing; the next round retries. `cause` has details.",
+    meaning: "The disconnect hook threw an error without a code.",
+    cure: "No action is needed, because it is retried. The original error is in `cause`.",
   },
   TOPOLOGY_EXISTS: {
-    meaning: "A topology with this name exists.",
+    meaning: "A topology with this name already exists.",
     cure: "Replace it, or remove it first.",
   },
   TOPOLOGY_UNKNOWN: {

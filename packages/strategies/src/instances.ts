@@ -24,7 +24,7 @@ export interface Instances {
 
 /** The option `use_port`. */
 export const usePort = about(
-  "`true`: the registered port is that of distribution, and epmd is not asked.",
+  "Set to `true` if the registered port is the distribution port. Then epmd is not needed.",
   v.optional(flag, false),
 );
 

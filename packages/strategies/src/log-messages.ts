@@ -3,11 +3,11 @@ import type { LogFacts } from "@isthmus/wire/internal";
 /** The messages that this package logs, each with its meaning. */
 export const STRATEGIES_LOG = {
   "cannot connect": {
-    meaning: "A discovered node cannot be connected. The attempt is repeated.",
-    cure: "Check name, cookie, epmd and firewall.",
+    meaning: "The connection to a discovered node failed. It will be retried.",
+    cure: "Check the node name, the cookie, epmd and the firewall.",
   },
   "cannot list nodes": {
-    meaning: "The local node does not say which nodes it is connected to.",
+    meaning: "The local node did not answer when asked which nodes it is connected to.",
     cure: "Check that it runs and is not overloaded.",
   },
   "cannot query kubernetes (unauthorized)": {
@@ -25,35 +25,35 @@ export const STRATEGIES_LOG = {
     meaning: "A discovered node is connected.",
   },
   "connection lost": {
-    meaning: "A discovered node is lost. It is dialled again.",
+    meaning: "A discovered node has disconnected. It will be dialed again.",
   },
   "deregistration failed": {
-    meaning: "The entry of this node is still in Consul or etcd, which removes it after its time to live.",
+    meaning: "This node's entry could not be removed from Consul or etcd. It will expire after its TTL.",
   },
   "disconnect failed": {
-    meaning: "A node that should be disconnected still is connected. The attempt is repeated.",
+    meaning: "A node could not be disconnected. This will be retried.",
   },
   "discovery complete again": {
     meaning: "All sources of a strategy answer again.",
   },
   "discovery failed": {
     meaning: "A strategy got no answer. The last known nodes are kept.",
-    cure: "Check the service that it asks.",
+    cure: "Check the service that the strategy queries.",
   },
   "discovery incomplete": {
     meaning: "Some sources of a strategy do not answer. Their last known nodes are kept.",
-    cure: "Check the sources in the fields.",
+    cure: "Check the sources that the log entry names.",
   },
   "discovery works again": {
     meaning: "Discovery answers again.",
   },
   "droplet without address skipped": {
-    meaning: "A droplet has no address of the wanted kind.",
-    cure: "Check `network` of the strategy.",
+    meaning: "A droplet has no address in the chosen network.",
+    cure: "Check the strategy's `network` option.",
   },
   "endpoint slices not readable": {
     meaning:
-      "The API does not let this service account list EndpointSlices. Endpoints are used, which Kubernetes will remove.",
+      "The API does not let this service account list EndpointSlices. The strategy falls back to Endpoints, which are deprecated.",
     cure: "Add `endpointslices` of the group `discovery.k8s.io` to its role.",
   },
   "endpoints truncated": {
@@ -61,48 +61,49 @@ export const STRATEGIES_LOG = {
     cure: "Set `ip_lookup_mode` to `endpoint_slices`.",
   },
   "event listener failed": {
-    meaning: "A listener of your program threw an error. Other listeners are called.",
+    meaning: "One of your event listeners threw an error. The other listeners are still called.",
     cure: "Correct the listener; the error has its stack.",
   },
   "goodbye not sent": {
-    meaning: "Other nodes do not know yet that this one stops. They notice the missing heartbeats.",
+    meaning: "This node could not announce its shutdown. Other nodes will notice when its heartbeats stop.",
   },
   "gossip packet dropped": {
-    meaning: "A packet is not from a node with the same secret; `kind` says how it looks.",
-    cure: "Compare the secrets, or ignore strangers.",
+    meaning:
+      "A packet did not come from a node with the same secret. The `kind` field says what was wrong with it.",
+    cure: "If the sender is one of your nodes, give it the same secret.",
   },
   "gossip rate limit exceeded": {
-    meaning: "`sender` sends more packets than any node does. The rest is dropped.",
-    cure: "Look at `sender`: it may flood the network on purpose.",
+    meaning: "The address in `sender` sends far more packets than a node would. The excess is dropped.",
+    cure: "Find out what runs at that address. It may be flooding the network on purpose.",
   },
   "gossip without secret or allowed_nodes": {
-    meaning: "Everyone on the network can name nodes to connect to.",
-    cure: "Give a secret, or `allowed_nodes`.",
+    meaning: "Anyone on the network can make this node dial a name of their choice.",
+    cure: "Set `secret` or `allowed_nodes`.",
   },
   "heartbeat not sent": {
-    meaning: "Other nodes may take this one for stopped.",
+    meaning: "A heartbeat could not be sent, so other nodes may conclude that this one has stopped.",
     cure: "Check the network, or the database.",
   },
   "heartbeats sent again": {
     meaning: "Heartbeats reach the network or the database again.",
   },
   "host answers again": {
-    meaning: "epmd of this host answers again.",
+    meaning: "The host's epmd answers again.",
   },
   "host does not answer": {
-    meaning: "epmd of this host does not answer. Its last known nodes are kept.",
+    meaning: "The host's epmd does not answer. Its last known nodes are kept.",
     cure: "Check that the host is up and epmd runs.",
   },
   "invalid node name skipped": {
-    meaning: "A source has a name that no node can have.",
+    meaning: "A discovery source listed something that is not a valid node name.",
     cure: "Correct it at the source.",
   },
   "invalid notification ignored": {
-    meaning: "A notification of the database has an unknown form.",
+    meaning: "A database notification has an unknown format.",
     cure: "Check who else uses the channel.",
   },
   "max_nodes reached": {
-    meaning: "As many nodes are known as `max_nodes` allows. Others are ignored.",
+    meaning: "The number of known nodes has reached `max_nodes`. Further nodes are ignored.",
     cure: "Raise `max_nodes`, or set a secret if these nodes are not yours.",
   },
   "metadata service failed": {
@@ -110,10 +111,11 @@ export const STRATEGIES_LOG = {
     cure: "Check that the container can reach it.",
   },
   "missing nodes kept": {
-    meaning: "Nodes are missing in an answer. They are removed when the next answers confirm it.",
+    meaning: "Some nodes are missing from an answer. They will be removed if the next answers confirm that.",
   },
   "no node has a matching name": {
-    meaning: "A host answers, and epmd there lists only the nodes in `nodes`. None matches the basename.",
+    meaning:
+      "None of the nodes on a host matches `node_basename`. The `nodes` field shows what the host's epmd lists.",
     cure: "Correct the basename, or start the nodes with such a name.",
   },
   "node discovered": {
@@ -128,7 +130,7 @@ export const STRATEGIES_LOG = {
     cure: "Add the node if it belongs to the cluster.",
   },
   "pods without host name skipped": {
-    meaning: "Pods have no host name, which this naming needs.",
+    meaning: "Some pods have no host name, which `mode: hostname` needs.",
     cure: "Set `hostname` and `subdomain` of the pods, or use another `mode`.",
   },
   "selector matches nothing": {
@@ -136,15 +138,15 @@ export const STRATEGIES_LOG = {
     cure: "Compare `selector` and `namespace` with the labels of your service.",
   },
   "silent node disconnected": {
-    meaning: "Discovery does not name this node any more, and it did not answer.",
+    meaning: "A node was disconnected because discovery no longer lists it and it did not respond.",
   },
   "silent nodes removed": {
     meaning: "Nodes have sent no heartbeat for too long.",
   },
   "source has no node": {
     meaning:
-      "A source lists nothing for `wanted`, or only `instances` without an address of the wanted kind.",
-    cure: "Check the names in the options, health checks, and the rights of a token for Consul.",
+      "A discovery source found nothing for the query in `wanted`, or only instances without a suitable address.",
+    cure: "Check the names in the options and the health checks. With Consul, also check the token's permissions.",
   },
   "strategy stop failed": {
     meaning: "A strategy threw an error when it was stopped.",
@@ -155,11 +157,11 @@ export const STRATEGIES_LOG = {
     cure: "Look for a process that subscribes in a loop, or raise the limit.",
   },
   "tasks without awsvpc skipped": {
-    meaning: "Tasks of ECS with the network mode `bridge` or `host` have no address of their own.",
+    meaning: "ECS tasks with the network mode `bridge` or `host` have no address of their own.",
     cure: "Use the mode `awsvpc`, or the strategy `cloud-map` or `ec2`.",
   },
   "watch forbidden": {
-    meaning: "The service account may not watch. The strategy polls instead.",
+    meaning: "The service account is not allowed to watch, so the strategy polls instead.",
     cure: "Allow the verb `watch` in its role.",
   },
   "watch interrupted": {

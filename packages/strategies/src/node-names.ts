@@ -56,10 +56,10 @@ export const namePatterns = list(
 
 /** What the option `node_basename` means. */
 export const BASENAME =
-  "The part of the node names before `@`; `shop-*` and `shop,web` ask the epmd of each host.";
+  "The part of the node names before `@`. With a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
 
 /** One basename or several, as one text with commas between them. */
-export const basenames = parsed("text that is not empty, or a list of texts", (value) =>
+export const basenames = parsed("a non-empty string, or a list of strings", (value) =>
   accepted(
     text,
     accepted(list(text), value)
@@ -69,7 +69,7 @@ export const basenames = parsed("text that is not empty, or a list of texts", (v
 );
 
 /** The option `node_basename` where it may be missing. */
-export const ownBasename = about(`${BASENAME} Default: that of the own node.`, v.optional(basenames));
+export const ownBasename = about(`${BASENAME} Default: this node's basename.`, v.optional(basenames));
 
 /** Whether one of `patterns` matches. Without patterns every name does. */
 export function matchesAny(name: string, patterns: readonly NamePattern[] | undefined): boolean {

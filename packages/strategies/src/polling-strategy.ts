@@ -138,7 +138,7 @@ class PollLoop implements Polling {
     } catch (cause) {
       delay = backoffDelay(this.#failures++, this.#backoff, this.#random());
       this.#quietUntil = this.#context.clock.now() + retryAfterMs(cause);
-      const message = "The source of the nodes failed. Check the cause.";
+      const message = "The discovery source failed. The error's cause has the details.";
       const error = toIsthmusError(cause, "DISCOVERY_FAILED", message);
       if (!this.#stopped) this.#context.report({ ok: false, error });
     } finally {

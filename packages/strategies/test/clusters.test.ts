@@ -349,7 +349,7 @@ describe("the specification of a topology", () => {
       "STRATEGY_OPTIONS_INVALID",
       /has config/,
     ],
-    ["a string", "STRATEGY_OPTIONS_INVALID", /is no map/],
+    ["a string", "STRATEGY_OPTIONS_INVALID", /is not a map/],
   ])("is refused as %j, and nothing is started", async (specification, code, message) => {
     const good = new FakeStrategy(["a@h"]);
     const topologies = { good: { strategy: good }, one: specification as unknown as TopologySpecification };

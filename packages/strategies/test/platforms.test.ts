@@ -108,7 +108,7 @@ describe("ecs", () => {
   });
 
   it.each([
-    [{}, /no task of ECS.* Set cluster and service/],
+    [{}, /not in an ECS task.* Set cluster and service/],
     [{ cluster: "live", service: "shop" }, /Set region/],
   ])("outside of a task says what %j lacks", async (options, message) => {
     const run = runStrategy(ecs.from({ ...options, endpoint: "http://127.0.0.1:1" }));
@@ -186,7 +186,7 @@ describe("gce", () => {
       /scopes/,
     ],
     [new Reply({ error: { errors: [{ reason: "rateLimitExceeded" }] } }, 403), /raise polling_interval/],
-    [{ hello: "world" }, /not that of Compute Engine/],
+    [{ hello: "world" }, /not look like it comes from Compute Engine/],
     [{ kind, nextPageToken: "0" }, /more than 100 pages/],
   ])("fails for %j", async (page, message) => {
     const run = await start({}, page);

@@ -75,7 +75,7 @@ export class TrunkAcceptor {
     if (this.#closed || this.#find(peer, link) !== undefined) {
       throw trunkError(
         "TRUNK_OPTIONS_INVALID",
-        `Site ${peer} has a link ${JSON.stringify(link)} already, or the acceptor is closed.`,
+        `Site ${peer} already has a link ${JSON.stringify(link)}, or the acceptor is closed.`,
       );
     }
     const trunk = new TrunkLink(checked, this.#clock, this.#options.logger ?? silentLogger);

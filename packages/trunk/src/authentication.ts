@@ -42,7 +42,7 @@ export function checkSites(site: string, peer: string): void {
   if (isName(site) && isName(peer) && site !== peer) return;
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    "A site needs a name of 1 to 255 bytes without control characters, and the remote site another one.",
+    "A site name must have 1 to 255 bytes and no control characters, and must differ from the remote site's name.",
     { context: { site, peer } },
   );
 }

@@ -4,8 +4,8 @@ import { codesOf, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/internal";
 /** The codes that this package throws. */
 export const TRUNK_ERRORS = {
   TRUNK_OPTIONS_INVALID: {
-    meaning: "An option is wrong.",
-    cure: "Correct it; the message names it.",
+    meaning: "A trunk option is invalid.",
+    cure: "Correct the option that the message names.",
   },
   TRUNK_VERSION: {
     meaning: "The two sites have no protocol version in common.",
@@ -13,55 +13,55 @@ export const TRUNK_ERRORS = {
   },
   TRUNK_AUTHENTICATION: {
     meaning: "The secret or the certificate is wrong.",
-    cure: "Give both sites the same secret, or certificates with their names.",
+    cure: "Give both sites the same secret, or certificates that contain their site names.",
   },
   TRUNK_SITE: {
-    meaning: "Another site answered.",
-    cure: "Correct the names of the sites, or the address.",
+    meaning: "A different site than the expected one answered at this address.",
+    cure: "Correct the site names or the address.",
   },
   TRUNK_LINK_UNKNOWN: {
-    meaning: "The remote site does not have this link.",
+    meaning: "The remote site has no link between these two clusters.",
     cure: "Configure the same two clusters at both sites.",
   },
   TRUNK_PROTOCOL: {
-    meaning: "The peer sent data that no trunk of this version sends.",
-    cure: "Check which program answers at the address; report it.",
+    meaning: "The peer sent data that is not valid in this version of the trunk protocol.",
+    cure: "Check which program answers at the address. If it is an Isthmus bridge, report a bug.",
   },
   TRUNK_UNREACHABLE: {
     meaning: "The remote site, the proxy or the NATS server cannot be reached, or does not answer.",
-    cure: "Check the address and the network; the trunk keeps trying.",
+    cure: "Check the address and the network. The trunk keeps trying.",
   },
   TRUNK_BROKEN: {
     meaning: "The connection ended.",
-    cure: "Nothing; the trunk connects again.",
+    cure: "No action is needed. The trunk reconnects.",
   },
   TRUNK_SILENT: {
     meaning: "The peer was silent for the whole keep-alive time.",
-    cure: "Check the network if it repeats; the trunk connects again.",
+    cure: "The trunk reconnects. If this happens often, check the network.",
   },
   TRUNK_GAP: {
-    meaning: "Messages were lost on the way (NATS does that).",
-    cure: "Nothing; they are sent again.",
+    meaning: "Messages were lost in transit, which can happen with NATS.",
+    cure: "No action is needed. They are sent again.",
   },
   TRUNK_GRACE_OVER: {
-    meaning: "No connection came within the grace time.",
+    meaning: "The trunk could not reconnect within the grace time, so its session ended.",
     cure: "Check why the sites cannot reach each other.",
   },
   TRUNK_SESSION_UNKNOWN: {
-    meaning: "The remote site does not have the session any more: it restarted, or another process answered.",
-    cure: "Nothing.",
+    meaning: "The remote site no longer has the session. It has restarted, or another process answered.",
+    cure: "No action is needed.",
   },
   TRUNK_REPLACED: {
     meaning: "The remote site started a new session.",
-    cure: "Nothing; if it repeats, two bridges use the same site name.",
+    cure: "No action is needed. If this keeps happening, two bridges are using the same site name.",
   },
   TRUNK_CLOSED: {
     meaning: "One of the sites closed the session.",
-    cure: "Nothing.",
+    cure: "No action is needed.",
   },
   TRUNK_DENIED: {
-    meaning: "The NATS server forbids a subject of this link.",
-    cure: "Give the site's user that permission; the trunk keeps trying.",
+    meaning: "The NATS server denies access to a subject that this link needs.",
+    cure: "Give the site's NATS user that permission. The trunk keeps trying.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;

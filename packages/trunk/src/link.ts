@@ -211,7 +211,7 @@ export class TrunkLink {
       this.#lose(
         trunkError(
           "TRUNK_SESSION_UNKNOWN",
-          `Site ${this.peer} does not have the session any more: it has restarted.`,
+          `Site ${this.peer} no longer has the session, because it has restarted.`,
         ),
       );
       this.#session = this.#newSession(id, terms);
@@ -287,7 +287,7 @@ export class TrunkLink {
       this.#lose(
         trunkError(
           "TRUNK_GRACE_OVER",
-          `Site ${this.peer} could not be reached for ${ms} ms; data under way is lost.`,
+          `Site ${this.peer} could not be reached for ${ms} ms, so the data in flight is lost.`,
           { context: { graceMs: ms } },
         ),
       );

@@ -3,20 +3,21 @@ import type { LogFacts } from "@isthmus/wire/internal";
 /** The messages that this package logs, each with its meaning. */
 export const TRUNK_LOG = {
   "trunk cannot connect": {
-    meaning: "The other site does not accept the connection. It is dialled again.",
-    cure: "Follow `reason`.",
+    meaning: "The connection to the other site failed. The trunk keeps trying.",
+    cure: "The `reason` field says what to check.",
   },
   "trunk cannot listen over NATS": {
-    meaning: "The NATS server denies a subscription.",
-    cure: "Give the user the subjects of this site.",
+    meaning:
+      "The NATS server denies the subscription on which other sites reach this one. The trunk keeps trying.",
+    cure: "Allow the NATS user to subscribe to the subject in `reason`.",
   },
   "trunk cannot reach NATS": {
-    meaning: "The NATS server does not answer. It is dialled again.",
-    cure: "Check its address and credentials.",
+    meaning: "No NATS server accepted a connection. The trunk keeps trying.",
+    cure: "Check the server addresses and the credentials.",
   },
   "trunk handshake failed": {
     meaning: "A connection from `address` was refused.",
-    cure: "Compare `site` and `secret` or certificates of both sites.",
+    cure: "Check that both sites agree on the site names and on the secret or certificates.",
   },
   "trunk listens over NATS": {
     meaning: "The trunk is connected to the NATS server.",
@@ -25,7 +26,7 @@ export const TRUNK_LOG = {
     meaning: "The trunk listens for other sites.",
   },
   "trunk lost NATS": {
-    meaning: "The connection with the NATS server is lost. It is dialled again.",
+    meaning: "The connection to the NATS server broke. The trunk reconnects.",
     cure: "Check the NATS server.",
   },
   "trunk lost": {
@@ -36,7 +37,7 @@ export const TRUNK_LOG = {
     meaning: "The session continues over a new connection. Nothing is lost.",
   },
   "trunk suspended": {
-    meaning: "The connection with a site is lost. Data waits for `grace_ms`.",
+    meaning: "The connection to a site broke. Data waits up to `grace_ms` for a new connection.",
   },
   "trunk up": {
     meaning: "A new session with a site has started.",

@@ -98,7 +98,7 @@ export async function connectNats(
   await connection.close();
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    `The NATS server takes messages of ${limit} bytes; a trunk needs ${LONGEST_BYTES}. Raise max_payload there.`,
+    `The NATS server accepts messages of up to ${limit} bytes, but a trunk needs ${LONGEST_BYTES}. Raise max_payload on the server.`,
     { context: { limit } },
   );
 }

@@ -36,7 +36,7 @@ export function natsTarget({ servers, token, user, password, tls }: NatsOptions)
   logins.delete(":");
   if (logins.size > 1)
     throw invalid(
-      "The addresses of NATS have different users. Give all of them the same, or only one of them.",
+      "The NATS server addresses contain different logins. Use the same login in all of them, or put it in only one.",
     );
   const [{ username, password: secret } = { username: "", password: "" }] = logins.values();
   const login =

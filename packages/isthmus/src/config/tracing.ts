@@ -6,10 +6,11 @@
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
 import { collectorProblem, headerProblem } from "@isthmus/bridge/internal";
+import { about, textOf } from "@isthmus/strategies/internal";
 import * as v from "valibot";
 import { version } from "../version.ts";
 import type { ConfigReader, Sources } from "./reader.ts";
-import { about, map, mapOf, secret, text, withoutUndefined } from "./schema-types.ts";
+import { map, mapOf, secret, withoutUndefined } from "./schema-types.ts";
 
 const SAMPLE = "must be a percentage from 0% to 100%, or a number from 0 to 1.";
 const TRACES_PATH = "/v1/traces";
@@ -28,7 +29,7 @@ function ratioOf(written: string | number): number {
 export const tracingSchema = map({
   otlp: about(
     "The URL of a collector that accepts OTLP over HTTP, such as `http://collector:4318`. The path `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`; without that, spans are not exported.",
-    v.optional(text("the address of a collector")),
+    v.optional(textOf("the address of a collector")),
   ),
   sample: about(
     "The share of calls that become spans, written as `1%` or `0.01`. Default: the ratio of `OTEL_TRACES_SAMPLER`, or `1%`.",
@@ -46,7 +47,7 @@ export const tracingSchema = map({
   ),
   service_name: about(
     "The `service.name` of the spans. Default: `OTEL_SERVICE_NAME`, or `isthmus`.",
-    v.optional(text("a name")),
+    v.optional(textOf("a name")),
   ),
 });
 

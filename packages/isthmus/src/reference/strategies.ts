@@ -46,7 +46,7 @@ function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFac
   return { name: snakeCase(key), aliases, shape, description: parts.filter(Boolean).join(" ") };
 }
 
-/** Every strategy with its names in other programs, and its options. Commands that run one load only that one. */
+/** Describes every strategy. It imports all of them, so commands that only run a strategy must not import this file. */
 export const STRATEGY_FACTS = [
   ...[
     dnsPoll,
@@ -74,7 +74,7 @@ export function strategyKeys(): readonly KeyFact[] {
   return STRATEGY_FACTS.flatMap(({ name, options }) => [
     {
       path: `strategy.${name}`,
-      description: "A strategy. Its options stand below `config`.",
+      description: "A discovery strategy. Its options go under `config`.",
     },
     ...options.map((one) => ({ path: `strategy.${name}.${one.name}`, description: one.description })),
   ]);
@@ -84,7 +84,7 @@ const sentences = ({ description }: OptionFact): string[] => description.split(/
 const isDefault = (sentence: string): boolean => /^(Required\.|Default: )/.test(sentence);
 const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
 
-/** What `option` says beyond `earlier`; undefined when it has another name or meaning. */
+/** The sentences that `option` adds to the description of `earlier`, or undefined if they are different options. */
 function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
   const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];
   const meaning = there.filter((one) => !isDefault(one));
@@ -97,7 +97,7 @@ function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
   return there.some(isDefault) && !own.some(isDefault) ? ["Default: none.", ...more] : more;
 }
 
-/** The page of the reference. It says the meaning of an option once. */
+/** Generates the reference page. An option that several strategies share is described only once. */
 export function strategiesPage(): string {
   const described: { strategy: string; option: OptionFact }[] = [];
   const chapters = STRATEGY_FACTS.map(({ name, modules, options }) => {
@@ -122,8 +122,9 @@ export function strategiesPage(): string {
   });
   return `# Options of the strategies
 
-They stand below \`config\` of a topology, and are in camelCase in programs. Unknown ones are errors. [Discovery](../discovery.md) has examples.
-"As" takes meaning and default from another strategy, but not the other names; parentheses have what differs.
+These options go under a topology's \`config\` key. Programs write them in camelCase. An unknown option is an error. [Discovery](../discovery.md) has examples.
+
+An entry that starts with "As" lists options that have the same meaning and default as in another strategy. Any differences, including alternative names, are in parentheses.
 
 ${chapters.join("\n")}`;
 }

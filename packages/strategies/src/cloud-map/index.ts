@@ -10,15 +10,21 @@ import type { OptionsInput } from "../options.ts";
 import { about, oneOf, pollingInterval, text, textMap } from "../schemas.ts";
 
 const OPTIONS = {
-  namespace: about("The `HttpName` of the namespace, which mostly is its name.", text),
+  namespace: about("The namespace's `HttpName`, which is usually the same as its name.", text),
   service: about("The name of the service.", text, { aliases: ["service_name"] }),
   nodeBasename: { ...ownBasename, aliases: ["app_prefix"] },
   health: about(
-    "Which instances have a node: `healthy`, `all`, or `healthy_or_else_all`.",
+    "Which instances to use: `healthy`, `all`, or `healthy_or_else_all`.",
     v.optional(oneOf(["healthy", "all", "healthy_or_else_all"]), "healthy_or_else_all"),
   ),
-  attributes: about("Only instances with these attributes: `{ stage: live }`.", v.optional(textMap)),
-  ipFamily: about("The address in names: `ipv4` or `ipv6`.", v.optional(oneOf(["ipv4", "ipv6"]), "ipv4")),
+  attributes: about(
+    "Use only instances with these attributes, such as `{ stage: live }`.",
+    v.optional(textMap),
+  ),
+  ipFamily: about(
+    "The address to use in node names: `ipv4` or `ipv6`.",
+    v.optional(oneOf(["ipv4", "ipv6"]), "ipv4"),
+  ),
   usePort,
   ...AWS_OPTIONS,
   pollingInterval: pollingInterval(10_000),

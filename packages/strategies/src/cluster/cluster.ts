@@ -132,7 +132,7 @@ class RunningCluster implements Cluster {
   async add(name: string, specification: TopologySpecification): Promise<void> {
     this.#requireRunning();
     if (this.#topologies.has(name) || this.#starting.has(name)) {
-      const message = `The topology ${name} exists already. Replace it, or remove it first.`;
+      const message = `The topology ${name} already exists. Replace it, or remove it first.`;
       throw strategiesError("TOPOLOGY_EXISTS", message, { context: { topology: name } });
     }
     this.#starting.add(name);

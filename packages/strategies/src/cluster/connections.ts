@@ -267,7 +267,7 @@ export class Connections {
       },
       (cause: unknown) => {
         mark.busy = false;
-        const message = `The disconnect hook failed for ${node}. Check the cause; the next round retries.`;
+        const message = `The disconnect hook failed for ${node}. It will be retried; the error's cause has the details.`;
         const error = toIsthmusError(cause, "DISCONNECT_FAILED", message);
         publish("disconnectError", () => ({ node, topologies, reason: error.message, error }));
         // no problem if the node is wanted again, or everything was stopped

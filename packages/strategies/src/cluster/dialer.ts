@@ -133,7 +133,7 @@ export class Dialer {
     if (state.is !== "connecting") return;
     const { node } = this.#options;
     this.#release(state);
-    const message = `The connection to ${node} is not wanted any more.`;
+    const message = `The connection to ${node} is no longer needed.`;
     state.abort.abort(strategiesError("CONNECT_ABORTED", message, { context: { node } }));
   }
 

@@ -8,7 +8,9 @@ const removal = v.union(
   [
     v.picklist(["when_lost", "immediately", "never"]),
     v.pipe(
-      v.strictObject({ grace_ms: about("Milliseconds until then.", milliseconds(0)) }),
+      v.strictObject({
+        grace_ms: about("How long to keep the connection, in milliseconds.", milliseconds(0)),
+      }),
       v.transform(({ grace_ms }) => ({ graceMs: grace_ms })),
     ),
   ],
@@ -25,25 +27,31 @@ const fraction = v.pipe(
 /** The keys of `guard`. */
 export const GUARD_OPTIONS = {
   minimumNodes: about(
-    "An answer with fewer other nodes must be confirmed. Default: `1`.",
+    "An answer that lists fewer other nodes than this must be confirmed before nodes are removed. Default: `1`.",
     v.optional(whole(0, 1_000_000)),
   ),
   maximumRemovalFraction: about(
-    "An answer that lacks a larger part of the known nodes must be confirmed. Default: `1`.",
+    "An answer that omits more than this fraction of the known nodes must be confirmed before they are removed. Default: `1`.",
     v.optional(fraction),
   ),
-  confirmations: about("Number of equal answers that confirm it. Default: `3`.", v.optional(whole(1, 1000))),
-  confirmMs: about("Time that confirms it, too. Default: `30000`.", v.optional(milliseconds())),
+  confirmations: about(
+    "How many identical answers count as confirmation. Default: `3`.",
+    v.optional(whole(1, 1000)),
+  ),
+  confirmMs: about(
+    "An answer also counts as confirmed after this many milliseconds. Default: `30000`.",
+    v.optional(milliseconds()),
+  ),
 };
 
 /** The keys of a topology that say what an answer means, besides `guard`. */
 export const REMOVAL_OPTIONS = {
   removal: about(
-    "What happens to the connection with a node that the strategy no longer names: `when_lost`: nothing; `immediately`, or `{ grace_ms: MILLISECONDS }` later: it is closed, as by libcluster; `never`: nothing, even when the topology is removed. Default: `when_lost`; `immediately` if the file has `guard` or `compat: true`, except for `isthmus form`.",
+    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`, but for `isthmus run` it is `immediately` if `guard` or `compat: true` is set.",
     v.optional(removal),
   ),
   compat: about(
-    "`true`: behave as libcluster where it differs. Every answer counts immediately, and nodes are dialed at fixed intervals. Failures of DNS, Consul and Rancher, and a 403 of Kubernetes, are empty answers. `gossip` and `postgres` keep silent nodes; `kubernetes` lists Endpoints every 5 s.",
+    "Set to `true` to behave like libcluster wherever the two differ. Every answer then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty answer. `gossip` and `postgres` keep silent nodes, and `kubernetes` lists Endpoints every 5 s.",
     v.optional(flag, false),
   ),
 };

@@ -55,7 +55,7 @@ export async function readTopology(
 ): Promise<ParsedTopology> {
   const what = `the topology ${name}`;
   if (!isObject(specification))
-    throw invalid(name, `The topology ${name} is no map. Write a map with strategy.`);
+    throw invalid(name, `The topology ${name} is not a map. Write a map with the key strategy.`);
   const { compat = compatDefault } = specification;
   const given = readOptions(what, KEYS, {
     ...specification,
@@ -90,7 +90,7 @@ function strategySource(
   }
   if ("strategyName" in strategy) return { create: () => strategy.from(config), repeatable: true };
   if (Object.keys(config).length > 0) {
-    const message = `The topology ${name} has config, but its strategy is complete. Remove config, or name the strategy.`;
+    const message = `The topology ${name} has config, but its strategy is already configured. Remove config, or give the strategy by name.`;
     throw invalid(name, message);
   }
   return typeof strategy === "function"

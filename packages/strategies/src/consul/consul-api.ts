@@ -63,7 +63,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
     if (status > 299) throw refused(status, path, text, retryAfter);
     throw strategiesError(
       "HTTP_BODY_INVALID",
-      `Consul's answer to /v1${path} is not JSON. Check base_url: another service may answer there.`,
+      `Consul's answer to /v1${path} is not JSON. Check that base_url points to Consul.`,
       { cause, context: { path } },
     );
   }
@@ -149,6 +149,6 @@ function list(answer: unknown, path: string): JsonObject[] {
 }
 
 function unexpected(path: string): Error {
-  const message = `The answer to ${path} is not that of Consul. Check base_url: another service may answer there.`;
+  const message = `The answer to ${path} does not look like Consul's. Check that base_url points to Consul.`;
   return strategiesError("HTTP_BODY_INVALID", message, { context: { path } });
 }

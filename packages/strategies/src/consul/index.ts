@@ -39,18 +39,21 @@ export type ConsulRegisterOptions = OptionsInput<typeof REGISTER_OPTIONS>;
 const OPTIONS = {
   ...SOURCE_OPTIONS,
   listUsing: about(
-    "What is asked: `health`, `catalog`, `agent` or `multisite`, each also with options of its own: `health: { dc: eu }`, `multisite: { datacenters: all, endpoints: [health] }`. `datacenters` can be a list.",
+    "Which Consul API to query: `health`, `catalog`, `agent` or `multisite`. Each can override options, as in `health: { dc: eu }` or `multisite: { datacenters: all, endpoints: [health] }`. `datacenters` can also be a list.",
     v.optional(list(parsed<ListUsing>("a word or an object with one key", listUsing)), ["health"]),
   ),
   pollingInterval: pollingInterval(),
   waitTime: about(
-    "Longest blocking query, in milliseconds; `0`: none.",
+    "The maximum duration of a blocking query, in milliseconds. `0` turns blocking queries off.",
     v.optional(milliseconds(0, 600_000), 60_000),
   ),
-  emptyIsValid: about("Whether the last instance may disappear.", v.optional(flag, false)),
+  emptyIsValid: about(
+    "Set to `true` to accept an answer in which the last instance has disappeared, instead of treating it as a failure.",
+    v.optional(flag, false),
+  ),
   usePort,
   register: about(
-    "`true`, or `{ address, port, tags, ttl }`: registers the own node until discovery stops. Others find it as `BASENAME@ADDRESS`, so that must be its name. Needs `service:write`.",
+    "Registers the local node as an instance until discovery stops. Write `true`, or `{ address, port, tags, ttl }`. The node must be named `BASENAME@ADDRESS`, because that is the name others will dial. The token needs `service:write`.",
     v.optional(parsed("true, false, or an object", readRegister), false),
   ),
 };

@@ -21,12 +21,12 @@ export type ListUsing = string | Readonly<Record<string, Readonly<Record<string,
 /** The options that each source can override. */
 export const SOURCE_OPTIONS = {
   service: about(
-    "The name of the service; for `agent` also `{ id }`. Required, here or in `list_using`.",
+    "The service name. With `agent`, it can also be `{ id }` for one instance. It must be set here or in `list_using`.",
     v.optional(parsed<ServiceOption>("a name, or an object with name or id", readService)),
   ),
   nodeBasename: ownBasename,
   baseUrl: about(
-    "Consul. `CONSUL_HTTP_SSL=true` makes an address without a scheme `https`. Default: `CONSUL_HTTP_ADDR`, or `http://localhost:8500`.",
+    "The URL of a Consul agent. An address without a scheme uses `https` if `CONSUL_HTTP_SSL` is `true`. Default: `CONSUL_HTTP_ADDR`, or `http://localhost:8500`.",
     v.optional(text),
   ),
   accessToken: about(
@@ -34,24 +34,27 @@ export const SOURCE_OPTIONS = {
     v.optional(text),
     { secret: true },
   ),
-  dc: about("The datacenter; for `health` and `catalog`. Default: the agent's.", v.optional(text)),
+  dc: about(
+    "The datacenter to query with `health` and `catalog`. Default: the agent's datacenter.",
+    v.optional(text),
+  ),
   filter: about(
     'An expression: `"live" in Service.Tags` for `health`, `"live" in Tags` for `agent`.',
     v.optional(text),
   ),
   passing: about(
-    "`true`: only instances without a failing check; for `health` and `agent`.",
+    "Set to `true` to skip instances with a failing check. It applies to `health` and `agent`.",
     v.optional(flag),
   ),
   expected: about(
-    "`host`: names have the name of the Consul node; for `health` and `catalog`. Default: `ip`.",
+    "The host to use in node names with `health` and `catalog`: `ip`, or `host` for the name of the Consul node. Default: `ip`.",
     v.optional(oneOf(["ip", "host"])),
   ),
   caFile: about(
     "A PEM file with the CA certificates to trust. Default: `CONSUL_CACERT`.",
     v.optional(filePath),
   ),
-  disableVerifySsl: about("`true`: accepts any certificate.", v.optional(flag), {
+  disableVerifySsl: about("Set to `true` to accept any server certificate.", v.optional(flag), {
     aliases: ["disable_verify_ssl?"],
   }),
 };

@@ -38,44 +38,60 @@ const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
   url: about(
-    "An HTTP service that returns the names with status 2xx. Pages in `Link` are followed, redirects are not.",
+    "A URL that returns the node names with a 2xx status. Further pages in the `Link` header are followed, but redirects are not.",
     v.optional(httpUrl(true)),
     { secret: true },
   ),
-  headers: about("Header fields of the requests to `url`.", v.optional(textMap, {}), { secret: true }),
-  caFile: about("Certificates to trust at `url` instead of the system's, PEM.", v.optional(filePath)),
-  command: about("A program that prints the names, and its arguments, as a list.", v.optional(commandLine), {
-    secret: true,
-  }),
-  shell: about("`true`: `command` is one text for `/bin/sh`.", v.optional(flag, false)),
-  file: about("A file with the names. Replace it instead of writing to it.", v.optional(filePath)),
-  module: about(
-    "Path or `file:` URL of JavaScript whose default export is a strategy, or a function that returns the names.",
+  headers: about("HTTP headers to send to `url`.", v.optional(textMap, {}), { secret: true }),
+  caFile: about(
+    "A PEM file with the CA certificates to trust instead of the system's.",
     v.optional(filePath),
   ),
-  options: about("Options for `module`.", v.optional(anyMap, {})),
-  discover: about("In programs: a function that returns the names.", v.optional(fn<CustomDiscover>())),
+  command: about(
+    "A program that prints the node names, written as a list of the program and its arguments.",
+    v.optional(commandLine),
+    {
+      secret: true,
+    },
+  ),
+  shell: about(
+    "Set to `true` to run `command`, written as one string, with `/bin/sh`.",
+    v.optional(flag, false),
+  ),
+  file: about(
+    "A file with the node names. Update it by renaming a new file over it, so that it is never read half written.",
+    v.optional(filePath),
+  ),
+  module: about(
+    "The path or `file:` URL of a JavaScript module. Its default export is a strategy, or a function that returns the node names.",
+    v.optional(filePath),
+  ),
+  options: about("Options to pass to `module`.", v.optional(anyMap, {})),
+  discover: about(
+    "A function that returns the node names. Only programs can set it.",
+    v.optional(fn<CustomDiscover>()),
+  ),
   path: about(
-    "Where the names or hosts are in a JSON answer: keys with dots between them, `*` for every item. Default: the answer is their list.",
+    "The path to the names or hosts in a JSON answer, written as keys separated by dots, with `*` for every item. Default: the answer itself is the list.",
     v.optional(text),
   ),
-  namePath: about("Where the node's name is within each item at `path`.", v.optional(text)),
+  namePath: about("The path to the node name within each item found at `path`.", v.optional(text)),
   addressPath: about(
-    "Where the address is within each item. The node is dialed there; without `name_path` it is its host.",
+    "The path to the address to dial within each item. Without `name_path`, it is also the host in the node name.",
     v.optional(text),
   ),
   portPath: about(
-    "Where the port of distribution is within each item. Then epmd is not asked.",
+    "The path to the distribution port within each item. With it, epmd is not needed.",
     v.optional(text),
   ),
   nodeBasename: about(`${BASENAME} With it, names without \`@\` are hosts.`, v.optional(basenames)),
   pollingInterval: pollingInterval(),
   timeout: about(
-    "Longest round, in milliseconds; then a command is killed.",
+    "How long one poll may take, in milliseconds. A command that takes longer is killed.",
     v.optional(milliseconds(), 15_000),
   ),
   maxBytes: about(
-    "Longest answer of `command` or `url`.",
+    "The size limit for the output of `command` or for one page from `url`, in bytes.",
     v.optional(whole(1, MAX_TOTAL_BYTES), 1024 * 1024),
   ),
 };
@@ -102,14 +118,14 @@ export const custom = defineStrategy({
     if (shell && command?.length !== 1) {
       throw invalid(
         "command",
-        "With shell, command is not one text. Write the whole command line as one text.",
+        "With shell, command must be one string. Write the whole command line as one string.",
       );
     }
     const { path, namePath, addressPath, portPath } = given;
     if ((namePath ?? addressPath ?? portPath) !== undefined && path === undefined)
       throw invalid(
         "path",
-        'custom has paths within items, but no path to the items. Set path, such as "*".',
+        'custom has name_path, address_path or port_path, but no path to the items. Set path, such as "*".',
       );
     if (portPath !== undefined && (namePath ?? addressPath) === undefined)
       throw invalid("port_path", "custom has only port_path. Set name_path or address_path, too.");

@@ -39,7 +39,7 @@ export async function loadModule(
   if (typeof exported === "function") {
     return { discover: exported as (context: CustomModuleContext) => unknown };
   }
-  const message = `The default export of ${path} is neither a strategy nor a function. Export one by default.`;
+  const message = `The default export of ${path} is neither a strategy nor a function. Make one of those its default export.`;
   throw strategiesError("DISCOVERY_FAILED", message, { context });
 }
 

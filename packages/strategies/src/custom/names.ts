@@ -43,7 +43,7 @@ export function textsAt(text: string, path: string, source: string): unknown[] {
   try {
     json = JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (cause) {
-    throw invalid(source, "is no JSON. Check who answers there", cause);
+    throw invalid(source, "is not JSON. Check the source, or remove path if it has one name per line", cause);
   }
   const [first = ""] = path.split(".");
   // Go writes an empty list as null
@@ -105,7 +105,7 @@ const ENDPOINT = v.object({
  */
 export function checkNames(value: unknown, source: string, basename?: string): string[] {
   if (!Array.isArray(value))
-    throw invalid(source, `is no list of names, but ${typeof value}. Return an array`);
+    throw invalid(source, `is not a list of names, but a value of type ${typeof value}. Return an array`);
   if (value.length > MAX_NAMES) {
     throw invalid(source, `has ${value.length} names. Return at most ${MAX_NAMES}`);
   }

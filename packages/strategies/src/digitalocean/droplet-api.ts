@@ -72,6 +72,6 @@ async function addDroplets(
 }
 
 function invalid(what: string): Error {
-  const message = `The answer of DigitalOcean is no list of droplets: ${what}. Check base_url.`;
+  const message = `DigitalOcean's answer is not a list of droplets: ${what}. Check base_url.`;
   return strategiesError("HTTP_BODY_INVALID", message);
 }

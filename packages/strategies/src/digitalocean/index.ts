@@ -22,16 +22,16 @@ import { type HealthCheck, HealthChecks } from "./health.ts";
 
 const OPTIONS = {
   token: about("Needs `droplet:read`, and `tag:read` for `tag_name`.", text, { secret: true }),
-  tagName: about("Only droplets with this tag.", v.optional(text)),
-  name: about("Only droplets with this name.", v.optional(text)),
+  tagName: about("Use only droplets with this tag.", v.optional(text)),
+  name: about("Use only droplets with this name.", v.optional(text)),
   network: about(
-    "The address in names: `private` or `public`.",
+    "The address to use in node names: `private` or `public`.",
     v.optional(oneOf(["private", "public"]), "private"),
   ),
-  ipv6: about("`true`: the IPv6 address, which is `public`.", v.optional(flag, false)),
+  ipv6: about("Set to `true` to use the IPv6 address, which is always `public`.", v.optional(flag, false)),
   nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(basenames)),
   healthCheck: about(
-    "`{ port: 4369, timeout: 500, failures: 3 }`: only droplets that accept connections have a node.",
+    "Use only droplets that accept a TCP connection, such as `{ port: 4369, timeout: 500, failures: 3 }`.",
     v.optional(
       parsed<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
     ),
@@ -39,7 +39,10 @@ const OPTIONS = {
   // an account has 5,000 requests an hour, and each round needs two: enough for 40 nodes
   pollingInterval: pollingInterval(60_000, 100),
   baseUrl: about("The API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
-  timeout: about("Milliseconds for each page.", v.optional(milliseconds(1, 30_000), 10_000)),
+  timeout: about(
+    "How long to wait for each page, in milliseconds.",
+    v.optional(milliseconds(1, 30_000), 10_000),
+  ),
 };
 
 /** Options of {@link digitalocean}. */

@@ -17,19 +17,19 @@ const TYPES = ["a", "aaaa", "srv"] as const;
 
 const search = (byDefault: boolean) =>
   about(
-    "Whether to use the search list of `resolv.conf`, which short names need.",
+    "Whether to use the search list in `resolv.conf`. Names that are not fully qualified need it.",
     v.optional(flag, byDefault),
   );
 
 const OPTIONS = {
   query: about(
-    "A name, several with commas, or a list of names and of `{ query, basename }`. `ignore` finds no node.",
+    "The DNS name to look up. For several names, separate them with commas, or write a list of names and `{ query, basename }` entries. `ignore` finds no nodes.",
     parsed("a domain name, several with commas, or a list of names or of { query, basename }", readQueries),
   ),
   nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
   srvHost: about(
-    "What follows the `@` for a SRV record: the `addresses` of its target, its `name`, or the `short_name` before the first dot.",
+    "The host to use in node names for an SRV record: the target's `addresses`, its full `name`, or its `short_name` up to the first dot.",
     v.optional(oneOf(["addresses", "name", "short_name"]), "addresses"),
   ),
   search: search(false),

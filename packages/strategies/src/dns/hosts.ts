@@ -158,7 +158,7 @@ async function callFunction(
   });
   const hosts: unknown = await Promise.race([lookup(name, { types, signal }), aborted]);
   if (!Array.isArray(hosts) || hosts.some((host) => typeof host !== "string")) {
-    const message = `The resolver function returned no list of hosts for ${name}. Return an array of strings.`;
+    const message = `The resolver function did not return a list of hosts for ${name}. Return an array of strings.`;
     throw strategiesError("DISCOVERY_FAILED", message, { context: { name } });
   }
   return { outcome: hosts.length > 0 ? "found" : "nodata", hosts };

@@ -33,17 +33,20 @@ export const domainName = parsed<string>("a domain name", (value) =>
 export const DNS_OPTIONS = {
   pollingInterval: pollingInterval(5000, 100, { aliases: ["poll_interval", "interval"] }),
   servers: about(
-    "Name servers: `10.0.0.10`, `10.0.0.10:53`, `[fd00::10]:53`. Default: those of `resolv.conf`.",
+    "The name servers to ask, such as `10.0.0.10`, `10.0.0.10:53` or `[fd00::10]:53`. Default: the servers in `resolv.conf`.",
     v.optional(list(serverAddress)),
   ),
   timeout: about(
-    "Milliseconds for the answer of one server. Default: `2000`.",
+    "How long to wait for one name server, in milliseconds. Default: `2000`.",
     v.optional(milliseconds(1, 10_000)),
   ),
-  attempts: about("Rounds of all servers. Default: `3`.", v.optional(whole(1, 5))),
-  emptyIsValid: about("`true`: a name without records is no failure.", v.optional(flag, false)),
+  attempts: about("How many times to try each name server. Default: `3`.", v.optional(whole(1, 5))),
+  emptyIsValid: about(
+    "Set to `true` to treat a name without records as an empty cluster instead of a failure.",
+    v.optional(flag, false),
+  ),
   resolver: about(
-    "In programs: a function `(name, { types, signal }) => hosts` that replaces the resolver.",
+    "A function `(name, { types, signal }) => hosts` that replaces the resolver. Only programs can set it.",
     v.optional(fn<HostsFunction>()),
   ),
 };
@@ -59,7 +62,7 @@ export function recordTypes<const W extends "a" | "aaaa" | "srv">(
     return given?.length === 0 ? undefined : given;
   };
   return about(
-    `The records to ask for, of ${choice.join(", ")}. A host with both families appears twice: choose that of the node names.`,
+    `The record types to look up, out of ${choice.join(", ")}. A host with both IPv4 and IPv6 addresses appears twice, so choose the family that your node names use.`,
     v.optional(parsed(`a list with one or more of ${choice.join(", ")}`, parse), fallback),
   );
 }

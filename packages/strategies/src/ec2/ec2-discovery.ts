@@ -75,7 +75,7 @@ export class Ec2Discovery {
     const own = await api.instance(id, signal);
     const tag = own?.Tags?.find(({ Key }) => Key === tagName);
     if (tag !== undefined) return tag.Value ?? "";
-    const message = `Our own instance ${id} has no tag ${tagName}. Add the tag, or set ec2_tagvalue.`;
+    const message = `This instance (${id}) has no tag ${tagName}. Add the tag, or set ec2_tagvalue.`;
     throw strategiesError("DISCOVERY_FAILED", message, { context: { tag: tagName, instance: id } });
   }
 }

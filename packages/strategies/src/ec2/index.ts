@@ -28,24 +28,24 @@ export type { Ec2Filters, TagValue } from "./ec2-discovery.ts";
 export type IpToNodename = (addresses: readonly string[], nodeBasename: string) => readonly string[];
 
 const OPTIONS = {
-  tagName: about("The tag of the instances.", text, { aliases: ["ec2_tagname"] }),
+  tagName: about("The name of the tag that selects the instances.", text, { aliases: ["ec2_tagname"] }),
   tagValue: about(
-    "Its value, or a list of values; `*` and `?` are wildcards. In programs also a function. Default: that of the own instance.",
-    v.optional(parsed<TagValue>("text, a list of texts, or a function", readTagValue)),
+    "The tag's value, or a list of values. `*` and `?` are wildcards. Programs can also pass a function. Default: the tag's value on this instance.",
+    v.optional(parsed<TagValue>("a string, a list of strings, or a function", readTagValue)),
     { aliases: ["ec2_tagvalue"] },
   ),
   nodeBasename: about(BASENAME, v.optional(basenames, "app"), { aliases: ["app_prefix"] }),
   ipType: about(
-    "The address in names: `private`, `public` or `ipv6`; or `ip_name`, the private one as a short host name: `ip-10-0-0-1`.",
+    "The address to use in node names: `private`, `public`, `ipv6`, or `ip_name` for the private address as a short host name such as `ip-10-0-0-1`.",
     v.optional(oneOf(["private", "public", "ipv6", "ip_name"]), "private"),
   ),
   ipToNodename: about(
-    "In programs: a function that makes names of addresses and basename.",
+    "A function that builds node names from the addresses and the basename. Only programs can set it.",
     v.optional(fn<IpToNodename>()),
   ),
   filters: about(
     'More filters: `{ vpc-id: vpc-1, "tag:stage": [live, canary] }`.',
-    v.optional(parsed("filter names, each with text or a list of texts", readFilters), {}),
+    v.optional(parsed("filter names, each with a string or a list of strings", readFilters), {}),
   ),
   region: about(
     "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, this instance's region, or the region of the AWS profile.",
@@ -53,7 +53,7 @@ const OPTIONS = {
   ),
   endpoint: AWS_OPTIONS.endpoint,
   metadataEndpoint: about(
-    "For region and tag value; for credentials the SDK reads only the variable. From a container it needs a hop limit of 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
+    "The instance metadata service to ask for the default region and tag value. For credentials, the SDK ignores this option and reads only the variable. Containers need a hop limit of 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
     v.optional(httpUrl()),
   ),
   pollingInterval: pollingInterval(),

@@ -12,7 +12,7 @@ const OPTIONS = {
   ...TASK_OPTIONS,
   nodeBasename: { ...ownBasename, aliases: ["app_prefix"] },
   host: about(
-    "The host in names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
+    "The host to use in node names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
     v.optional(oneOf(["ipv4", "ipv6", "hostname"]), "ipv4"),
   ),
   // all nodes of an account share its requests
@@ -33,7 +33,7 @@ export const ecs = defineStrategy({
     let hasWarned = false;
     return instancesStrategy(
       options,
-      options.service?.join(", ") ?? "the own service",
+      options.service?.join(", ") ?? "this task's service",
       async (signal, logger) => {
         const all = (await tasks(signal)).map(hostsOf);
         const skipped = all.filter(({ ipv4, ipv6 }) => !ipv4 && !ipv6).length;

@@ -11,17 +11,17 @@ import { about, httpUrl, list, text } from "../schemas.ts";
 
 /** Which tasks to find. */
 export const TASK_OPTIONS = {
-  cluster: about("Name or ARN of the cluster. Default: that of the own task.", v.optional(text), {
+  cluster: about("The cluster's name or ARN. Default: this task's cluster.", v.optional(text), {
     aliases: ["ecs_clustername"],
   }),
   service: about(
-    "The name of a service, or a list. `*` is a wildcard, for which all tasks of the cluster are listed. Default: that of the own task.",
+    "A service name, or a list of names. `*` is a wildcard, but using it means listing every task in the cluster. Default: this task's service.",
     v.optional(list(text)),
     { aliases: ["service_name", "ecs_servicename"] },
   ),
   ...AWS_OPTIONS,
   metadataEndpoint: about(
-    "Where the own task is described. Default: `ECS_CONTAINER_METADATA_URI_V4`.",
+    "The URL of the task metadata endpoint. Default: `ECS_CONTAINER_METADATA_URI_V4`.",
     v.optional(httpUrl()),
   ),
 };
@@ -68,17 +68,18 @@ async function locate(search: TaskSearch, signal: AbortSignal) {
   if (cluster !== undefined && services !== undefined)
     return { call: await open(cluster), cluster, services };
   const metadata = search.metadataEndpoint ?? process.env["ECS_CONTAINER_METADATA_URI_V4"];
-  if (!metadata) throw failed("This is no task of ECS: ECS_CONTAINER_METADATA_URI_V4 is not set.");
+  if (!metadata)
+    throw failed("This process is not in an ECS task: ECS_CONTAINER_METADATA_URI_V4 is not set.");
   const own = asObject(await httpJson({ url: urlAt(metadata, "/task"), timeoutMs: 2000, signal }));
   const [arn, ownCluster] = [asText(own["TaskARN"]), asText(own["Cluster"])];
   if (arn === undefined || ownCluster === undefined)
-    throw notFrom("the task metadata of ECS", "metadata_endpoint");
+    throw notFrom("the ECS task metadata endpoint", "metadata_endpoint");
   const call = await open(arn);
   if (services !== undefined) return { call, cluster: ownCluster, services };
   // not every platform has the service in the metadata
   const { tasks } = await call("DescribeTasks", { cluster: ownCluster, tasks: [arn] }, signal);
   const service = serviceOf(asObjects(tasks)[0] ?? {});
-  if (service === undefined) throw failed(`ECS knows no service of the own task ${arn}.`);
+  if (service === undefined) throw failed(`This task (${arn}) does not belong to an ECS service.`);
   return { call, cluster: cluster ?? ownCluster, services: [service] };
 }
 

@@ -7,15 +7,18 @@ import type { OptionsInput } from "../options.ts";
 import { about, list, orInfinity, text, whole } from "../schemas.ts";
 
 // a variable of the environment may be empty
-const hosts = v.union([list(text), v.literal("")], "must be a list of node names, or one text with them.");
+const hosts = v.union(
+  [list(text), v.literal("")],
+  "must be a list of node names, or one string that contains them.",
+);
 
 const OPTIONS = {
   hosts: about(
-    "Full node names, `name@host`: a list, or one text with commas or spaces between them.",
+    "Full node names (`name@host`), as a list or as one string separated by commas or spaces.",
     hosts,
   ),
   timeout: about(
-    "Without effect: libcluster has it, but missing nodes are always dialed again.",
+    "Accepted for compatibility with libcluster. It has no effect, because missing nodes are always dialed again.",
     v.optional(orInfinity(whole(0, Number.MAX_SAFE_INTEGER), Number.POSITIVE_INFINITY)),
   ),
 };

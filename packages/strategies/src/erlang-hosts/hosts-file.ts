@@ -89,7 +89,7 @@ class Scanner {
     word.lastIndex = this.#at;
     const atom = word.exec(this.#text)?.[0];
     if (atom === undefined || /[^\0-\xff]/.test(atom)) {
-      throw this.error("this is no host. Write an atom such as 'db.example', or a string");
+      throw this.error("this is not a host. Write an atom such as 'db.example', or a string");
     }
     if (RESERVED.has(atom)) throw this.error(`${atom} is a keyword of Erlang. Write it as '${atom}'`);
     this.#at += atom.length;

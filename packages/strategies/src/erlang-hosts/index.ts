@@ -11,16 +11,19 @@ const DEFAULT_INTERVAL_MS = 5000;
 
 const OPTIONS = {
   file: about(
-    "Default: the first `.hosts.erlang` in the working directory, the home folder, or the root of Erlang.",
+    "The hosts file. Default: the first `.hosts.erlang` found in the working directory, the home directory, or Erlang's root directory.",
     v.optional(filePath),
   ),
   ...REGISTERED_OPTIONS,
   pollingInterval: about(
-    "Milliseconds between two rounds; libcluster's `infinity` means the default.",
+    "The time between polls, in milliseconds. libcluster's `infinity` selects the default.",
     v.optional(orInfinity(milliseconds(), DEFAULT_INTERVAL_MS), DEFAULT_INTERVAL_MS),
     { aliases: ["timeout"] },
   ),
-  hostTimeout: about("Milliseconds for the answer of one epmd.", v.optional(milliseconds(), 5000)),
+  hostTimeout: about(
+    "How long to wait for each host's epmd, in milliseconds.",
+    v.optional(milliseconds(), 5000),
+  ),
 };
 
 /** Options of {@link erlangHosts}. */

@@ -9,12 +9,19 @@ import { about, flag, milliseconds, pollingInterval, text } from "../schemas.ts"
 import { ETCD_OPTIONS, etcdApi } from "./etcd-api.ts";
 
 const OPTIONS = {
-  prefix: about("The folder of the cluster's keys, such as `/shop/nodes`. Each value is a node name.", text, {
-    aliases: ["directory"],
-  }),
-  announce: about("`false`: only reads, and writes no key for the own node.", v.optional(flag, true)),
+  prefix: about(
+    "The key prefix for this cluster, such as `/shop/nodes`. The value of each key under it is a node name.",
+    text,
+    {
+      aliases: ["directory"],
+    },
+  ),
+  announce: about(
+    "Set to `false` to only read, without writing a key for the local node.",
+    v.optional(flag, true),
+  ),
   ttl: about(
-    "Milliseconds for which the key outlives a node that crashed.",
+    "How long a crashed node's key stays in etcd, in milliseconds.",
     v.optional(milliseconds(2000), 15_000),
   ),
   ...ETCD_OPTIONS,

@@ -12,18 +12,20 @@ import { requiredFile } from "../text-file.ts";
 
 const OPTIONS = {
   labels: about(
-    "Only instances with all these labels: `{ app: shop }`. Required without `filter`.",
+    "Use only instances with all of these labels, such as `{ app: shop }`. You must set `labels` or `filter`.",
     v.optional(textMap, {}),
   ),
   filter: about(
-    'An expression of the API with `=`, `!=` or `:`, such as `name = "shop-*"`.',
+    'A Compute Engine filter expression that uses `=`, `!=` or `:`, such as `name = "shop-*"`.',
     v.optional(text),
   ),
-  project: about("Default: that of the own instance.", v.optional(text), { aliases: ["project_id"] }),
-  zone: about("Only instances of this zone. Default: all zones.", v.optional(text)),
+  project: about("The project ID. Default: this instance's project.", v.optional(text), {
+    aliases: ["project_id"],
+  }),
+  zone: about("Use only instances in this zone. Default: all zones.", v.optional(text)),
   nodeBasename: ownBasename,
   host: about(
-    "The host in names: the internal address `ipv4` or `ipv6`, the instance's `name`, or its `hostname`, `NAME.ZONE.c.PROJECT.internal` unless it has a custom one.",
+    "The host to use in node names: the internal `ipv4` or `ipv6` address, the instance `name`, or its `hostname`. The hostname is `NAME.ZONE.c.PROJECT.internal` unless the instance has a custom one.",
     v.optional(oneOf(["ipv4", "ipv6", "name", "hostname"]), "ipv4"),
   ),
   tokenFile: about(
@@ -32,7 +34,7 @@ const OPTIONS = {
   ),
   endpoint: about("The API.", v.optional(httpUrl(), "https://compute.googleapis.com")),
   metadataEndpoint: about(
-    "For project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
+    "The metadata server to ask for the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
     v.optional(httpUrl()),
   ),
   // all nodes of a project share its requests

@@ -20,36 +20,46 @@ const ipAddress = parsed<string>("an IP address", (value) => {
 });
 
 const OPTIONS = {
-  secret: about("Encrypts heartbeats (AES-256-CBC), and ignores all others.", v.optional(text), {
-    secret: true,
-  }),
+  secret: about(
+    "Encrypts heartbeats with AES-256-CBC. Heartbeats without this secret are ignored.",
+    v.optional(text),
+    {
+      secret: true,
+    },
+  ),
   allowedNodes: about(
-    "Patterns such as `app*@10.0.0.*`, one of which a node's name must match. Default: all names.",
+    "Accept only nodes whose names match one of these patterns, such as `app*@10.0.0.*`. Default: all names.",
     v.optional(namePatterns),
   ),
-  port: about("UDP port to send to and to receive on.", v.optional(port, 45_892)),
+  port: about("The UDP port for sending and receiving heartbeats.", v.optional(port, 45_892)),
   multicastAddr: about(
-    `The group; \`230.1.1.251\` for skycluster, and libcluster before 3.3. Default: \`${GROUP}\`; \`${BROADCAST}\` with \`broadcast_only\`.`,
+    `The multicast group. Use \`230.1.1.251\` with skycluster or with libcluster before 3.3. Default: \`${GROUP}\`, or \`${BROADCAST}\` with \`broadcast_only\`.`,
     v.optional(ipAddress),
   ),
-  broadcastOnly: about("`true`: broadcasts heartbeats, and joins no group.", v.optional(flag, false)),
+  broadcastOnly: about(
+    "Set to `true` to broadcast heartbeats instead of joining a multicast group.",
+    v.optional(flag, false),
+  ),
   ifAddr: about(
-    "Address to bind to. On Linux only the default receives multicast. Default: all.",
+    "The address to bind to. On Linux, only the default receives multicast. Default: all addresses.",
     v.optional(ipAddress),
   ),
   multicastIf: about(
-    "The own address on the interface to use; for IPv6 `::%eth0`. Default: the system's choice.",
+    "The local address of the interface to use. For IPv6, write it like `::%eth0`. Default: chosen by the system.",
     v.optional(ipAddress),
   ),
-  multicastTtl: about("Routers that heartbeats may pass, plus one.", v.optional(whole(0, 255), 1)),
-  multicastLoopback: about("Whether this host receives the heartbeats.", v.optional(flag, true)),
+  multicastTtl: about(
+    "The TTL of multicast packets. `1` keeps them on the local network.",
+    v.optional(whole(0, 255), 1),
+  ),
+  multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
   announce: about("`false`: only listens.", v.optional(flag, true)),
   heartbeatInterval: about(
-    "Longest pause between heartbeats, in milliseconds.",
+    "The maximum time between heartbeats, in milliseconds.",
     v.optional(milliseconds(10), 5000),
   ),
   expiry: about(
-    "Milliseconds of silence after which a node is no longer named, or `never`. Default: `60000`; `never` with `compat`.",
+    "How long a silent node stays listed, in milliseconds, or `never`. Default: `60000`, or `never` with `compat`.",
     v.optional(
       parsed<number | "never">("milliseconds, or never", (value) =>
         value === "never" || value === "infinity" ? "never" : accepted(milliseconds(), value),
@@ -58,10 +68,13 @@ const OPTIONS = {
   ),
   maxNodes: about("Most nodes.", v.optional(whole(1, 100_000), 1000)),
   maxPackets: about(
-    "Packets a second from all senders together; more are dropped.",
+    "The limit on packets per second from all senders together. Further packets are dropped.",
     v.optional(whole(1, 1_000_000), 2000),
   ),
-  maxPacketsPerSender: about("Packets a second from one address.", v.optional(whole(1, 1_000_000), 200)),
+  maxPacketsPerSender: about(
+    "The limit on packets per second from one address.",
+    v.optional(whole(1, 1_000_000), 200),
+  ),
 };
 
 /** Options of {@link gossip}. */
@@ -127,7 +140,7 @@ function socketOptions(given: OptionsOf<typeof OPTIONS>): GossipSocketOptions {
   const ifAddr = given.ifAddr ?? (isIPv6(multicastAddr) ? "::" : "0.0.0.0");
   for (const [name, other] of Object.entries({ if_addr: ifAddr, multicast_if: multicastIf })) {
     if (other !== undefined && isIPv6(other) !== isIPv6(multicastAddr)) {
-      const message = `${name} and multicast_addr are of different kinds. Use IPv4 for both, or IPv6.`;
+      const message = `${name} and multicast_addr are in different address families. Use IPv4 for both, or IPv6 for both.`;
       throw optionInvalid("gossip", name, message);
     }
   }

@@ -1,7 +1,7 @@
 import { type IncomingHttpHeaders, type IncomingMessage, request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
 import { StringDecoder } from "node:string_decoder";
-import { lookupHost } from "@isthmus/epmd-client/internal";
+import { lookupUntil } from "@isthmus/epmd-client/internal";
 import { isIsthmusError } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
 import { asObject, asText } from "../json.ts";
@@ -76,7 +76,7 @@ export async function httpJson(request: HttpRequest): Promise<unknown> {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    const message = `The answer of ${where(request)} is not JSON. Check the URL: another service may answer there.`;
+    const message = `The answer from ${where(request)} is not JSON. Check that the URL points to the right service.`;
     throw strategiesError("HTTP_BODY_INVALID", message, { cause, context: { url: where(request) } });
   }
 }
@@ -132,7 +132,7 @@ async function exchange<T>(
   } catch (cause) {
     if (signal?.aborted === true) throw signal.reason;
     if (deadline.signal.aborted) throw failed(request, `did not answer within ${timeoutMs} ms`, cause);
-    // errors of the transport have a code of the system, or that of lookupHost
+    // errors of the transport have a code of the system, or that of our host lookup
     const isOurs = isIsthmusError(cause) && cause.code !== "HOST_LOOKUP_FAILED";
     if (!(cause instanceof Error && "code" in cause) || isOurs) throw cause;
     throw failed(request, `cannot be reached (${cause.code})`, cause, certificateAdvice(String(cause.code)));
@@ -147,7 +147,15 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
   const headers = { ...request.headers, connection: "close" };
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername === undefined ? {} : { servername }) };
   // no agent: requests are rare, and a kept connection would outlive the strategy
-  const options = { method, headers, agent: false, signal, socketPath, lookup: lookupHost, ...tls } as const;
+  const options = {
+    method,
+    headers,
+    agent: false,
+    signal,
+    socketPath,
+    lookup: lookupUntil(signal),
+    ...tls,
+  } as const;
   return new Promise((resolve, reject) => {
     const sent = (url.protocol === "https:" ? tlsRequest : plainRequest)(url, options);
     sent.on("response", resolve).on("error", reject).end(body);

@@ -17,7 +17,7 @@ export async function eachPage(
     token = await read(token);
     if (token === undefined) return;
   }
-  const message = `The answer of ${service} has more than ${MAX_PAGES} pages. Ask for fewer instances.`;
+  const message = `The answer from ${service} has more than ${MAX_PAGES} pages. Ask for fewer instances.`;
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
@@ -26,12 +26,12 @@ export function nextPage(url: string, link: string | undefined): string | undefi
   if (link === undefined) return undefined;
   const { origin } = new URL(url);
   if (URL.canParse(link, url) && new URL(link, url).origin === origin) return new URL(link, url).href;
-  const message = `The next page of ${origin} is on another server, which must not get the credentials. Correct the URL.`;
+  const message = `${origin} links to a next page on another server, which is not followed because it would receive the credentials. Correct the URL.`;
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
 /** The error for JSON that is not what a service documents. @param option the one with its address */
 export function notFrom(service: string, option: string): Error {
-  const message = `The answer is not that of ${service}. Check ${option}: another service may answer there.`;
+  const message = `The answer does not look like it comes from ${service}. Check that ${option} points to the right service.`;
   return strategiesError("HTTP_BODY_INVALID", message);
 }

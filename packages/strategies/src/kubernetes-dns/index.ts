@@ -8,7 +8,7 @@ export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
   service: about(
-    "A headless service: `shop-nodes`, `shop-nodes.orders` for another namespace, or the full name; a final dot saves requests.",
+    "The name of a headless service: `shop-nodes`, `shop-nodes.orders` for another namespace, or the fully qualified name. A trailing dot avoids the lookups for the search list.",
     domainName,
   ),
   applicationName: about(BASENAME, basenames),

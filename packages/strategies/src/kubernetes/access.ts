@@ -144,7 +144,7 @@ export class ApiAccess {
     const file = tokenFile ?? join(serviceAccountPath, "token");
     const token = (await readTextFile(file))?.trim();
     if (token || (certFile !== undefined && tokenFile === undefined)) return token || undefined;
-    const todo = "In a pod set automountServiceAccountToken; elsewhere set token_file or cert_file.";
+    const todo = "In a pod, set automountServiceAccountToken. Elsewhere, set token_file or cert_file.";
     throw failed(`There is no token in ${file}. ${todo}`, { file });
   }
 }

@@ -36,34 +36,38 @@ const label = (expected: string) => parsed<string>(`${expected}: a DNS label`, a
 
 const OPTIONS = {
   selector: about(
-    "Labels of the service, such as `app in (shop,till),tier!=test`; of the pods for `ip_lookup_mode: pods`.",
+    "A label selector for the service, such as `app in (shop,till),tier!=test`. With `ip_lookup_mode: pods`, it selects pods instead.",
     text,
     { aliases: ["kubernetes_selector"] },
   ),
   nodeBasename: about(BASENAME, basenames, { aliases: ["kubernetes_node_basename"] }),
-  namespace: about("Default: the own one.", v.optional(label("a namespace")), {
-    aliases: ["kubernetes_namespace"],
-  }),
+  namespace: about(
+    "The namespace to search. Default: this pod's namespace.",
+    v.optional(label("a namespace")),
+    {
+      aliases: ["kubernetes_namespace"],
+    },
+  ),
   ipLookupMode: about(
-    "`endpoint_slices`, `endpoints` or `pods`. Default: EndpointSlices, or Endpoints where the API does not give those.",
+    "Which resource to read: `endpoint_slices`, `endpoints` or `pods`. Default: EndpointSlices, or Endpoints if those cannot be listed.",
     v.optional(oneOf(LOOKUPS)),
     { aliases: ["kubernetes_ip_lookup_mode"] },
   ),
-  mode: about("The host in names: `ip`, `dns` or `hostname`.", v.optional(oneOf(MODES), "ip")),
+  mode: about("The host to use in node names: `ip`, `dns` or `hostname`.", v.optional(oneOf(MODES), "ip")),
   serviceName: about(
-    "The service in names with `hostname`. Default: the object's.",
+    "The service name to use in node names with `mode: hostname`. Default: the service that the pod belongs to.",
     v.optional(label("a service")),
     { aliases: ["kubernetes_service_name"] },
   ),
-  clusterName: about("The first part of the domain in names.", v.optional(text, "cluster"), {
+  clusterName: about("The first part of the cluster domain in node names.", v.optional(text, "cluster"), {
     aliases: ["kubernetes_cluster_name"],
   }),
   clusterDomain: about(
-    "The whole domain. Default: `CLUSTER_DOMAIN`, or `cluster_name` and `.local`.",
+    "The full cluster domain. Default: `CLUSTER_DOMAIN`, or `cluster_name` followed by `.local`.",
     v.optional(text),
   ),
   condition: about(
-    "Which pods have a node: `ready`, `serving` (also when leaving), `running` (also not ready), `any`. Default: `ready`; `running` for `pods`.",
+    "Which pods to use: `ready`, `serving` (ready, even while terminating), `running` (not terminating, even if not ready) or `any`. Default: `ready`, or `running` with `ip_lookup_mode: pods`.",
     v.optional(oneOf(CONDITIONS)),
   ),
   ipFamily: about(
@@ -71,22 +75,29 @@ const OPTIONS = {
     v.optional(oneOf(["ipv4", "ipv6"])),
   ),
   watch: about(
-    "`false`: a list each `polling_interval`. Default: `true`; `false` with `compat`.",
+    "Set to `false` to list the objects every `polling_interval` instead of watching them. Default: `true`, or `false` with `compat`.",
     v.optional(flag),
   ),
   pollingInterval: pollingInterval(),
-  resyncInterval: about("Milliseconds between two lists with a watch.", v.optional(milliseconds(), 600_000)),
-  requestTimeout: about("Milliseconds for an answer.", v.optional(milliseconds(), 15_000)),
-  useCachedResources: about("`true`: cheaper lists, possibly a little old.", v.optional(flag, false), {
-    aliases: ["kubernetes_use_cached_resources"],
-  }),
+  resyncInterval: about(
+    "The time between full lists while watching, in milliseconds.",
+    v.optional(milliseconds(), 600_000),
+  ),
+  requestTimeout: about("How long to wait for the API, in milliseconds.", v.optional(milliseconds(), 15_000)),
+  useCachedResources: about(
+    "Set to `true` to list from the API server's cache, which is cheaper but can be slightly out of date.",
+    v.optional(flag, false),
+    {
+      aliases: ["kubernetes_use_cached_resources"],
+    },
+  ),
   master: about(
-    "The API: a URL, or a host, which without a final dot gets the cluster's domain. Default: that of the own cluster.",
+    "The API server, as a URL or a host. The cluster domain is appended to a host name without a trailing dot. Default: the API server of this pod's cluster.",
     v.optional(text),
     { aliases: ["kubernetes_master"] },
   ),
   serviceAccountPath: about(
-    "Folder with `token`, `ca.crt` and `namespace`. Files are read for each request.",
+    "The directory with the service account's `token`, `ca.crt` and `namespace`. The files are read for every request.",
     v.optional(filePath, SERVICE_ACCOUNT_PATH),
     { aliases: ["kubernetes_service_account_path"] },
   ),
@@ -98,7 +109,7 @@ const OPTIONS = {
   certFile: TLS_OPTIONS.certFile,
   keyFile: TLS_OPTIONS.keyFile,
   insecureSkipTlsVerify: about(
-    "`true`: accepts any certificate. Every server on the way can get the token.",
+    "Set to `true` to accept any server certificate. Anyone on the network path can then steal the token.",
     v.optional(flag, false),
   ),
 };

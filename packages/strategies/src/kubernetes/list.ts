@@ -78,7 +78,7 @@ async function pages(
     const { items, metadata } = asObject(await api.json(path, query, signal));
     // Go writes null for an empty list
     if (!Array.isArray(items) && items !== null) {
-      throw failed(`${path} did not answer with a list. Check master: another service may answer there.`);
+      throw failed(`${path} did not answer with a list. Check that master points to a Kubernetes API.`);
     }
     for (const object of asObjects(items)) inventory.change(object);
     // keeps only their addresses
@@ -87,7 +87,7 @@ async function pages(
     if (asText(next) === undefined) return { inventory, version: asText(resourceVersion) };
     query = { ...always, continue: next as string };
   }
-  throw failed(`${path} has more than ${MAX_PAGES} pages. Check master: another service may answer there.`);
+  throw failed(`${path} has more than ${MAX_PAGES} pages. Check that master points to a Kubernetes API.`);
 }
 
 /** Adds the way out to a refusal of the API. */

@@ -8,10 +8,10 @@ import { REGISTERED_OPTIONS, registeredNodes } from "./registered-nodes.ts";
 
 const OPTIONS = {
   ...REGISTERED_OPTIONS,
-  host: about("The part of the node names after `@`. Default: that of the own name.", v.optional(text)),
-  epmdHost: about("Address of epmd.", v.optional(text, "127.0.0.1")),
+  host: about("The host to use in node names. Default: the host in this node's name.", v.optional(text)),
+  epmdHost: about("The address of epmd.", v.optional(text, "127.0.0.1")),
   pollingInterval: pollingInterval(),
-  timeout: about("Milliseconds for the answer of epmd.", v.optional(milliseconds(), 5000)),
+  timeout: about("How long to wait for epmd, in milliseconds.", v.optional(milliseconds(), 5000)),
 };
 
 /** Options of {@link localEpmd}. */

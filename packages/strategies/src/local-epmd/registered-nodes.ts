@@ -22,8 +22,8 @@ export async function registeredNodes(
 /** The options of strategies that ask epmd. */
 export const REGISTERED_OPTIONS = {
   names: about(
-    "Patterns such as `shop*`, one of which the part before `@` must match. Default: all names.",
+    "Use only nodes whose basename matches one of these patterns, such as `shop*`. Default: all nodes.",
     v.optional(namePatterns),
   ),
-  epmdPort: about("Port of epmd. Default: `ERL_EPMD_PORT`, or `4369`.", v.optional(port)),
+  epmdPort: about("The port of epmd. Default: `ERL_EPMD_PORT`, or `4369`.", v.optional(port)),
 };

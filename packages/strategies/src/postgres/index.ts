@@ -28,33 +28,42 @@ export {
 
 const OPTIONS = {
   url: about(
-    "`postgres://`, `postgresql://` or `ecto://`, instead of `hostname`, `port`, `username` and `database`.",
+    "A `postgres://`, `postgresql://` or `ecto://` URL, instead of `hostname`, `port`, `username` and `database`.",
     v.optional(text),
     { secret: true },
   ),
-  hostname: about("The server, or a folder with its socket. Default: `PGHOST`.", v.optional(text), {
-    aliases: ["host", "socket_dir"],
-  }),
+  hostname: about(
+    "The database server, or the directory with its Unix socket. Default: `PGHOST`.",
+    v.optional(text),
+    {
+      aliases: ["host", "socket_dir"],
+    },
+  ),
   port: about("Default: `PGPORT`, or `5432`.", v.optional(port)),
   username: about("Default: `PGUSER`.", v.optional(text), { aliases: ["user"] }),
-  password: about("Default: that of `url`, or `PGPASSWORD`.", v.optional(text), { secret: true }),
+  password: about("The user's password. Default: the password in `url`, or `PGPASSWORD`.", v.optional(text), {
+    secret: true,
+  }),
   database: about("Default: `PGDATABASE`.", v.optional(text)),
   ssl: about(
-    "`true`, or TLS options of Node.js. Default: as `url` or `PGSSLMODE` says.",
+    "Set to `true` to use TLS, or give Node.js TLS options. Default: the setting in `url` or `PGSSLMODE`.",
     v.optional(parsed<boolean | object>("true, false, or TLS options", readSsl)),
   ),
   channelName: about(
-    "The same for all nodes.",
+    "The notification channel, which must be the same for all nodes.",
     v.optional(parsed("a name of 1 to 63 bytes", readChannel), "cluster"),
   ),
-  heartbeatInterval: about("Milliseconds between heartbeats.", v.optional(milliseconds(100), 5000)),
+  heartbeatInterval: about(
+    "The time between heartbeats, in milliseconds.",
+    v.optional(milliseconds(100), 5000),
+  ),
   missedHeartbeats: about(
-    "A node is no longer named after so many intervals of silence; `0`: never. Default: `3`.",
+    "How many heartbeats a node may miss before it is no longer listed. `0` keeps it forever. Default: `3`.",
     v.optional(whole(0, 1000)),
   ),
   announce: about("`false`: only listens.", v.optional(flag, true)),
   payload: about(
-    "What the own node sends: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, `heartbeat` for firezone's strategy. Only the last says goodbye. All are understood.",
+    "The format in which this node announces itself: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, or `heartbeat` for firezone's strategy. Only the last also announces a shutdown. All three are understood when received.",
     v.optional(oneOf(PAYLOAD_FORMATS), "name"),
   ),
 };

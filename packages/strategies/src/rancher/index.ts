@@ -11,15 +11,18 @@ import { about, httpUrl, milliseconds, pollingInterval, text } from "../schemas.
 const OPTIONS = {
   nodeBasename: about(BASENAME, basenames),
   service: about(
-    "The service with the nodes: the own one, or `stacks/STACK/services/NAME`.",
+    "The service that runs the nodes, written as `stacks/STACK/services/NAME`. The default is this container's service.",
     v.optional(text, "self/service"),
   ),
   baseUrl: about(
-    "The metadata service, with the version of its API.",
+    "The URL of the metadata service, including the API version.",
     v.optional(httpUrl(), "http://rancher-metadata/latest"),
   ),
   pollingInterval: pollingInterval(5000, 100),
-  timeout: about("Milliseconds for an answer.", v.optional(milliseconds(1, 14_000), 10_000)),
+  timeout: about(
+    "How long to wait for the metadata service, in milliseconds.",
+    v.optional(milliseconds(1, 14_000), 10_000),
+  ),
 };
 
 /** Options of {@link rancher}. */

@@ -44,7 +44,7 @@ describe("names in JSON are found by a path", () => {
   });
 
   it("but not in something else", () => {
-    expect(() => textsAt("<html>", "a", "The answer")).toThrow(/The answer is no JSON/);
+    expect(() => textsAt("<html>", "a", "The answer")).toThrow(/The answer is not JSON/);
     expect(() => textsAt('{"error":"busy"}', "devices.*.name", "The answer")).toThrow(/has no devices/);
   });
 });
@@ -84,7 +84,7 @@ describe("names in text", () => {
 
   it("as a value must be a list", () => {
     for (const value of [undefined, null, "a@h", 7, { a: 1 }])
-      expect(() => checkNames(value, "The function")).toThrow(/is no list of names/);
+      expect(() => checkNames(value, "The function")).toThrow(/is not a list of names/);
     expect(checkNames(["a@h"], "The function")).toEqual(["a@h"]);
   });
 

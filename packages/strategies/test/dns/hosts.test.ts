@@ -205,7 +205,7 @@ describe("a resolver function", () => {
     });
     const nonsense = (() => [{ ip: "10.0.0.1" }]) as unknown as () => string[];
     await expect(finder({ lookup: nonsense }).find([source("n")])).rejects.toThrow(
-      /returned no list of hosts/,
+      /did not return a list of hosts/,
     );
     const { find, clock } = finder({ lookup: () => new Promise<string[]>(() => undefined) });
     const endless = find([source("n")]);
