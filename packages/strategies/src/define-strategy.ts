@@ -29,14 +29,15 @@ export interface StrategyFactory<S extends OptionSchemas = OptionSpecs> {
   /** Whether an option has this name, in any spelling. */
   accepts(option: string): boolean;
   /**
-   * The same for options of a configuration file, with names in camelCase, in snake_case, or of other programs.
+   * Creates a strategy from unchecked options, such as those of a configuration file. Names may be in camelCase, in
+   * snake_case, or aliases.
    * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
    */
   from(options: Readonly<Record<string, unknown>>): Strategy;
 }
 
 /**
- * Defines a strategy whose options are schemas of valibot: an unknown name, a missing or a wrong value is an error that names the option.
+ * Defines a strategy whose options are valibot schemas. An unknown, missing or invalid option causes an error that names it.
  *
  * @example
  * ```ts

@@ -6,17 +6,17 @@ import { matchesAny } from "./node-names.ts";
 import { type Polling, startPolling } from "./polling-strategy.ts";
 import type { Discovery, Strategy, StrategyContext } from "./strategy.ts";
 
-/** Between two questions to the hosts. */
+/** The time between polls of the hosts' epmds. */
 const INTERVAL_MS = 5000;
 const HOST_TIMEOUT_MS = 5000;
 const MAX_WARNED = 10_000;
 
-/** What a BEAM is called before it has a name. It can announce itself, and cannot be dialed. */
+/** The name of a BEAM that is not distributed. Such a node can announce itself, but cannot be dialed. */
 const NAMELESS = "nonode@nohost";
 
 /**
- * The same strategy, for basenames with `*`, or several with commas between them: `shop-*@10.0.0.5`, `shop,web@10.0.0.5`. They stand
- * for the nodes of that host which match, as its epmd lists them.
+ * Wraps a strategy so that it can report patterns such as `shop-*@10.0.0.5` or `shop,web@10.0.0.5`. Each pattern is replaced
+ * by the matching nodes that the host's epmd lists.
  */
 export function withEpmdNames(strategy: Strategy): Strategy {
   let polling: Polling | undefined;
@@ -33,7 +33,8 @@ export function withEpmdNames(strategy: Strategy): Strategy {
         else if (!latest.ok || !latest.nodes.some(isPattern)) context.report(latest);
         else {
           const discover = async (signal: AbortSignal) => {
-            // the strategy itself waits as its service asks; its next answer must not wait again
+            // The wrapped strategy already obeys `Retry-After`. Passing it on would delay the strategy's next answer a second
+            // time.
             if (latest?.ok !== true) throw latest && withoutContext(latest.error, "retryAfter");
             return { ...latest, nodes: await expand(latest.nodes, signal) };
           };
@@ -69,7 +70,7 @@ function expansion({ logger, clock, epmdPort: port }: StrategyContext) {
     answers.set(host, listed);
     return listed;
   });
-  /** Hosts without a matching name that the log has. They are remembered, because a partial source names other ones each time. */
+  /** Hosts that we have already warned about. They are remembered because a partial source lists different hosts each time. */
   const warned = new Set<string>();
   return async (names: readonly string[], signal: AbortSignal): Promise<string[]> => {
     const patterns = new Map<string, string[]>();

@@ -68,7 +68,7 @@ export type ClusterListener = (event: ClusterEvent) => void;
 export interface EventStreamOptions {
   /** Ends the stream. */
   readonly signal?: AbortSignal;
-  /** Events that wait for a slow reader. Beyond it the oldest are replaced by one event `overflow`. @default 1000 */
+  /** How many events may wait for a slow reader. Beyond that, the oldest are replaced by one `overflow` event. @default 1000 */
   readonly limit?: number;
   /** Whether to start with a `nodeup` for every connected node. @default false */
   readonly snapshot?: boolean;

@@ -18,7 +18,7 @@ export interface Instance {
 /** What a platform has answered. */
 export interface Instances {
   readonly instances: readonly Instance[];
-  /** Whether there may be others. */
+  /** Whether the list may be incomplete. */
   readonly partial?: boolean;
 }
 
@@ -41,7 +41,7 @@ const ROUND_TIMEOUT_MS = 60_000;
 
 /**
  * A strategy that asks a platform in rounds, and names a node for each instance.
- * @param wanted what is asked for, for the warning when there is nothing
+ * @param wanted describes the query, for the warning when it finds nothing
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when the basename is not valid in a node name
  */
 export function instancesStrategy(
@@ -65,7 +65,7 @@ export function instancesStrategy(
   });
 }
 
-/** The nodes of instances; with `hasPorts` also where they listen. */
+/** Builds a node name for each instance. With `hasPorts`, it also returns the address and port of each node. */
 export function nodesOf(
   instances: readonly Instance[],
   basename: string,

@@ -65,7 +65,7 @@ export class MergedNodes {
     const nodes = [...new Set(parts.flatMap((part) => part.nodes ?? []))].sort();
     const ports = parts.flatMap((part) => Object.entries(part.endpoints ?? {}));
     const text = [...nodes, ...ports.map(([, { port }]) => port)].join(" ");
-    // at the start an empty list would speak for parts without an answer
+    // At the start, an empty list would wrongly claim that the parts that have not answered yet have no nodes.
     const waiting = parts.some((part) => part.nodes === undefined);
     const nothing = waiting && text === "" && this.#reported === undefined;
     const changed = !nothing && (error === undefined || text !== this.#reported);

@@ -58,7 +58,7 @@ export const namePatterns = list(
 export const BASENAME =
   "The part of the node names before `@`. With a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
 
-/** One basename or several, as one text with commas between them. */
+/** One or more basenames, normalized to a single comma-separated string. */
 export const basenames = parsed("a non-empty string, or a list of strings", (value) =>
   accepted(
     text,

@@ -1,4 +1,4 @@
-// `option` describes options without importing valibot. It is a front for the schemas.
+// `option` lets a strategy's author describe options without importing valibot. It is a thin layer over schemas.ts.
 import * as v from "valibot";
 import * as schemas from "./schemas.ts";
 
@@ -58,7 +58,7 @@ function of<T, C extends Common<T>>(schema: schemas.Schema<T>, common: C | undef
 export function schemaOf(spec: OptionKind<unknown> | v.GenericSchema): v.GenericSchema & schemas.OptionFacts {
   if (!("parse" in spec)) return spec;
   const { expected, parse, required, fallback, aliases, secret } = spec;
-  // a default is a result already
+  // The default is already a parsed value, so it must not be parsed again.
   const schema = schemas.parsed(expected, (value) => (value === fallback ? value : parse(value)));
   return { ...(required ? schema : v.optional(schema, () => fallback)), aliases, secret };
 }

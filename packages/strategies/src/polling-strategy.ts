@@ -6,7 +6,7 @@ import type { Endpoints, Strategy, StrategyContext } from "./strategy.ts";
 /** The result of one round. */
 export interface PollAnswer {
   readonly nodes: readonly string[];
-  /** Whether there may be others. @default false */
+  /** Whether the list may be incomplete. @default false */
   readonly partial?: boolean;
   readonly endpoints?: Endpoints;
   /** Milliseconds until the next round instead of the interval. */
@@ -15,13 +15,13 @@ export interface PollAnswer {
   readonly instances?: number;
 }
 
-/** Options of {@link startPolling}. */
+/** How often to poll a source, and the function that does it. */
 export interface PollOptions {
-  /** From the end of one round to the start of the next, plus or minus a tenth. */
+  /** The time from the end of one round to the start of the next, with 10 % jitter. */
   readonly intervalMs: number;
   /** A round that takes longer is aborted and counts as failed. @default 15000 */
   readonly timeoutMs?: number;
-  /** What is asked for. With it there is a warning when answers begin to be empty, because it may be misspelled. */
+  /** Describes the query. If it is set, a warning is logged when answers become empty, because the query may be misspelled. */
   readonly wanted?: string | undefined;
   /** Finds the nodes. A rejection is reported as a failure. */
   discover(signal: AbortSignal): Promise<PollAnswer>;
@@ -74,7 +74,7 @@ class PollLoop implements Polling {
   #round: { readonly abort: AbortController; readonly done: Promise<void> } | undefined;
   /** Whether `refresh` was called during the current round. */
   #again = false;
-  /** Until when the service wants no request. */
+  /** The time at which the service's `Retry-After` ends. */
   #quietUntil = Number.NEGATIVE_INFINITY;
   #stopped = false;
 

@@ -8,12 +8,12 @@ export interface Endpoint {
   readonly port?: number | undefined;
 }
 
-/** Endpoints by node name, for the nodes of which a source knows more than the name. */
+/** Endpoints by node name, for the nodes whose address or port the source knows. */
 export type Endpoints = Readonly<Record<string, Endpoint>>;
 
 /**
- * A report of a strategy: the nodes, or the reason why they are unknown. The nodes are all that there are, unless the answer is
- * `partial`: then others may exist, too.
+ * What a strategy reports: the nodes, or the reason why it could not find them. The list is complete unless it is marked
+ * `partial`.
  */
 export type Discovery =
   | {
@@ -40,7 +40,7 @@ export interface StrategyContext {
   readonly signal: AbortSignal;
   /** Whether to behave as libcluster where it differs, such as an empty list instead of a failure. */
   readonly compat: boolean;
-  /** Whether no answer closes a connection, so that nodes of a doubtful source need not be repeated. @default false */
+  /** Whether connections stay open whatever is reported. If so, a strategy need not repeat nodes when in doubt. @default false */
   readonly keepsConnections?: boolean;
   /** Port of the nodes' epmds. @default `ERL_EPMD_PORT` of the environment, or 4369 */
   readonly epmdPort?: number | undefined;
@@ -50,7 +50,7 @@ export interface StrategyContext {
 
 /** A source of node names. `start` is called once; `refresh` and `stop` any number of times after it. */
 export interface Strategy {
-  /** Whether it reports what its options say, and asks no source that could be wrong. @default false */
+  /** Whether its nodes come from its options, so that even an empty answer can be trusted. @default false */
   readonly isFixed?: boolean | undefined;
   /** Starts discovery. An error or a rejection counts as a failed discovery. */
   start(context: StrategyContext): void | Promise<void>;

@@ -16,13 +16,13 @@ import type { Strategy } from "./strategy.ts";
 
 /** How nodes are connected. */
 export interface ConnectingOptions {
-  /** Delays between attempts for one node. @default 500 ms doubling to 15 s, the upper half of each random */
+  /** The delays between attempts to reach one node. @default 500 ms, doubling up to 15 s, with jitter */
   readonly backoff?: BackoffOptions;
-  /** Between two comparisons of wanted and connected nodes. Changes are compared at once. Milliseconds. @default 5000 */
+  /** How often wanted and connected nodes are compared, in milliseconds. Known changes are handled at once. @default 5000 */
   readonly intervalMs?: number;
-  /** Attempts that run at once. @default 64 */
+  /** How many connection attempts may run at once. @default 64 */
   readonly maxDials?: number;
-  /** Longest attempt. Milliseconds. @default 30000 */
+  /** The timeout for one attempt, in milliseconds. @default 30000 */
   readonly connectTimeoutMs?: number;
   /** @default warnings and errors go to stderr */
   readonly logger?: Logger;
@@ -36,8 +36,8 @@ export interface RemovalOptions {
   /** What happens to a connected node that discovery does not name any more. @default "immediately" disconnected */
   readonly removal?: Removal;
   /**
-   * Which answers need a confirmation. Without effect for `when_lost`, where no answer ends a connection.
-   * @default an empty one; the third in a row, or 30 s, confirm it
+   * Which answers must be confirmed before nodes are removed. It has no effect with `when_lost`, which never disconnects.
+   * @default an empty answer is trusted when it comes three times in a row, or after 30 s
    */
   readonly guard?: ShrinkGuardOptions;
   /**
@@ -47,7 +47,7 @@ export interface RemovalOptions {
   readonly compat?: boolean;
 }
 
-/** Options of {@link startTopology}. */
+/** A strategy, the node that it connects, and the rules for dialing and removing nodes. */
 export interface TopologyOptions extends ConnectingOptions, RemovalOptions, Connector {
   /** For logs and events. */
   readonly name: string;
@@ -93,7 +93,10 @@ export interface Topology extends AsyncDisposable {
    * away. Discovery continues, without announcing us. It cannot be undone.
    */
   drain(): void;
-  /** Calls `listener` for every event. Right after {@link startTopology} none is missed. @returns a function that unsubscribes */
+  /**
+   * Calls `listener` for every event. Call it right after {@link startTopology} to miss none. @returns a function that
+   * unsubscribes
+   */
   on(listener: TopologyListener): () => void;
   /** The events from now on, until `signal` is aborted, the loop is left, or the topology is stopped. */
   events(
@@ -120,7 +123,11 @@ export function startTopology(options: TopologyOptions): Topology {
   const connections = new Connections({ ...connecting, hooks, onNode: () => undefined });
   const topology = new RunningTopology({
     ...connecting,
-    ...{ name, strategy, compat, connections, rules: removalRules(options) },
+    name,
+    strategy,
+    compat,
+    connections,
+    rules: removalRules(options),
     emit: (event) => hub.emit(event),
   });
   let stopped: Promise<void> | undefined;

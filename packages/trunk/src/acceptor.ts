@@ -15,11 +15,11 @@ import type { TrunkVersion } from "./protocol.ts";
 import { runHandshake } from "./run-handshake.ts";
 import type { Wire } from "./wire.ts";
 
-/** Options of {@link TrunkAcceptor}. */
+/** This site's name, and limits for connections that have not authenticated yet. */
 export interface AcceptorOptions {
   /** Our site's name. */
   readonly site: string;
-  /** Connections during their handshake; when there is one more, the oldest is closed. @default 64 */
+  /** How many handshakes may be in progress. One more closes the oldest. @default 64 */
   readonly maxPending?: number;
   /** How long a handshake may take. Milliseconds. @default 10000 */
   readonly handshakeMs?: number;
@@ -56,7 +56,7 @@ export class TrunkAcceptor {
     this.#pending = new Strangers(options.maxPending ?? 64, (abort) => abort(), this.#clock);
   }
 
-  /** No connections are accepted any more. */
+  /** Whether the acceptor has stopped accepting connections. */
   get closed(): boolean {
     return this.#closed;
   }
@@ -80,7 +80,8 @@ export class TrunkAcceptor {
     }
     const trunk = new TrunkLink(checked, this.#clock, this.#options.logger ?? silentLogger);
     const accepted: Accepted = {
-      ...{ ...checked, trunk },
+      ...checked,
+      trunk,
       start: (resume, terms) => trunk.start(resume, terms),
     };
     this.#accepted.add(accepted);
@@ -89,8 +90,8 @@ export class TrunkAcceptor {
   }
 
   /**
-   * Takes a connection, and closes it unless a site proves that it may connect.
-   * @param onProven called when it does
+   * Runs the handshake on a new connection, and closes the connection unless the peer authenticates.
+   * @param onProven called once the peer has authenticated
    */
   take(wire: Wire, onProven?: () => void): void {
     if (this.#closed) {
@@ -100,7 +101,8 @@ export class TrunkAcceptor {
     const { versions, handshakeMs } = this.#options;
     const limits = trunkLimits(handshakeMs === undefined ? {} : { handshakeMs });
     const handshake = new AcceptingHandshake({
-      ...{ site: this.site, limits },
+      site: this.site,
+      limits,
       lookup: (site, link) => ({
         credentials: (this.#find(site, link) ?? this.#find(site))?.credentials,
         link: this.#find(site, link),
@@ -125,14 +127,14 @@ export class TrunkAcceptor {
     this.#pending.add(abort);
   }
 
-  /** Closes all handshakes and links. Any number of times. */
+  /** Closes all handshakes and links. It is safe to call more than once. */
   close(): void {
     this.#closed = true;
     for (const abort of this.#pending) abort(trunkError("TRUNK_CLOSED", "The trunk was closed."));
     for (const { trunk } of [...this.#accepted]) trunk.close();
   }
 
-  /** A link of a site; any of them when none is named. */
+  /** Finds a site's link by name. Without a name, any of the site's links will do. */
   #find(site: string, link?: string): Accepted | undefined {
     for (const one of this.#accepted)
       if (one.peer === site && (link === undefined || one.link === link)) return one;
@@ -141,7 +143,7 @@ export class TrunkAcceptor {
 
   #failed({ code, message }: IsthmusError, { peer }: AcceptingHandshake, wire: string): void {
     this.refused.set(code, (this.refused.get(code) ?? 0) + 1);
-    // the port differs with each attempt, and lines are limited by address
+    // The log is rate-limited per address, so leave out the port, which changes with every attempt.
     const address = wire.replace(/^\w+ |:\d+$/g, "");
     const fields = { address, site: peer?.site, link: peer?.link, code, reason: message };
     this.#logger.warn(fields, "trunk handshake failed");

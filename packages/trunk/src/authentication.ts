@@ -3,12 +3,12 @@ import { isName } from "./codec.ts";
 import { trunkError } from "./errors.ts";
 import type { Resumption } from "./protocol.ts";
 
-/** Shortest secret, in bytes. */
+/** The minimum length of a secret, in bytes. */
 const MIN_SECRET_BYTES = 16;
 
-/** How two sites authenticate each other. At least one of both. */
+/** How two sites authenticate each other. At least one of the two methods is required. */
 export interface CredentialOptions {
-  /** The secret that the two sites share; 16 bytes or more, random. It is never sent: each side proves that it knows it. */
+  /** A random secret of at least 16 bytes that both sites share. It is never sent; each side only proves that it knows it. */
   readonly secret?: string | Buffer;
   /** The remote site must have a TLS certificate with its site name. @default false */
   readonly certificate?: boolean;
@@ -51,7 +51,7 @@ export function checkSites(site: string, peer: string): void {
 const DIALING = "isthmus trunk 2 dialing\0";
 const ACCEPTING = "isthmus trunk 2 accepting\0";
 
-/** The bytes of both hellos: nonces, names, versions, options. A proof covers all of them. */
+/** The raw bytes of both hellos. A proof covers them, so nonces, names, versions and options cannot be tampered with. */
 export interface Transcript {
   readonly dialing: Buffer;
   readonly accepting: Buffer;
@@ -84,7 +84,7 @@ export function sameProof(expected: Buffer, given: Buffer): boolean {
 }
 
 function hmac(secret: Buffer, role: string, transcript: Transcript): ReturnType<typeof createHmac> {
-  // hashes have one length, so the parts cannot run into each other
+  // Hashes have a fixed length, so the boundary between the parts is unambiguous.
   return createHmac("sha256", secret)
     .update(role)
     .update(createHash("sha256").update(transcript.dialing).digest())

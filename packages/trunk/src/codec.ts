@@ -1,3 +1,6 @@
+// Encodes and decodes the MessagePack messages of the handshake. They come from unauthenticated peers, so every size is
+// limited and every field is checked.
+
 import type { IsthmusError } from "@isthmus/wire";
 import { Decoder, encode } from "@msgpack/msgpack";
 import { type TrunkErrorCode, trunkError } from "./errors.ts";
@@ -12,7 +15,7 @@ import {
   type TrunkVersion,
 } from "./protocol.ts";
 
-/** Most elements of an array and keys of a map; a hello has twelve. */
+/** The maximum size of an array or a map. A hello has twelve keys. */
 const MAX_ELEMENTS = 32;
 
 const decoder = new Decoder({
@@ -21,7 +24,7 @@ const decoder = new Decoder({
   maxStrLength: 1024,
   maxBinLength: MAX_METADATA_BYTES,
   maxExtLength: 0,
-  // the cache would keep any keys that a stranger sends
+  // The key cache would retain whatever keys an unauthenticated peer sends.
   keyDecoder: null,
 });
 
@@ -112,7 +115,12 @@ export function decodeHello(message: Message): Hello {
     throw malformed("a field of a hello is missing or wrong");
   }
   const hello = {
-    ...{ versions, site, link, secret, window, grace },
+    versions,
+    site,
+    link,
+    secret,
+    window,
+    grace,
     nonce: Buffer.from(nonce),
     metadata: Buffer.from(metadata),
   };
@@ -122,7 +130,7 @@ export function decodeHello(message: Message): Hello {
   return { ...hello, resume: { session: Buffer.from(session), acknowledged } };
 }
 
-/** A name of a site or link: not empty, at most {@link MAX_NAME_BYTES}, without control characters. */
+/** Whether this is a valid site or link name: not empty, at most {@link MAX_NAME_BYTES} long, and without control characters. */
 export function isName(value: unknown): value is string {
   return (
     typeof value === "string" &&
@@ -132,7 +140,7 @@ export function isName(value: unknown): value is string {
   );
 }
 
-/** The error for bytes that no trunk may send. */
+/** The error for data that violates the protocol. */
 export function malformed(what: string, cause?: unknown): IsthmusError {
   return trunkError(
     "TRUNK_PROTOCOL",
@@ -159,10 +167,10 @@ function isBytes(value: unknown, length: number): value is Uint8Array {
   return value instanceof Uint8Array && value.length === length;
 }
 
-/** Longest text that is sent, or kept. */
+/** The maximum length of the text in a GOODBYE, sent or received. */
 const MAX_CHARS = 300;
 
-/** Codes that are believed; any other one means only that the connection is over. */
+/** The error codes that we accept from a peer. Any other code only tells us that the connection has ended. */
 const REMOTE_CODES: readonly TrunkErrorCode[] = [
   "TRUNK_VERSION",
   "TRUNK_AUTHENTICATION",

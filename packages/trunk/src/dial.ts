@@ -19,13 +19,13 @@ import type { Wire } from "./wire.ts";
 /** Opens a connection for a link to a remote site. Its promise settles soon after `signal` is aborted. */
 export type OpenWire = (signal: AbortSignal, link: string) => Promise<Wire>;
 
-/** Options of {@link dialTrunk}. */
+/** Describes a link that this site dials, and how to reach the remote site. */
 export interface DialOptions extends LinkOptions {
   /** Our site's name. */
   readonly site: string;
   /**
-   * `webSocket(...)` or `natsDialer(...)`. Several are tried in turn, starting with the one that worked last: only the process
-   * that has the session can resume it.
+   * The result of `webSocket(...)` or `natsDialer(...)`. With a list, the entries are tried in turn. The one that worked last
+   * comes first, because only the process that holds the session can resume it.
    */
   readonly open: OpenWire | readonly OpenWire[];
   /** @default 200 ms to 10 s */
@@ -91,7 +91,7 @@ class Dialer {
   #retry(reason: IsthmusError): void {
     if (this.#link.closed) return;
     const { backoff = DEFAULT_BACKOFF, random = Math.random } = this.#options;
-    // another bridge of this site has taken over: to connect at once would only replace that one again
+    // Another bridge of this site has taken over. Reconnecting at once would only make the two replace each other in a loop.
     const attempt = reason.code === "TRUNK_REPLACED" ? Number.POSITIVE_INFINITY : this.#attempt;
     this.#attempt++;
     this.#timer?.cancel();
@@ -132,7 +132,7 @@ class Dialer {
     } catch (error) {
       opening.then(
         (wire) => wire.close(),
-        // the same error, or one that comes after it
+        // The failure has already been reported.
         () => undefined,
       );
       throw error;

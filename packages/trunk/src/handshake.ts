@@ -1,3 +1,6 @@
+// The two sides of the handshake, as state machines without I/O. docs/trunk-protocol.md shows the message sequence, and
+// run-handshake.ts runs either side over a connection.
+
 import { randomBytes } from "node:crypto";
 import {
   acceptingProof,
@@ -34,23 +37,23 @@ import {
   type TrunkVersion,
 } from "./protocol.ts";
 
-/** One side's part of a hello. */
+/** What a side says about itself in its hello. */
 export interface Introduction {
   readonly site: string;
   readonly limits: TrunkLimits;
   readonly metadata: Buffer;
 }
 
-/** Result of a handshake. */
+/** The session and the terms that both sides have agreed on. */
 export interface Established extends SessionState {
   readonly terms: SessionTerms;
 }
 
 /** One side of a handshake: messages in, messages out, no I/O. */
 export interface Handshake {
-  /** The first message; undefined for the side that waits. */
+  /** The message that opens the handshake, or undefined on the accepting side. */
   readonly first: Buffer | undefined;
-  /** Set when it is over. */
+  /** Set once the handshake has succeeded. */
   readonly established: Established | undefined;
   /**
    * Takes a message of the peer. @returns the answer
@@ -60,7 +63,6 @@ export interface Handshake {
   receive(message: Buffer): Buffer | undefined;
 }
 
-/** Options of {@link DialingHandshake}. */
 export interface DialingOptions extends Introduction {
   /** The site that must answer. */
   readonly peer: string;
@@ -85,7 +87,10 @@ export class DialingHandshake implements Handshake {
     this.#options = options;
     this.#hello = {
       ...introduction(options),
-      ...{ versions, link, resume, secret: credentials.secret !== undefined },
+      versions,
+      link,
+      resume,
+      secret: credentials.secret !== undefined,
     };
     this.first = encodeHello(this.#hello);
   }
@@ -141,26 +146,25 @@ export class DialingHandshake implements Handshake {
 
 /** A link that a site may connect to. */
 export interface AcceptedLink extends Introduction {
-  /** The site has proved its name: resumes the session, or starts one. */
+  /** Called once the remote site has authenticated. Resumes the session or starts a new one. */
   start(resume: Resumption | undefined, terms: SessionTerms): SessionState;
 }
 
-/** Options of {@link AcceptingHandshake}. */
 export interface AcceptingOptions {
   readonly site: string;
-  /** The credentials of a site and one of its links; both undefined for a stranger. */
+  /** Looks up a site's credentials and one of its links. Both are undefined for an unknown site. */
   readonly lookup: (
     site: string,
     link: string,
   ) => { readonly credentials: Credentials | undefined; readonly link: AcceptedLink | undefined };
-  /** Limits in our hello to a stranger. */
+  /** The limits to announce to an unknown site. */
   readonly limits: TrunkLimits;
   readonly certificateNames: readonly string[] | undefined;
   /** @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
 }
 
-/** The side that waits: HELLO, WELCOME. */
+/** The accepting side, which sends HELLO and WELCOME. */
 export class AcceptingHandshake implements Handshake {
   readonly first = undefined;
   established: Established | undefined;
@@ -175,7 +179,7 @@ export class AcceptingHandshake implements Handshake {
   }
 
   receive(bytes: Buffer): Buffer | undefined {
-    // the peer has its session, and resumes it over the next connection
+    // Session data has arrived before READY. The peer already has the session, and will resume it on the next connection.
     if (this.#pending !== undefined && bytes[0]! < FIRST_ARRAY)
       throw trunkError("TRUNK_GAP", "The last message of the handshake was lost on the way.");
     const message = decode(bytes);
@@ -192,13 +196,15 @@ export class AcceptingHandshake implements Handshake {
     const theirs = decodeHello(message);
     this.peer = theirs;
     const known = lookup(theirs.site, theirs.link);
-    // a stranger is treated like a site with a wrong secret: it cannot find out which sites are known
+    // An unknown site is treated like one with a wrong secret, so that nobody can probe for site names.
     const credentials = known.credentials ?? { secret: randomBytes(NONCE_BYTES), certificate: false };
     checkCredentials(theirs, credentials, certificateNames);
-    const stranger = { site, limits, metadata: Buffer.alloc(0) };
+    const unknownSite = { site, limits, metadata: Buffer.alloc(0) };
     const ours: Hello = {
-      ...introduction(known.link ?? stranger),
-      ...{ versions: [version], link: theirs.link, resume: undefined },
+      ...introduction(known.link ?? unknownSite),
+      versions: [version],
+      link: theirs.link,
+      resume: undefined,
       secret: credentials.secret !== undefined,
     };
     const answer = encodeHello(ours);
@@ -223,7 +229,7 @@ export class AcceptingHandshake implements Handshake {
     }
     const agreed = terms(ours, theirs, version);
     const state = link.start(theirs.resume, agreed);
-    // the WELCOME has our position; the peer's is in its hello
+    // The WELCOME carries our position. The peer's position was in its hello.
     this.#pending = {
       ...state,
       acknowledged: state.resumed ? theirs.resume!.acknowledged : 0,

@@ -1,6 +1,6 @@
 /**
- * The trunk: connects two sites over WebSocket or NATS, by streams of bytes that survive their connections. `isthmus run` uses it
- * for clusters of other sites; here it is for your own programs.
+ * The trunk connects two sites over WebSocket or NATS with byte streams that survive reconnections. `isthmus run` uses it to
+ * reach clusters at other sites, and this package lets your own programs use it too.
  * @module @isthmus/trunk
  */
 export { type AcceptorOptions, TrunkAcceptor } from "./acceptor.ts";

@@ -13,7 +13,7 @@ export class KeepAlive {
   #dueAt = 0;
   #timer: Timer | undefined;
 
-  /** @param silent called when nothing came for the whole time; no pings are sent after it */
+  /** @param silent called when nothing has arrived for `silenceMs`; the pings stop then */
   constructor(clock: Clock, limits: TrunkLimits, ping: () => void, silent: (reason: IsthmusError) => void) {
     this.#clock = clock;
     this.#limits = limits;
@@ -45,7 +45,7 @@ export class KeepAlive {
 
   #due(): void {
     const { keepAliveMs, silenceMs } = this.#limits;
-    // a process that was stopped has received nothing either
+    // If our own process was paused, it could not receive anything, so the silence says nothing about the peer.
     const stopped = this.#clock.now() - this.#dueAt > keepAliveMs;
     if (this.#active || stopped) this.#silentMs = 0;
     else this.#silentMs += keepAliveMs;

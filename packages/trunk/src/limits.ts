@@ -1,24 +1,25 @@
 import { trunkError } from "./errors.ts";
 import { MIN_WINDOW_BYTES } from "./protocol.ts";
 
-/** Bounds of a link. */
+/** The buffer size and the timeouts of a link. */
 export interface TrunkLimits {
   /**
-   * Bytes that may be sent and not acknowledged, in each direction: kept by the sender to be sent again, and by the receiver
-   * until its reader takes them. Throughput is at most this per round trip. The smaller window of both sites holds.
+   * How many unacknowledged bytes may be in flight in each direction. The sender keeps them for resending, and the receiver
+   * keeps them until they are read. A link carries at most one window per round trip. The smaller setting of the two sites
+   * applies.
    * @default 1 MiB
    */
   readonly windowBytes: number;
-  /** How often the remote site is asked for a sign of life. Milliseconds. @default 10000 */
+  /** The time between pings, in milliseconds. @default 10000 */
   readonly keepAliveMs: number;
-  /** A connection without a sign of life for so long is closed. Milliseconds. @default 30000 */
+  /** A connection is closed when nothing has arrived for this many milliseconds. @default 30000 */
   readonly silenceMs: number;
   /**
-   * How long a session outlives its connection. After it everything that was under way is lost. The shorter time of
-   * both sites holds. Milliseconds. @default 30000
+   * How long a session waits for a new connection, in milliseconds. After that, all data in flight is lost. The shorter
+   * setting of the two sites applies. @default 30000
    */
   readonly graceMs: number;
-  /** How long connecting and the handshake may take, each. Milliseconds. @default 10000 */
+  /** The timeout for connecting, and again for the handshake, in milliseconds. @default 10000 */
   readonly handshakeMs: number;
 }
 

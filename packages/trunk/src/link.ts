@@ -1,3 +1,8 @@
+// A link is the long-lived relationship between two sites. It has at most one session at a time, and a session uses one
+// connection after another. When the connection breaks, the link suspends the session and starts the grace timer. A
+// handshake that resumes the session cancels the timer. If the timer fires or the peer starts a new session, the old
+// session's stream ends with an error.
+
 import { randomBytes } from "node:crypto";
 import type { Duplex } from "node:stream";
 import { type Clock, type IsthmusError, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
@@ -34,12 +39,12 @@ export interface LinkOptions extends CredentialOptions {
    * @param metadata that of the remote site
    */
   readonly onSession: (stream: Duplex, metadata: Buffer) => void;
-  /** Passed to the remote site's `onSession`; at most 1 KiB. @default empty */
+  /** Up to 1 KiB of data to pass to the remote site's `onSession`. @default empty */
   readonly metadata?: Buffer;
   readonly limits?: Partial<TrunkLimits>;
 }
 
-/** The state of a link, for people. */
+/** A snapshot of a link for status displays. */
 export interface TrunkStatus {
   readonly site: string;
   readonly peer: string;
@@ -54,7 +59,7 @@ export interface TrunkStatus {
   /** Bytes that wait to be sent or acknowledged, and bytes that wait for the reader. */
   readonly outgoingBytes: number;
   readonly incomingBytes: number;
-  /** Of the present session. */
+  /** The counters of the current session. */
   readonly counters: Readonly<SessionCounters> | undefined;
   /** Why the last connection ended, or could not be made. */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
@@ -144,7 +149,7 @@ export class TrunkLink {
     return this.#session === session && session.idle;
   }
 
-  /** Closes the link, and notifies the remote site. Data under way is lost; see {@link TrunkLink.drain}. */
+  /** Closes the link and notifies the remote site. Data in flight is lost unless you call {@link TrunkLink.drain} first. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -152,12 +157,15 @@ export class TrunkLink {
     this.onClosed?.();
   }
 
-  /** The present state. */
+  /** Returns a snapshot of the link's state and counters. */
   status(): TrunkStatus {
     const session = this.#session;
     const reason = this.#lastReason;
     return {
-      ...{ site: this.site, peer: this.peer, link: this.name, state: this.state },
+      site: this.site,
+      peer: this.peer,
+      link: this.name,
+      state: this.state,
       wire: this.#wire?.description,
       resumptions: this.#resumptions,
       losses: this.#losses,
@@ -181,7 +189,7 @@ export class TrunkLink {
     this.#lastReason = reason;
   }
 
-  /** The accepting side: the peer has proved which site it is. */
+  /** Called on the accepting side once the peer has authenticated. */
   start(resume: Resumption | undefined, terms: SessionTerms): SessionState {
     const session = this.#session;
     if (session !== undefined && resume?.session.equals(session.id)) {
@@ -195,14 +203,14 @@ export class TrunkLink {
     return { session: id, resumed: false, acknowledged: 0 };
   }
 
-  /** The accepting side: the peer is ready. */
+  /** Called on the accepting side when READY arrives. */
   ready(established: Established, wire: Wire): void {
     // a later handshake may have replaced the session
     if (this.#closed || !this.#session?.id.equals(established.session)) wire.close();
     else this.#attach(this.#session, established.acknowledged, wire);
   }
 
-  /** The dialing side: the peer has answered. */
+  /** Called on the dialing side when WELCOME arrives. */
   welcomed(established: Established, wire: Wire): void {
     const { session: id, resumed, acknowledged, terms } = established;
     if (this.#closed) {
@@ -228,7 +236,10 @@ export class TrunkLink {
 
   #newSession(id: Buffer, terms: SessionTerms): Session {
     const session: Session = new Session({
-      ...{ id, terms, limits: this.#options.limits, clock: this.#clock },
+      id,
+      terms,
+      limits: this.#options.limits,
+      clock: this.#clock,
       owner: {
         broken: (reason) => this.#broken(reason),
         failed: (reason) => this.#fail(reason),
@@ -266,7 +277,7 @@ export class TrunkLink {
     this.#options.onSession(session, session.terms.metadata);
   }
 
-  /** The connection is gone, or useless. */
+  /** Suspends the session because its connection has ended or can no longer be used. */
   #broken(reason: IsthmusError): void {
     const wire = this.#wire;
     const session = this.#session;
@@ -316,7 +327,7 @@ export class TrunkLink {
       wire.close();
     }
     this.#wakeIdle();
-    // only an owner listens for errors
+    // Nobody listens for errors on a stream that was never handed to `onSession`.
     session.destroy(announced ? reason : undefined);
     if (!announced) return;
     this.#losses++;

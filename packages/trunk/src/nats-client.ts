@@ -23,9 +23,9 @@ export interface NatsConnection {
 /** An event of a connection. */
 interface NatsEvent {
   readonly type: string;
-  /** Given by `nats` when the server forbids something. */
+  /** Set by `nats` when the server denies an operation. */
   readonly permissionContext?: Denial;
-  /** The same by `@nats-io/transport-node`. */
+  /** The same information as `@nats-io/transport-node` reports it. */
   readonly error?: Partial<Denial>;
 }
 
@@ -46,7 +46,7 @@ export interface NatsPackage {
   connect(options: object): Promise<NatsConnection>;
 }
 
-/** The successor of `nats`, which needs Node.js 22. By a variable, so that nothing expects it to be there. */
+/** The successor of `nats`. The name is in a variable so that compilers and bundlers do not require the package. */
 const SUCCESSOR: string = "@nats-io/transport-node";
 const loadNats = (): Promise<NatsPackage> => import(/* @vite-ignore */ SUCCESSOR).catch(() => import("nats"));
 
@@ -62,7 +62,7 @@ const CONNECT_TIMEOUT_MS = 4_000;
 const LONGEST_BYTES = CONNECTION_ID_BYTES + MAX_MESSAGE_BYTES;
 
 /**
- * Connects to NATS. The client does not reconnect: the trunk does, and sends again what was lost.
+ * Connects to NATS with the client's own reconnection turned off. The trunk reconnects instead, and resends what was lost.
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, `TRUNK_UNREACHABLE`, `TRUNK_OPTIONS_INVALID`
  */
 export async function connectNats(
@@ -129,11 +129,11 @@ export function natsDenied(what: "publish" | "subscribe", subject: string): Isth
   );
 }
 
-/** Sends what waits, for a short time, then closes the connection. */
+/** Gives pending messages a short time to be sent, then closes the connection. */
 export async function drainNats(connection: NatsConnection): Promise<void> {
   const closed = connection.closed();
   const timer = setTimeout(() => void connection.close(), DRAIN_MS);
-  // its promise is not awaited: it never settles when the timer has closed the connection meanwhile
+  // Do not await this promise. It never settles if the timer closes the connection first.
   connection.drain().catch(() => connection.close());
   await closed;
   clearTimeout(timer);

@@ -14,9 +14,9 @@ import { natsTarget } from "./nats-target.ts";
 import { NatsWire, natsClosed } from "./nats-wire.ts";
 import { CONNECTION_ID_BYTES } from "./protocol.ts";
 
-/** Options of {@link natsDialer}. */
+/** Which NATS servers to use, and which site to reach through them. */
 export interface NatsDialerOptions extends NatsOptions {
-  /** Our site, and the one to reach; as in the options of {@link dialTrunk}. */
+  /** The names of our site and the remote site, as given to {@link dialTrunk}. */
   readonly site: string;
   readonly peer: string;
   /** @default loads the npm package `nats` */
@@ -24,7 +24,7 @@ export interface NatsDialerOptions extends NatsOptions {
 }
 
 /**
- * Connects to a remote site over NATS. Each connection of a link has a connection to NATS of its own.
+ * Connects to a remote site over NATS. Every attempt opens its own NATS connection.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsDialer(options: NatsDialerOptions): OpenWire {

@@ -22,9 +22,9 @@ import { NatsSubjects } from "./nats-subjects.ts";
 import { NatsWire, natsClosed } from "./nats-wire.ts";
 import { CONNECTION_ID_BYTES } from "./protocol.ts";
 
-/** Options of {@link startNatsListener}. */
+/** Which NATS servers to listen on, and where to pass incoming connections. */
 export interface NatsListenerOptions extends NatsOptions {
-  /** Takes the connections. */
+  /** Receives the incoming connections. */
   readonly acceptor: TrunkAcceptor;
   /** Delays between attempts to reach NATS. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
@@ -40,7 +40,7 @@ export interface NatsListenerOptions extends NatsOptions {
 export interface NatsListener extends AsyncDisposable {
   /** Whether it is connected to NATS. */
   readonly connected: boolean;
-  /** Accepts no more connections and closes the present ones; links stay. Any number of times. */
+  /** Stops accepting connections and closes the open ones, but not their links. It is safe to call more than once. */
   close(): Promise<void>;
 }
 

@@ -56,7 +56,7 @@ export class NatsSubjects {
   }
 }
 
-/** A name as one word of a subject: characters that a word must not have are `=` and the hexadecimal UTF-8. */
+/** Turns a name into one subject token. Other characters than these become `=` and the hex digits of each UTF-8 byte. */
 function token(name: string): string {
   return Array.from(Buffer.from(name), (byte) =>
     /[A-Za-z0-9_-]/.test(String.fromCharCode(byte))
@@ -65,7 +65,7 @@ function token(name: string): string {
   ).join("");
 }
 
-/** The same for a word of a link's name, in which a cluster's name is escaped already, except for its dots. */
+/** Like {@link token}, for a cluster name within a link name, where everything except dots is already escaped. */
 function clusterToken(word: string): string {
   if (word === "") return "=";
   return word

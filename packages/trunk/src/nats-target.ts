@@ -12,7 +12,7 @@ export interface NatsOptions {
   readonly token?: string;
   readonly user?: string;
   readonly password?: string;
-  /** PEM. Given, the connection must be encrypted. */
+  /** PEM certificates and key. If this is set, the connection must be encrypted. */
   readonly tls?: {
     readonly ca?: string;
     readonly cert?: string;
@@ -20,12 +20,12 @@ export interface NatsOptions {
     /** Encrypt before the server says anything, for servers with `handshake_first`. @default false */
     readonly handshakeFirst?: boolean;
   };
-  /** First words of all subjects. @default "isthmus.trunk" */
+  /** The prefix of all subjects. @default "isthmus.trunk" */
   readonly prefix?: string;
 }
 
 /**
- * The options of the npm package for servers and login. It drops all but host and port of an address.
+ * Builds the NATS client's options for servers and login. The client itself ignores everything in a URL but host and port.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsTarget({ servers, token, user, password, tls }: NatsOptions): object {
@@ -74,8 +74,8 @@ function invalid(message: string): Error {
 }
 
 /**
- * For a server that is given by its address the npm package passes no name, so that "localhost" would be checked.
- * @returns the check of a certificate, for one of these addresses in that case
+ * When a server is given by IP address, the NATS client checks its certificate against "localhost".
+ * @returns a check that uses the configured addresses in that case
  */
 function identityCheck(
   hosts: readonly string[],

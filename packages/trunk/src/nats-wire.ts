@@ -5,7 +5,6 @@ import type { LinkSubjects } from "./nats-subjects.ts";
 import { CONNECTION_ID_BYTES } from "./protocol.ts";
 import type { Wire, WireEvents } from "./wire.ts";
 
-/** Options of {@link NatsWire}. */
 export interface NatsWireOptions {
   readonly connection: NatsConnection;
   /** Distinguishes this connection from earlier ones of the same link. */
@@ -13,13 +12,13 @@ export interface NatsWireOptions {
   readonly subjects: LinkSubjects;
   /** Whether the first message goes to `subjects.hello`. */
   readonly dials: boolean;
-  /** Called once when it is closed; the last messages may still be under way. */
+  /** Called once when the wire closes. Its last messages may still be in flight. */
   readonly onClosed: () => void;
 }
 
 /**
- * NATS subjects as a {@link Wire}. NATS keeps the order of messages, but may lose some. Each starts with the connection's id; one
- * with nothing else means that the connection is closed.
+ * A {@link Wire} over NATS subjects. NATS keeps messages in order, but may lose some. Every message starts with the
+ * connection ID, and a message with nothing after the ID closes the connection.
  */
 export class NatsWire implements Wire {
   readonly description: string;
@@ -44,11 +43,11 @@ export class NatsWire implements Wire {
     this.#subject = this.#options.subjects.outgoing;
   }
 
-  /** A message of the peer, or of another connection of the same link. */
+  /** Handles a message on the link's subject. Messages of the link's other connections are ignored. */
   receive(bytes: Uint8Array): void {
     const { id } = this.#options;
     if (this.#closed || !id.equals(bytes.subarray(0, CONNECTION_ID_BYTES))) return;
-    // a copy: the client may reuse its buffer
+    // Copy the data, because the client may reuse its buffer.
     const message = Buffer.from(bytes.subarray(CONNECTION_ID_BYTES));
     if (message.length > 0) this.events?.message(message);
     else this.fail(trunkError("TRUNK_BROKEN", "The remote site closed the connection over NATS."));

@@ -37,25 +37,25 @@ export const FRAME = {
 
 /** First byte of the shortest MessagePack array. */
 export const FIRST_ARRAY = 0x90;
-/** Bytes before the data of a frame. They count in positions, so that short frames are bounded too. */
+/** The size of a frame header. Headers count toward the position, so the window also limits the number of tiny frames. */
 export const HEADER_BYTES = 13;
-/** Most data in one frame. */
+/** The maximum payload of one frame. */
 export const CHUNK_BYTES: number = 64 * 1024;
-/** No message is longer. */
+/** The maximum size of any message. */
 export const MAX_MESSAGE_BYTES: number = HEADER_BYTES + CHUNK_BYTES;
 /** Each message over NATS starts with the connection's id. */
 export const CONNECTION_ID_BYTES = 12;
-/** No message is longer before the peer has proved which site it is. */
+/** The maximum size of a message from a peer that has not authenticated yet. */
 export const MAX_HANDSHAKE_BYTES = 4 * 1024;
-/** Smallest window. */
+/** The smallest window that a site may announce. */
 export const MIN_WINDOW_BYTES: number = 2 * CHUNK_BYTES;
 /** Length of nonces and proofs. */
 export const NONCE_BYTES = 32;
 /** Length of session ids. */
 export const SESSION_BYTES = 16;
-/** Longest name of a site or link, in bytes of UTF-8. */
+/** The maximum length of a site or link name, in UTF-8 bytes. */
 export const MAX_NAME_BYTES = 255;
-/** Most metadata of a link. */
+/** The maximum size of a link's metadata. */
 export const MAX_METADATA_BYTES = 1024;
 
 /** A session to resume: its id, and the position that this side acknowledges. */
@@ -73,9 +73,9 @@ export interface Hello {
   readonly nonce: Buffer;
   /** Whether proofs of a shared secret are exchanged. Both sides must agree. */
   readonly secret: boolean;
-  /** Most bytes that may be unacknowledged. The smaller of both holds. */
+  /** How many unacknowledged bytes may be in flight. The smaller value of the two hellos applies. */
   readonly window: number;
-  /** Milliseconds that a session outlives its connection. The shorter of both holds. */
+  /** How long a session waits for a new connection, in milliseconds. The shorter value of the two hellos applies. */
   readonly grace: number;
   /** See `LinkOptions.metadata`. */
   readonly metadata: Buffer;

@@ -4,18 +4,18 @@ import { trunkError } from "./errors.ts";
 import type { Established, Handshake } from "./handshake.ts";
 import type { Wire } from "./wire.ts";
 
-/** Result of a handshake over a wire; one of both is called, once. */
+/** Receives the outcome of a handshake. Exactly one of the two methods is called, once. */
 export interface HandshakeResult {
-  /** The owner sets `wire.events` before this returns. */
+  /** The callee must set `wire.events` before it returns. */
   established(established: Established): void;
   /** The wire is closed. */
   failed(reason: IsthmusError): void;
 }
 
 /**
- * Runs a handshake over a wire. The peer may have finished it and have a session already: a refusal ends that session, a
- * connection that is only closed does not.
- * @returns aborts it; then neither of `result` is called
+ * Runs a handshake over a wire. The peer may already consider the handshake complete and have a session. Sending it a refusal
+ * ends that session, while merely closing the connection lets it resume.
+ * @returns a function that aborts the handshake, after which `result` is not called
  */
 export function runHandshake(
   wire: Wire,

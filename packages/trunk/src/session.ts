@@ -16,12 +16,12 @@ import {
 } from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 
-/** A quarter of the window is acknowledged at once, less after this time, or along with data. */
+/** How long an acknowledgement may wait for outgoing data to carry it. A quarter of the window is acknowledged at once. */
 const ACK_DELAY_MS = 20;
 
 type Chunks = readonly { readonly chunk: Buffer }[];
 
-/** Data that is not acknowledged. */
+/** A frame that was sent and is kept until the peer acknowledges it. */
 interface Frame {
   readonly message: Buffer;
   readonly position: number;
@@ -40,7 +40,7 @@ export interface SessionCounters {
 
 /** Receives the events of a session, synchronously. */
 export interface SessionOwner {
-  /** The wire is useless; the session needs another one. */
+  /** The wire can no longer be used, and the session needs a new one. */
   broken(reason: IsthmusError): void;
   /** The session cannot continue. */
   failed(reason: IsthmusError): void;
@@ -50,7 +50,6 @@ export interface SessionOwner {
   idle(): void;
 }
 
-/** Options of {@link Session}. */
 export interface SessionOptions {
   readonly id: Buffer;
   readonly terms: SessionTerms;
@@ -60,16 +59,22 @@ export interface SessionOptions {
 }
 
 /**
- * A stream of bytes to the remote site that survives its connections. A position is the number of bytes before it in one
- * direction, headers included. The sender keeps each frame until it is acknowledged, and sends it again after a reconnection; the
- * receiver ignores what it has. Data is acknowledged once the reader has taken it, and no more than the window is sent without
- * acknowledgement: this is the only flow control, so reading from the wire never stops.
+ * A byte stream to the remote site that survives reconnections.
+ *
+ * Each direction numbers its bytes, headers included, and such a number is called a position. The sender keeps every frame
+ * until it is acknowledged, and resends it after a reconnection. The receiver ignores frames that it already has.
+ *
+ * Backpressure works through acknowledgements alone. The receiver acknowledges data only once the application has read it,
+ * and the sender stops when a full window is unacknowledged. The receiver can therefore always keep reading from the wire.
  */
 export class Session extends Duplex implements CopyingStream {
   readonly id: Buffer;
   readonly terms: SessionTerms;
   readonly counters: SessionCounters = {
-    ...{ bytesSent: 0, bytesReceived: 0, resent: 0, repeated: 0 },
+    bytesSent: 0,
+    bytesReceived: 0,
+    resent: 0,
+    repeated: 0,
   };
   readonly copiesWrites = true;
   readonly #owner: SessionOwner;
@@ -77,15 +82,15 @@ export class Session extends Duplex implements CopyingStream {
   readonly #keepAlive: KeepAlive;
   #wire: Wire | undefined;
 
-  // sending: `#frames` reach from `#acknowledged` to `#sent`
+  // The sending side. `#frames` covers the positions from `#acknowledged` to `#sent`.
   readonly #frames: Frame[] = [];
-  /** Memory of full frames that were acknowledged. With new memory for each, long messages spend most of their time in garbage collection. */
+  /** Buffers of acknowledged frames, for reuse. Without it, large messages spend most of their time in garbage collection. */
   #spare: Buffer[] = [];
   #acknowledged = 0;
   #sent = 0;
   /** Position at the last loss of a connection. */
   #sentBefore = 0;
-  /** What is being written, and how much of it is not in frames. */
+  /** The write in progress, and how much of it has not been put into frames yet. */
   #chunks: Chunks = [];
   #index = 0;
   #offset = 0;
@@ -97,13 +102,13 @@ export class Session extends Duplex implements CopyingStream {
   #received = 0;
   /** Position that we have acknowledged. */
   #confirmed = 0;
-  /** No fewer frames wait for the reader. */
+  /** An upper bound on the number of frames that the application has not read yet. */
   #waitingFrames = 0;
   #pinged = false;
   #timer: Timer | undefined;
 
   constructor({ id, terms, limits, clock, owner }: SessionOptions) {
-    // with 0, _read is called when the reader has taken everything
+    // With a high-water mark of 0, `_read` tells us that the application has read everything.
     super({ readableHighWaterMark: 0 });
     this.id = id;
     this.terms = terms;
@@ -121,7 +126,7 @@ export class Session extends Duplex implements CopyingStream {
     this.once("finish", () => this.destroy());
   }
 
-  /** Position up to which the reader has taken everything; it may have taken a little more. */
+  /** The position up to which the application has certainly read. It may have read a little further. */
   get taken(): number {
     const waiting = this.readableLength;
     if (waiting === 0) this.#waitingFrames = 0;
@@ -182,7 +187,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#acknowledge();
   }
 
-  /** Nothing after the end: Node.js would give what waits to a reader that has just resumed. */
+  /** Returns nothing once the stream is destroyed. Node.js would otherwise hand buffered data to a reader that resumes. */
   override read(size?: number): Buffer | null {
     return this.destroyed ? null : super.read(size);
   }
@@ -200,7 +205,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#fill();
   }
 
-  /** The stream ends here, and with it the session, once the peer has everything. */
+  /** Ends the stream, and with it the session, once the peer has acknowledged everything. */
   override _final(done: () => void): void {
     if (this.idle) done();
     else this.#finished = done;
@@ -223,7 +228,7 @@ export class Session extends Duplex implements CopyingStream {
       if (goodbye[0] !== KIND.GOODBYE) throw malformed("a message of the handshake came after it");
       throw decodeGoodbye(goodbye);
     }
-    // of a later minor version
+    // Ignore frame kinds that a later minor version has added.
     if (kind > FRAME.ACK) return undefined;
     const position = message.readUIntBE(1, 6);
     this.#release(message.readUIntBE(7, 6));
@@ -257,7 +262,7 @@ export class Session extends Duplex implements CopyingStream {
     let done = 0;
     while (done < this.#frames.length && this.#frames[done]!.end <= position) done++;
     for (const frame of this.#frames.splice(0, done)) {
-      // one that was sent again may still wait in the wire
+      // A resent frame may still be in the wire's send queue, so its buffer cannot be reused.
       const isFree = this.#wire?.copies === true && frame.position >= this.#sentBefore;
       if (isFree && frame.message.length === MAX_MESSAGE_BYTES) this.#spare.push(frame.message);
     }
@@ -269,7 +274,7 @@ export class Session extends Duplex implements CopyingStream {
     finished?.();
   }
 
-  /** Makes frames of what is being written, as far as the window allows. */
+  /** Splits the write in progress into frames and sends them, as far as the window allows. */
   #fill(): void {
     while (this.#unsentBytes > 0 && this.#sent - this.#acknowledged < this.terms.windowBytes) {
       const length = Math.min(this.#unsentBytes, CHUNK_BYTES);

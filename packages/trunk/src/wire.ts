@@ -1,28 +1,28 @@
 import type { IsthmusError } from "@isthmus/wire";
 
 /**
- * One connection between two sites that carries messages: a WebSocket, or NATS subjects. It keeps their order. When it loses
- * one, the session notices with the next.
+ * One connection between two sites, over a WebSocket or NATS subjects. It delivers messages in order. It may lose some, which
+ * the session notices when the next one arrives.
  */
 export interface Wire {
   /** The peer's address, for the log. */
   readonly description: string;
   /** Names in the peer's certificate, which the carrier has verified; undefined without one. */
   readonly certificateNames: readonly string[] | undefined;
-  /** Whether the peer gets a copy of each message: its memory can then be used again once it has arrived. @default false */
+  /** Whether sending copies the message, so that its buffer can be reused once the peer has it. @default false */
   readonly copies?: boolean;
-  /** Must be set in the turn in which the wire is made. */
+  /** Must be set in the same event loop turn in which the wire is created. */
   events: WireEvents | undefined;
   /** Sends a message, whose data must not change afterwards. Does nothing once the wire is closed. */
   send(message: Buffer): void;
-  /** Sends what waits, then closes, without an event. Any number of times. */
+  /** Sends pending messages and then closes, without emitting an event. It is safe to call more than once. */
   close(): void;
 }
 
 /** Events of a wire. */
 export interface WireEvents {
-  /** The bytes may be kept. */
+  /** The receiver may keep the buffer. */
   message(message: Buffer): void;
-  /** It ended by itself. Called once at most; nothing comes after it. */
+  /** The connection ended without a call to `close`. This is the last event. */
   closed(reason: IsthmusError): void;
 }

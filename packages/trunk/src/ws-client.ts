@@ -10,7 +10,7 @@ import { SUBPROTOCOL } from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 import { alternativeNames, WEB_SOCKET_OPTIONS, WebSocketWire } from "./ws-wire.ts";
 
-/** TLS of the dialing side. PEM each. */
+/** TLS settings for the dialing side. Certificates and keys are in PEM format. */
 export interface WebSocketTls {
   /** Certificates to trust. @default the system's */
   readonly ca?: string | Buffer;
@@ -20,18 +20,18 @@ export interface WebSocketTls {
   readonly passphrase?: string;
   /** Host name to send to the server, and to check its certificate against. @default the URL's host */
   readonly servername?: string;
-  /** The remote site's name: the certificate must have it, in place of the host's name. */
+  /** If set, the server's certificate must contain this site name instead of the host name. */
   readonly site?: string;
 }
 
-/** Options of {@link webSocket}. */
+/** Where the remote site listens, and how to get there. */
 export interface WebSocketOptions {
   /** `ws://host:port/path` or `wss://host:port/path`. */
   readonly url: string;
   readonly tls?: WebSocketTls;
   /** Address of an HTTP proxy, `http://user:password@host:port`; `false` for none. @default by the environment */
   readonly proxy?: string | false;
-  /** Certificates to trust of a proxy that is reached over TLS, PEM. @default the system's */
+  /** The CA certificates to trust for an HTTPS proxy, in PEM format. @default the system's */
   readonly proxyCa?: string | Buffer;
   /** The variables `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`. @default process.env */
   readonly environment?: Environment;
@@ -75,7 +75,8 @@ function open(
       headers: { ...headers },
       ...(secure ? tlsOptions(url, tls ?? {}) : {}),
       ...(proxy && { agent: new HttpsProxyAgent(proxy, proxyCa === undefined ? {} : { ca: proxyCa }) }),
-      // a mask of zeros costs nothing; masks protect proxies that read along (RFC 6455, 10.3), and none can read TLS
+      // An all-zero mask saves a pass over the data. Masking protects proxies that inspect traffic (RFC 6455, 10.3), and they
+      // cannot see inside TLS.
       ...(secure && { generateMask: (mask: Buffer) => void mask.fill(0) }),
     });
     const abort = (): void => {
@@ -85,11 +86,11 @@ function open(
     let socket: Socket | undefined;
     signal.addEventListener("abort", abort, { once: true });
     webSocket.once("upgrade", (response) => {
-      // Bun has a WebSocket client of its own, which gives no socket and sets this itself
+      // Bun's own WebSocket client exposes no socket, and sets this option itself.
       socket = response.socket ?? undefined;
       socket?.setNoDelay(true);
     });
-    // remains for as long as the WebSocket exists: an error after the promise has settled is reported by the wire
+    // This listener is never removed. Once the connection is open, the wire reports errors and the `reject` has no effect.
     webSocket.on("error", (error) => {
       signal.removeEventListener("abort", abort);
       const through = proxy === undefined ? "" : ` through the proxy ${proxy.protocol}//${proxy.host}`;
@@ -108,7 +109,7 @@ function open(
   });
 }
 
-/** A sentence about our own certificate when it is out of date: a site that refuses it rarely says why. */
+/** A sentence to append if our own certificate has expired or is not valid yet. A site that refuses it rarely says why. */
 function ownProblem({ cert }: WebSocketTls = {}): string {
   if (cert === undefined) return "";
   const { validFrom, validTo } = new X509Certificate(cert);
@@ -157,7 +158,7 @@ export function proxyFromEnvironment(url: URL, environment: Environment): URL | 
 export function proxyUrl(address: string): URL {
   const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url !== undefined && (url.protocol === "http:" || url.protocol === "https:")) return url;
-  // not part of the message: it may have a password
+  // The address is left out of the message, because it may contain a password.
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
     "The address of the proxy is wrong. Write it as http://host:port or https://host:port.",
@@ -184,7 +185,7 @@ function isExcepted(url: URL, list: string): boolean {
     });
 }
 
-/** Whether a host is an address of a range, `10.0.0.0/8`; without a number the range has one address, in any spelling. */
+/** Whether `host` is an IP address within a range such as `10.0.0.0/8`. A range without a prefix length is a single address. */
 function isWithin(host: string, range: string): boolean {
   const [, network, digits] = /^\[?([^\]/]*)\]?\/(\d{0,3})$/.exec(range) ?? [];
   const family = isIP(network ?? "");

@@ -11,18 +11,18 @@ import { trunkError } from "./errors.ts";
 import { SUBPROTOCOL } from "./protocol.ts";
 import { WEB_SOCKET_OPTIONS, WebSocketWire } from "./ws-wire.ts";
 
-/** TLS of the accepting side. PEM each. */
+/** TLS settings for the accepting side. Certificates and keys are in PEM format. */
 export interface WebSocketListenerTls {
   readonly cert: string | Buffer;
   readonly key: string | Buffer;
   readonly passphrase?: string;
-  /** Authorities of the remote sites' certificates. With it each site must have one. */
+  /** The CA certificates for client certificates. If this is set, every remote site must present one. */
   readonly ca?: string | Buffer;
 }
 
-/** Options of {@link startWebSocketListener}. */
+/** Where to listen for remote sites, and where to pass their connections. */
 export interface WebSocketListenerOptions {
-  /** Takes the connections. */
+  /** Receives the incoming connections. */
   readonly acceptor: TrunkAcceptor;
   /** @default "0.0.0.0" */
   readonly host?: string;
@@ -31,7 +31,7 @@ export interface WebSocketListenerOptions {
   /** Path of the trunk. A GET of it followed by `/health` is answered with 200. @default "/trunk" */
   readonly path?: string;
   readonly tls?: WebSocketListenerTls;
-  /** Connections of sites that are not authenticated; when there is one more, the oldest is closed. @default 256 */
+  /** How many unauthenticated connections may be open. One more closes the oldest. @default 256 */
   readonly maxConnections?: number;
   readonly logger?: Logger;
 }
@@ -39,11 +39,11 @@ export interface WebSocketListenerOptions {
 /** Accepts connections of remote sites. */
 export interface WebSocketListener extends AsyncDisposable {
   readonly port: number;
-  /** Accepts no more connections and closes the present ones; links stay. Any number of times. */
+  /** Stops accepting connections and closes the open ones, but not their links. It is safe to call more than once. */
   close(): Promise<void>;
 }
 
-/** How long a stranger may take for the TLS handshake, and for the request. */
+/** How long a client may take for the TLS handshake, and again for its HTTP request. */
 const REQUEST_MS = 10_000;
 
 /**
@@ -110,7 +110,11 @@ function makeServer(tls: WebSocketListenerTls | undefined): Server {
   const { cert, key, passphrase, ca } = tls;
   try {
     const server = createTlsServer({
-      ...{ ...http, cert, key, minVersion: "TLSv1.2", handshakeTimeout: REQUEST_MS },
+      ...http,
+      cert,
+      key,
+      minVersion: "TLSv1.2",
+      handshakeTimeout: REQUEST_MS,
       ...(passphrase === undefined ? {} : { passphrase }),
       ...(ca === undefined ? {} : { ca, requestCert: true, rejectUnauthorized: true }),
     });

@@ -47,7 +47,7 @@ export class WebSocketWire implements Wire {
   send(message: Buffer): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
     const socket = this.#socket;
-    // more follows a full frame: one write for all wakes the peer once
+    // A full frame is usually followed by more, and writing them together wakes the peer only once.
     if (message.length === MAX_MESSAGE_BYTES && socket?.writableCorked === 0) {
       socket.cork();
       process.nextTick(() => socket.uncork());
@@ -69,7 +69,7 @@ function certificateNames(socket: Socket | undefined): readonly string[] | undef
   return [...[common ?? []].flat(), ...alternativeNames(subjectaltname)];
 }
 
-/** Names in `DNS:a, DNS:b`; quoted ones have a comma, so they are not names of sites. */
+/** Parses `DNS:a, DNS:b`. Quoted names are skipped, because they contain a comma and cannot be site names. */
 export function alternativeNames(text: string | undefined): string[] {
   return (text ?? "")
     .split(", ")

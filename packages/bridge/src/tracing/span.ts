@@ -1,12 +1,13 @@
-/** Identifies a span; both in hex. */
+/** The IDs of a span and its trace, both in hexadecimal. */
 export interface SpanContext {
   readonly traceId: string;
   readonly spanId: string;
 }
 
 /**
- * How a call ended. `timeout`: the caller no longer waited, or ended. `exit`: the server ended. `error`, `throw` and `exit` are
- * also the exceptions of a function. `refused`: the answer was denied. `unanswered`: a caller without a monitor got no answer.
+ * How a call ended. `timeout` means that the caller stopped waiting or exited, and `exit` that the server exited. `error`,
+ * `throw` and `exit` are also the exception classes of a function. `refused` means that the reply was denied, and
+ * `unanswered` that a caller without a monitor got no reply.
  */
 export type Outcome =
   | "ok"
@@ -21,36 +22,36 @@ export type Outcome =
   | "exit"
   | "unanswered";
 
-/** Which call, from where, through what. */
+/** What a span says about its call. */
 export interface CallFacts {
   /** The caller's cluster and node. */
   readonly from: string;
   readonly fromNode: string;
-  /** The receiver's; undefined when there is none. */
+  /** The receiver's cluster and node, or undefined if the call reached nobody. */
   readonly to: string | undefined;
   readonly toNode: string | undefined;
   /** The registered name, `module:function/arity`, or `(pid)`. */
   readonly name: string;
   /** `rpc` for a function; otherwise one of `OPERATIONS`. */
   readonly operation: string;
-  /** Of the request. */
+  /** The size of the request. */
   readonly bytes: number;
 }
 
 /** A sampled call. */
 export interface Span extends SpanContext {
   readonly call: CallFacts;
-  /** Milliseconds since 1970. */
+  /** The start time, in milliseconds since 1970. */
   readonly time: number;
-  /** The same on the monotonic clock. */
+  /** The start time on the monotonic clock. */
   readonly since: number;
-  /** The span of the caller's label: the parent, or else a link. */
+  /** The span named by the caller's label. It is the parent if `hasParent` is set, and otherwise a link. */
   readonly cause: SpanContext | undefined;
   hasParent: boolean;
   /** Undefined until the call has ended. */
   outcome: Outcome | undefined;
   ms: number;
   answerBytes: number;
-  /** The first of its children at this bridge. */
+  /** Its first few children that crossed this bridge. */
   readonly parts: Span[];
 }

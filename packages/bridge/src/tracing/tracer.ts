@@ -1,16 +1,16 @@
-// Which span is the parent of which.
+// Creates spans and decides which span is the parent of which.
 //
-// A token stays in a process after its answer, and wanders through pools and locks: that a call carries the label of a span does not
-// prove that it serves that span. So the parent of a call is the span of its label only in two cases:
+// A seq_trace token stays in a process after it has replied, and spreads through pools and locks. So a call that carries a span's
+// label is not necessarily part of that span's work. The labeled span becomes the parent in only two cases:
 //
-//   - the sender has set the label itself: another bridge, a client, an application (`Label.isDeliberate`);
-//   - the sender then answers the call of that span. This is known when that call ends, so its possible children wait for it.
+//   - The sender set the label on purpose, as another bridge, a client or an application does (`Label.isDeliberate`).
+//   - The sender later replies to the labeled span's call. We only know that when the call ends, so possible children wait until then.
 //
-// A server that answers later (`noreply`) may get the label back from a pool while it serves another call. So a sender that had the
-// label from another process, and not from the bridge, must also have had no other work: no message has crossed to the receiver
-// since, or the sender has answered nothing else.
+// A server that defers its reply (`noreply`) may get the label back from a pool while it is handling a different call. If the sender
+// got the label from another process rather than from the bridge, it must therefore also have had no other work: either no further
+// message has crossed to the receiver, or the sender has replied to nothing else.
 //
-// Any other label is a link.
+// Any other label becomes a link.
 
 import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
@@ -25,13 +25,13 @@ import { FIRST_SERIAL, type Label } from "./token.ts";
 
 /** The state of tracing. */
 export interface TracingStatus extends ExportStatus {
-  /** The part of the calls that is sampled, from 0 to 1. */
+  /** The share of calls that is sampled, from 0 to 1. */
   readonly sample: number;
   /** The slowest sampled calls of the last five minutes, the slowest first. */
   readonly slowest: readonly SlowCall[];
 }
 
-/** A process, which may have the same numbers as one of another cluster. */
+/** A process with its cluster. The pid alone is not enough, because two clusters can have equal pids. */
 export interface Sender {
   readonly cluster: Cluster;
   readonly pid: Pid;
@@ -43,29 +43,29 @@ interface PossibleChild {
   readonly sender: Sender;
   /** Whether the last token that its sender received came from the bridge. */
   readonly isDirect: boolean;
-  /** Whether the receiver of that span had got nothing else since. */
+  /** Whether that span's receiver had received no other message in the meantime. */
   readonly isAlone: boolean;
 }
 
 /** A span that has not ended. */
 interface OpenSpan {
   readonly children: PossibleChild[];
-  /** Undefined for a function; and its number of messages, with the request. */
+  /** The server that handles the call (undefined for a function), and its message count including this request. */
   readonly receiver: Receiver | undefined;
   readonly messages: number | undefined;
-  /** That of the last direct child, whose answer brings it back. */
+  /** The token serial of the last direct child. The child's reply carries it back to the server. */
   serial: number | bigint;
 }
 
-/** Spans that may wait for the end of their possible parents. Further ones are links at once. */
+/** How many spans may wait for their possible parent to end. Any further span gets a link at once. */
 const MAX_UNDECIDED = 16_384;
-/** So many calls follow the flag of a label that has wandered: a process that only calls would keep it for ever. */
+/** How many calls a stale label may cause to be sampled. A process that only makes calls would keep the label forever. */
 const MAX_FOLLOWERS = 16;
-const MAX_WANDERING = 4096;
+const MAX_STALE_LABELS = 4096;
 
 /** Makes spans, finds their parents, and passes them on. */
 export class Tracer {
-  /** Whether `tracing` is configured. Spans that have started end also without it. */
+  /** Whether `tracing` is configured. Open spans still end after it is turned off. */
   isOn = false;
   readonly otherWork = new OtherWork();
   #sample = 0;
@@ -76,7 +76,7 @@ export class Tracer {
   readonly #undecided = new Set<Span>();
   /** Number of calls that came with the label of a span that is not open here, by its id. */
   readonly #followers = new Map<string, number>();
-  /** Milliseconds since 1970, less the time of the clock. */
+  /** The offset from the monotonic clock to milliseconds since 1970. */
   #epoch = 0;
 
   constructor(logger: Logger, clock: Clock) {
@@ -101,10 +101,10 @@ export class Tracer {
     return Math.random() < this.#sample;
   }
 
-  /** Whether the flag of its label decides about a call. */
+  /** Whether the label's sampled flag decides whether its call is sampled. */
   follows({ spanId, isDeliberate }: Label): boolean {
     if (isDeliberate || this.#open.has(spanId)) return true;
-    if (this.#followers.size === MAX_WANDERING) this.#followers.clear();
+    if (this.#followers.size === MAX_STALE_LABELS) this.#followers.clear();
     const count = this.#followers.get(spanId) ?? 0;
     this.#followers.set(spanId, count + 1);
     return count < MAX_FOLLOWERS;
@@ -118,8 +118,17 @@ export class Tracer {
     // viewers draw a link within one trace like a parent, so what cannot be a child starts a trace of its own
     const traceId = hasParent || cause !== undefined ? label!.traceId : randomId(16);
     const span: Span = {
-      ...{ traceId, spanId: randomId(8), call, time: this.#timeOf(since), since, cause: label, hasParent },
-      ...{ outcome: undefined, ms: 0, answerBytes: 0, parts: [] },
+      traceId,
+      spanId: randomId(8),
+      call,
+      time: this.#timeOf(since),
+      since,
+      cause: label,
+      hasParent,
+      outcome: undefined,
+      ms: 0,
+      answerBytes: 0,
+      parts: [],
     };
     const receiver = to && this.otherWork.watch(to);
     this.#open.set(span.spanId, {
@@ -141,7 +150,7 @@ export class Tracer {
   /** @param answerer the process that has answered, if one has */
   end(span: Span, outcome: Outcome, answerBytes = 0, answerer?: Sender): void {
     span.outcome = outcome;
-    // when such a caller gave up is not known
+    // We cannot know when a caller without a monitor gave up.
     span.ms = outcome === "unanswered" ? 0 : this.#clock.now() - span.since;
     span.answerBytes = answerBytes;
     const { children, receiver } = this.#open.get(span.spanId)!;
@@ -161,7 +170,7 @@ export class Tracer {
     if (!this.#undecided.has(span)) this.#pass(span);
   }
 
-  /** Sends the spans that wait, within a second. */
+  /** Exports the queued spans, taking at most a second. */
   close(): Promise<void> {
     return this.#exporter.close();
   }

@@ -1,4 +1,4 @@
-# The configuration of the project, of which only what is asked for is evaluated.
+# Stands in for Config and Application. It evaluates only the parts of the configuration that the code asks for.
 defmodule Configuration do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :env}, {Kernel, :config_env}, {Config, :config_env}], do: env()
 
@@ -40,7 +40,7 @@ defmodule Configuration do
 
   def call(module, name, arguments, code, _), do: Library.call(module, name, arguments, code)
 
-  # a variable may choose it
+  # A configuration key may come from an environment variable.
   defp key(text) when is_binary(text) do
     name = Value.known(text)
     false = Value.open?(name)
@@ -54,7 +54,7 @@ defmodule Configuration do
     String.to_atom(Enum.find([Run.given()["MIX_ENV"], named in ~w(dev test staging) && named, "prod"], &is_binary/1))
   end
 
-  # The configuration, as far as it has to do with `keys`: an application, and a key of it. Without keys, with clusters.
+  # The configuration for `keys`, which is `[app]` or `[app, key]`. With `[]`, everything that mentions clusters or topologies.
   def of(keys, phase \\ :running) do
     names = Enum.map(keys, &Project.last/1)
 

@@ -10,22 +10,22 @@ type Pair<Value> = readonly [key: string, value: Value];
 
 const SYSTEM = atom("system");
 
-/** Keys of a topology that say which functions connect, and what they are when nothing else is said. */
+/** The topology keys that name connection functions, each with the functions that equal our default. */
 const FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   connect: ["net_kernel:connect_node", "net_kernel:connect"],
   disconnect: ["erlang:disconnect_node", "net_kernel:disconnect"],
   list_nodes: ["erlang:nodes"],
 };
 
-const HEAD = `# Run it beside the BEAM with: isthmus form FILE. What is different: docs/form.md of isthmus.
+const HEAD = `# Run it next to the BEAM with: isthmus form FILE. The differences from libcluster are in docs/form.md of isthmus.
 
-# the BEAM node beside which this runs; an Elixir release has these variables
+# The local BEAM node. An Elixir release sets these variables.
 node:
   name: \${RELEASE_NODE}
   cookie: \${RELEASE_COOKIE}
 
-# libcluster disconnects nodes that discovery no longer names (except with epmd, local-epmd, erlang-hosts and
-# gossip). This does not, unless a topology has removal: immediately.
+# libcluster disconnects nodes that discovery no longer lists (except with epmd, local-epmd, erlang-hosts and
+# gossip). isthmus form does that only for a topology with removal: immediately.
 topologies:
 `;
 
@@ -52,10 +52,10 @@ export async function convert(
     const hint = "If they are set at run time, ask a running node with --node.";
     throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes, hint].join(" "));
   }
-  const head = [`Made of ${origin} by isthmus convert.`, ...notes];
+  const head = [`Generated from ${origin} by isthmus convert.`, ...notes];
   if (known.length === 0)
     head.push(
-      "No topology is chosen. Remove the # before those that apply, or give variables with --env NAME=VALUE.",
+      "No topology is chosen. Uncomment the ones that apply, or set the variables with --env NAME=VALUE.",
     );
   if (debug === true) head.push("debug is log: { level: debug } here.");
   const parts = [comment(head), HEAD, await convertAll(known, own.length > 0 || old)];
@@ -66,7 +66,7 @@ export async function convert(
   return parts.join("");
 }
 
-/** Topologies as YAML below `topologies`. */
+/** Writes the topologies as YAML, indented to go under `topologies`. */
 async function convertAll(all: readonly Pair<unknown>[], old?: boolean): Promise<string> {
   const names = new Set<string>();
   const texts = all.map(([given, value]) => {
@@ -78,7 +78,7 @@ async function convertAll(all: readonly Pair<unknown>[], old?: boolean): Promise
   return (await Promise.all(texts)).join("").replace(/^(?=.)/gm, "  ");
 }
 
-/** One topology as YAML, after comments about what is different. */
+/** Writes one topology as YAML, preceded by comments about what could not be converted or behaves differently. */
 async function convertTopology(name: string, given: unknown, old?: boolean): Promise<string> {
   const { strategy, config, ...others } = optionsOf(given);
   if (typeof strategy !== "string" || strategy.includes("#{")) {
@@ -115,7 +115,7 @@ function* refused(factory: StrategyFactory | undefined, options: Options): Gener
   for (const [key, value] of Object.entries(options)) {
     const why = source(key, value);
     if (why !== undefined) yield [key, why];
-    // `isthmus form` checks what a variable stands for, and what is missing
+    // Values with variables and missing options are checked later, by `isthmus form`.
     else if (factory?.accepts(key) === false || !JSON.stringify(value).includes("${")) checked[key] = value;
   }
   for (;;) {
@@ -138,7 +138,7 @@ function source(key: string, value: unknown): string | undefined {
   return code === undefined ? undefined : `only the application has ${key}: ${code}`;
 }
 
-/** Keyword lists and maps as objects, atoms and modules as their names; what YAML has not as `#{source}`. */
+/** Converts keyword lists and maps to objects, and atoms to their names. A term with no YAML form becomes `#{source}`. */
 function plain(value: Term): unknown {
   if (typeof value !== "object") return value;
   if (value instanceof Atom) return value.text === "nil" ? null : value.text.replace(/^Elixir\./, "");

@@ -1,14 +1,17 @@
-# Elixir as it is understood here. A scope maps variables to functions that give their values. It also has `module`, `file`,
-# `imports`, aliases, and `wanted`: which statements are evaluated for what they do.
+# Interprets the subset of Elixir that configurations and application modules use. Evaluation is lazy, and an expression that
+# cannot be evaluated becomes an Unknown instead of an error.
+#
+# A scope maps each variable to a function that returns its value. It also holds `module`, `file`, `imports`, the aliases, and
+# `wanted`, a predicate that selects the statements to evaluate for their side effects.
 defmodule Interpreter do
   import Value
   @definitions ~w(@ def defp defdelegate defguard defguardp defmodule defstruct)a
-  # options that are functions, whose source a comment names
+  # Options whose value is a function. They cannot be converted, so a comment shows their source.
   @functions ~w(connect disconnect list_nodes resolver ec2_tagvalue)a
-  # macros of Kernel that become what is understood here
+  # Kernel macros that expand to forms the interpreter understands.
   @expanded ~w(|> match? put_in sigil_c sigil_s sigil_S sigil_w sigil_W tap then unless update_in)a
 
-  # what fails has no value here
+  # Evaluates code. If that fails, the result is an Unknown.
   def value(code, scope) do
     eval(code, scope)
   rescue
@@ -31,7 +34,7 @@ defmodule Interpreter do
     patterns = Enum.map(parameters || [], &with({:\\, _, [pattern, _]} <- &1, do: pattern))
     defaults = for {{:\\, _, [_, default]}, place} <- Enum.with_index(parameters || []), do: {place, default}
 
-    # with fewer arguments, it calls itself with the last defaults
+    # Each smaller arity calls the full function with the missing defaults.
     for count <- 1..length(defaults)//1 do
       given = Macro.generate_arguments(length(patterns) - count, __MODULE__)
       all = for {place, default} <- Enum.take(defaults, -count), reduce: given, do: (all -> List.insert_at(all, place, default))
@@ -79,7 +82,7 @@ defmodule Interpreter do
     steps(steps, Enum.concat(parts), scope)
   end
 
-  # as Enum.map, which keeps a variable with several names
+  # A simple comprehension goes through Enum.map, which can keep a Names value as one variable.
   defp eval({:for, meta, [{:<-, _, [{_, _, nil} = item, all]}, [do: body]]} = code, scope),
     do: Library.call(Enum, :map, eval([all, {:fn, meta, [{:->, meta, [[item], body]}]}], scope), code)
 
@@ -150,7 +153,7 @@ defmodule Interpreter do
     Supervision.call(Enum.find([scope.module | scope.imports], Kernel, has?), name, eval(arguments, scope), code, scope)
   end
 
-  # what it makes of one address tells the usual function of this option from others
+  # Call the function on a sample address to recognize the common form that `ip_type: ip_name` replaces.
   defp eval({:ip_to_nodename, {name, _, _} = function}, scope) when name in [:fn, :&] do
     names = value({{:., [], [function]}, [], [["192.0.2.1"], "app"]}, scope)
     {:ip_to_nodename, if(names == [:"app@ip-192-0-2-1"], do: :ip_name, else: unknown(function))}
@@ -158,7 +161,7 @@ defmodule Interpreter do
 
   defp eval({option, {name, _, _} = function}, _) when option in @functions and name in [:fn, :&], do: {option, unknown(function)}
 
-  # other children would only bring questions of their own
+  # Skip the arguments of unrelated children, whose environment variables would only add branches to explore.
   defp eval({{:__aliases__, _, _} = name, argument}, scope) when not is_atom(argument) do
     module = value(name, scope)
     {module, if(inspect(module) =~ ~r/Cluster|Supervisor/ or Project.has?(module, :starts), do: value(argument, scope))}

@@ -1,4 +1,4 @@
-# The functions of Elixir and OTP that may be called, and what they make of open values.
+# The allowlist of pure Elixir and OTP functions that a project may call, and how they treat open values (see Value).
 defmodule Library do
   import Value
   @containers [Access, Enum, Keyword, List, Map, MapSet, Tuple, :lists, :maps, :proplists]
@@ -47,7 +47,7 @@ defmodule Library do
   def call(URI, :parse, ["${" <> _ = url], code),
     do: Map.new(Map.from_struct(%URI{}), fn {key, _} -> {key, %Unknown{source: source(code), url: url}} end)
 
-  # names stay one variable, as long as each name stays what it is
+  # A list of names stays one variable as long as the code does not change the individual names.
   def call(String, :split, ["${" <> _ = text, between | _], _) when between in [",", ", ", " "], do: %Names{text: text}
   def call(String, :split, ["${" <> _ = text], _), do: %Names{text: text}
   def call(Enum, name, [%Names{} = names | _], _) when name in [:reject, :filter, :uniq], do: names
@@ -57,7 +57,7 @@ defmodule Library do
 
   def call(Stream, name, arguments, code), do: call(Enum, name, arguments, code)
 
-  # Enum would take a variable that is not set for true
+  # Enum would treat an unset variable as truthy.
   def call(Enum, name, [all], code) when name in [:any?, :all?], do: call(Enum, name, [all, & &1], code)
 
   def call(Enum, name, [all | test], code)
@@ -65,7 +65,7 @@ defmodule Library do
     pure(Enum, name, [all | List.update_at(test, -1, fn test -> &known(test.(&1)) end)], code)
   end
 
-  # YAML converts a variable itself; only a text cannot be false
+  # Leave a variable unconverted, because the YAML reader converts it. The exception is a default of false, which is not a string.
   def call(module, name, [value], code) when name in [:to_charlist, :to_string, :trim | @conversions] and module in @pure do
     if name in @conversions, do: Process.put({:converted, value}, name)
 
@@ -84,7 +84,7 @@ defmodule Library do
 
   defp pure(module, name, arguments, code) do
     true = module in @pure and name not in @impure and name in Map.get(@only, module, [name])
-    # a container carries its items, and looks only at keys
+    # Container functions look only at the container and the key, so the items that they move around may be open.
     count = if module in @containers, do: if(name in @by_key, do: 2, else: 1), else: length(arguments)
     {examined, carried} = Enum.split(arguments, count)
     examined = Enum.map(examined, &operand(&1, module))
@@ -93,14 +93,14 @@ defmodule Library do
       nil -> apply(module, name, examined ++ carried)
       %Unknown{raises: true} = raised -> raised
       %_{} -> unknown(code)
-      # with the variable in it: one helper reads many
+      # Include the arguments in the source, because one helper function may read many different variables.
       _ -> unknown({{:., [], [module, name]}, elem(code, 1), Macro.escape(arguments)})
     end
   end
 
   defp operand(%Unknown{} = value, _), do: value
 
-  # the default of a variable is a text, also after String.to_integer: arithmetic needs the number
+  # A variable's default is still a string after String.to_integer, but arithmetic needs the number.
   defp operand(open, module) do
     value = known(open)
     conversion = module in [Kernel, Range, :timer] and value != open and Process.get({:converted, open})

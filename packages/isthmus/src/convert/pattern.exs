@@ -1,4 +1,4 @@
-# Clauses, `{patterns, guard, body, scope}`, and their patterns, which may meet open values.
+# Pattern matching on values that may be open (see Value). A clause is `{patterns, guard, body, scope}`.
 defmodule Pattern do
   import Value
 
@@ -9,7 +9,7 @@ defmodule Pattern do
 
   def choose([{patterns, guard, body, scope} | rest], values, code) do
     if inner = length(patterns) == length(values) && bind({:when, [], [patterns, guard]}, values, scope) do
-      # against recursion without an end
+      # Stop endless recursion.
       count = Process.get({:entered, body}, 0)
       true = count < 1000 or not is_tuple(body)
       Process.put({:entered, body}, count + 1)
@@ -48,7 +48,7 @@ defmodule Pattern do
   defp match({:%, _, [_, map]}, value, scope), do: match(map, value, scope)
   defp match({left, right}, value, scope), do: match({:{}, [], [left, right]}, value, scope)
 
-  # what is set has any shape
+  # An open value that is assumed to be set matches any list, tuple or map.
   defp match(pattern, %type{} = open, scope)
        when type in [Names, Unknown] and length(pattern) > 0
        when type == Unknown and elem(pattern, 0) in [:{}, :%{}] do

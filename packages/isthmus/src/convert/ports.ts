@@ -5,7 +5,7 @@ export type Options = Record<string, unknown>;
 const OLD_GROUP = "230.1.1.251";
 
 /**
- * The counterpart of a strategy for libcluster, with the options that make it do the same.
+ * Maps a libcluster strategy to ours, and adjusts the options so that it behaves the same.
  * @param old whether libcluster is older than 3.3
  */
 export function port(module: string, options: Options, old?: boolean) {
@@ -49,7 +49,7 @@ export function port(module: string, options: Options, old?: boolean) {
     case "ClusterECS.Strategy.ServiceName": {
       const { cluster_name, ...others } = options;
       const comment =
-        "A service is named exactly here, or with *; not by a part of its name or a regular expression.";
+        "Service names must match exactly or use * as a wildcard. Partial names and regular expressions are not supported.";
       return as(
         "ecs",
         { app_prefix: "app", ...(cluster_name ? { cluster: cluster_name } : {}), ...others },
@@ -74,7 +74,10 @@ export function port(module: string, options: Options, old?: boolean) {
       if (others["ssl"] === true || typeof others["ssl"] === "object") {
         const verify = !JSON.stringify([others["ssl"], ssl_opts]).includes('"verify_none"');
         others["ssl"] = verify || { rejectUnauthorized: false };
-        if (verify) ported.comments.push("An authority of your own belongs in NODE_EXTRA_CA_CERTS.");
+        if (verify)
+          ported.comments.push(
+            "If the database uses a private CA, set NODE_EXTRA_CA_CERTS to its certificate.",
+          );
       }
       if (!("channel_name" in options))
         ported.comments.push(

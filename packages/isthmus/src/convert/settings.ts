@@ -7,19 +7,19 @@ import { readConfigFile } from "../config/named-file.ts";
 import { type IsthmusErrorCode, isthmusError } from "../errors.ts";
 import { askNode } from "../running-node.ts";
 
-/** What libcluster or skycluster is given. */
+/** The configuration that an application passes to libcluster or skycluster. */
 export interface Settings {
   /** The options of the application, a keyword list. */
   readonly options: Term;
-  /** What the reader of the configuration should know. */
+  /** Comments for the top of the generated file. */
   readonly notes: readonly string[];
-  /** The topologies that there are under another condition. */
+  /** The topologies of the branches that were not chosen, each with its condition. */
   readonly others: readonly (readonly [condition: string, topologies: Term])[];
   /** The version of libcluster, if it is known. */
   readonly version: string | undefined;
 }
 
-/** The parts of the Elixir program, which starts in the last one. */
+/** The files of the Elixir program, in load order. The last one is the entry point. */
 const PARTS = [
   "sandbox",
   "value",
@@ -48,7 +48,7 @@ const WAY_OUT = "Set its variables with --env, or ask a running node with --node
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
   const file = startFile(given);
   readConfigFile(file);
-  // as text: the self-contained program has no such file
+  // Pass the program as an argument, because in the standalone binary these files are not on disk.
   const script = PARTS.map((part) =>
     readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),
   );
@@ -109,7 +109,7 @@ function lockedVersion(folder: string): string | undefined {
 }
 
 /**
- * Asks a running node, in which everything has a value.
+ * Reads libcluster's configuration from a running node.
  * @param cookieFile the file with its cookie; without one the cookie of this user
  * @throws IsthmusError the codes of connections and calls
  */

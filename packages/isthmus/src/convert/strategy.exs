@@ -1,5 +1,5 @@
-# A strategy of the application is followed for one round, in which DNS has one address. It is replaced if all that it then does
-# is to start another strategy, to listen to PostgreSQL, or to connect fixed names, or one basename at that address.
+# Recognizes a project's own strategy by simulating one poll, in which DNS returns one address. The strategy is replaced by one of
+# ours if it only starts another strategy, listens to PostgreSQL, connects to fixed names, or connects to one basename at that address.
 defmodule Strategy do
   @addresses %{a: {192, 0, 2, 1}, aaaa: {0x2001, 0xDB8, 0, 0, 0, 0, 0, 1}}
   @database ~w(hostname port username password database)a
@@ -38,7 +38,7 @@ defmodule Strategy do
         do: Supervision.call(module, callback, [message, elem(started, 1)])
 
     seen = Process.delete(:seen)
-    # nodes that depend on what is unknown may be only some
+    # If the nodes depend on an Unknown, we may have seen only some of them.
     sure? = Enum.all?(Run.all(:asked) -- before, &is_binary(elem(&1, 0)))
 
     if topology = (length(seen) == 1 && seen[:topology]) || (sure? && topology(seen, config)) do
@@ -67,7 +67,7 @@ defmodule Strategy do
 
   defp basename(node), do: Regex.run(~r/^:?"([^@]+)@(192\.0\.2\.1|2001:db8::1)"$/, inspect(node), capture: [1])
 
-  # what a strategy calls; nil for other functions, and outside of one
+  # Simulates the functions that strategies call. Returns nil for other functions, and when no strategy is being simulated.
   def call(module, name, arguments), do: Process.get(:seen) && answer(module, name, arguments)
 
   defp answer(Cluster.Strategy, :connect_nodes, [_, _, _, nodes]), do: see(nodes: nodes)

@@ -1,4 +1,4 @@
-# Calls, on the way to the supervisors of libcluster and dns_cluster. What these are given is kept as `:topologies`.
+# Follows function calls and child specs down to libcluster's supervisor or dns_cluster, and records their arguments as `:topologies`.
 defmodule Supervision do
   def call(module, name, arguments), do: call(module, name, arguments, name, nil)
 
@@ -30,7 +30,7 @@ defmodule Supervision do
             do: Run.note("#{place}: #{source} cannot be followed. If it starts topologies, they are missing here.")
       end
 
-      # supervisors are among what cannot be called
+      # The call that we could not make may start a supervisor, so look for children among its arguments.
       if name in [:supervisor, :worker],
         do: children({hd(arguments), hd(Enum.at(arguments, 1))}),
         else: children([{module, List.first(arguments)} | Enum.reject(arguments, &is_atom/1)])

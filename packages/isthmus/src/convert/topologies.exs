@@ -1,12 +1,12 @@
 # Arguments: FILE [NAME=VALUE | NAME]...
 #
-# Follows what an application gives to libcluster, skycluster or dns_cluster. FILE is any file of it. Prints an external term in
-# base64 on the last line: {:ok, options, notes, others} or {:error, code, message}; `others` are the topologies of the branches
-# that are not taken, [{condition, topologies}]. If none can be taken without a guess, `options` is empty.
+# Finds out which topologies an application passes to libcluster, skycluster or dns_cluster. FILE is any file of the project.
+# The last line of output is a base64 external term: {:ok, options, notes, others} or {:error, code, message}. `others` lists the
+# branches that were not taken, as [{condition, topologies}]. If choosing a branch would be a guess, `options` is empty.
 #
-# The code is interpreted, never compiled: it can call nothing but the functions of Library, and a value is worked out only when
-# the topologies need it. Variables of the environment are never read, so no secret is written out. A branch that depends on
-# one takes it as not set, and the application is followed again for each other answer.
+# The project is interpreted, never compiled. It can call only the functions in Library, and a value is evaluated only when the
+# topologies need it. Environment variables are never read, so no secret can end up in the output. A branch that depends on one
+# first treats it as unset, and the application is then followed again for each other possibility.
 defmodule Reader do
   @runs 200
 
@@ -15,7 +15,7 @@ defmodule Reader do
     main = best(runs)
     sides = for run <- Enum.uniq_by(runs, & &1.options) -- [main], run.whole, do: run
     deciding = for run <- runs, run.changed, {key, _} <- run.given, not is_map_key(given, key), uniq: true, do: key
-    # that a variable is not set is the one answer that is taken although another one gives topologies, too
+    # The only assumption that we make when other branches also have topologies is that a variable is unset.
     assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
     undecided? = main.idle or Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
@@ -45,7 +45,7 @@ defmodule Reader do
     "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; #{advice}."}"
   end
 
-  # what the start script of a release sets, a program beside it does not have
+  # Variables that the release's start script sets are not visible to a program that runs next to the release.
   defp script_notes(written) do
     used = ["RELEASE_NODE", "RELEASE_COOKIE" | String.split(inspect(written, limit: :infinity), ~r/\W+/)]
 
@@ -84,10 +84,10 @@ defmodule Reader do
     end
   end
 
-  # the first of those with topologies that connect something
+  # The first run whose topologies connect something.
   defp best(runs), do: Enum.max_by(runs, &{&1.whole, &1.filled})
 
-  # the topologies of files that were not read; those for development only if there are no others
+  # The topologies in configuration files that were not read. Those for development are offered only if there are no others.
   defp elsewhere(main, given) do
     development = Project.files("config/dev.exs")
 
@@ -108,7 +108,7 @@ defmodule Reader do
     end
   end
 
-  # from the start of the application; if that leads to no topologies, from the pieces that there are
+  # Starts from the application's start function. If that finds no topologies, searches the project for fragments.
   defp runs(given) do
     from = &explore(&1, [{&2, %{options: nil, asked: []}}], [])
     filled? = &Enum.any?(&1, fn run -> run.filled end)
@@ -132,15 +132,15 @@ defmodule Reader do
     end
   end
 
-  # runs with more and more answers, first after those that changed something
+  # Explores runs with more and more assumptions. Runs that changed the result are extended first.
   defp explore(_, queue, runs) when queue == [] or length(runs) == @runs, do: Enum.sort_by(runs, &map_size(&1.given))
 
   defp explore(start, [{given, before} | queue], runs) do
     run = in_own_process(start, given)
     run = Map.put(run, :changed, run.options != before.options)
     main = Enum.find(runs, & &1.whole)
-    # An answer leads on by the questions that it brings; by others only on the way to topologies.
-    # Two assumptions about what is unknown are enough.
+    # Follow the new questions that an assumption raises, and older ones only while still searching for topologies.
+    # A run makes at most two assumptions about Unknown values.
     closed = if run.changed and not (run.whole and main != nil), do: main[:asked] || [], else: before.asked
 
     more =
@@ -217,7 +217,7 @@ defmodule Reader do
     {flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies)), options, own}
   end
 
-  # what is in the configuration, in a script, and in functions that no other one of their module calls
+  # Looks for topologies in the configuration, in a script, and in functions that nothing else in their module calls.
   defp pieces do
     file = Project.file()
 
@@ -253,7 +253,7 @@ defmodule Reader do
         do: Supervision.call(module, name, Enum.map(patterns, &Value.unknown/1))
   end
 
-  # the topologies in a value: what has a name and a strategy of clusters
+  # Finds anything in a value that looks like a topology: a name with a clustering strategy.
   defp search({:dns_cluster_query, query}), do: Supervision.dns_cluster(query: query)
 
   defp search({name, [{_, _} | _] = options}) do

@@ -1,13 +1,14 @@
-# A run follows the application once, with one set of answers. It is a process, and its dictionary is the state.
+# A run follows the application once, under one set of assumptions about the environment. Each run is a process that keeps its
+# state in the process dictionary.
 defmodule Run do
   def all(key), do: Process.get(key, [])
   def add(key, item), do: item in all(key) || Process.put(key, all(key) ++ [item])
   def given, do: Process.get(:given)
 
-  # for the user, if the topologies have the text `about`
+  # Adds a comment for the user. It is shown only if the printed topologies contain the string `about`.
   def note(text, about \\ ""), do: add(:notes, {about, text})
 
-  # once in a run; nil while it is being worked out
+  # Memoizes a result for this run. A recursive call gets nil.
   def once(key, function) do
     unless Process.get({:once, key}) do
       Process.put({:once, key}, {nil})
@@ -17,19 +18,19 @@ defmodule Run do
     elem(Process.get({:once, key}), 0)
   end
 
-  # once in all runs
+  # Memoizes a result across all runs.
   def cached(key, function) do
     with :none <- :persistent_term.get(key, :none), do: tap(function.(), &:persistent_term.put(key, &1))
   end
 end
 
-# What only the application can evaluate. It may be an exception, or a part of the text `url`.
+# An expression that only the running application can evaluate. It may stand for an exception, or for a part of the URL in `url`.
 defmodule Unknown, do: defstruct([:source, :place, :url, raises: false])
 
-# The names in a variable, with commas or spaces between them.
+# A list of names that comes from splitting an environment variable at commas or spaces.
 defmodule Names, do: defstruct([:text])
 
-# A value is open if it is one of these two, or a text with variables of the environment as YAML has them: `${NAME:-default}`.
+# A value is open if it is one of these two, or a string with environment variables in our YAML syntax: `${NAME:-default}`.
 defmodule Value do
   @variable ~S"^\$\{(\w+)(?::-((?:[^{}]++|\{(?2)\})*))?\}$"
 
@@ -73,7 +74,8 @@ defmodule Value do
     end
   end
 
-  # A value that something depends on. An open one is a question, and counts as not set unless the run has an answer.
+  # Resolves a value that a branch depends on. An open value is recorded as a question for later runs, and counts as unset unless
+  # this run has an answer for it.
   def known(value, answers \\ [])
   def known(%Unknown{raises: false, url: nil} = value, answers), do: if(set?(value, answers), do: value)
 
@@ -89,7 +91,7 @@ defmodule Value do
     end
   end
 
-  # as in every release
+  # Every release sets these variables.
   defp set?("RELEASE_NODE", _), do: true
   defp set?(name, []) when name in ~w(RELEASE_NAME RELEASE_ROOT RELEASE_VSN), do: true
 
@@ -115,7 +117,7 @@ defmodule Value do
   def parts(value) when is_list(value), do: Enum.flat_map(value, &parts/1)
   def parts(value), do: [value]
 
-  # a value for convert.ts, which takes `#{source}` for what is unknown
+  # Prepares a value for convert.ts, which recognizes an Unknown by the form `#{source}`.
   def export(%Unknown{source: source, place: place}) do
     if place, do: Run.note("#{place}: #{source} has no value here.")
     "\#{#{source}}"

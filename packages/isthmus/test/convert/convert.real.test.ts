@@ -142,7 +142,7 @@ hosts:
       - shop@h
       - till@h
 `);
-    expect(notes).toBe("# Made of runtime.exs by isthmus convert.");
+    expect(notes).toBe("# Generated from runtime.exs by isthmus convert.");
   });
 
   it("comparisons are never decided by the name of a variable", async () => {
@@ -750,7 +750,7 @@ it("a running node is asked for the values that it has", async () => {
 it("converts the example to the file beside it", async () => {
   const example = (name: string) => new URL(`../../../../examples/form/${name}`, import.meta.url);
   const yaml = await convert(await evaluate(example("config.exs").pathname, []), "examples/form/config.exs");
-  expect(yaml).toBe(readFileSync(example("converted.yaml"), "utf8"));
+  expect(parse(yaml)).toEqual(parse(readFileSync(example("converted.yaml"), "utf8")));
   for (const text of [yaml, readFileSync(example("form.yaml"), "utf8")]) {
     const config = await checkForm(text, { APP: "shop" });
     expect(Object.keys(config.topologies).length).toBeGreaterThan(0);

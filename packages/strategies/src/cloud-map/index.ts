@@ -30,10 +30,10 @@ const OPTIONS = {
   pollingInterval: pollingInterval(10_000),
 };
 
-/** Options of {@link cloudMap}. */
+/** Selects the Cloud Map service whose instances run the nodes. */
 export type CloudMapOptions = OptionsInput<typeof OPTIONS>;
 
-/** The longest answer. There is no next page: of more instances each answer has a random part. */
+/** The most that the API returns. It has no paging, so a larger service yields a random subset each time. */
 const MAX_RESULTS = 1000;
 
 /** Nodes on the instances of a service in AWS Cloud Map. */

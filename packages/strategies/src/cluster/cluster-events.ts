@@ -80,7 +80,7 @@ export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptio
   const self = atom(node.name);
   const registered = atom(registeredName(name));
   const listeners = new Set<(event: Term) => void>();
-  // a message or a monitor would dial a node that is gone, or that a peer has invented
+  // Sending or monitoring would dial the node, which may be gone or may have been made up by a peer.
   const isReached = ({ node: other }: Target): boolean =>
     other === self || node.connection(other) !== undefined;
   const subscribers = new Map<string, { readonly target: Target; readonly monitor: Reference }>();

@@ -13,7 +13,7 @@ import { type Connector, hooksOf } from "./node-hooks.ts";
 import { RunningTopology } from "./running-topology.ts";
 import { type ParsedTopology, readTopology, type TopologySpecification } from "./specification.ts";
 
-/** Options of {@link startCluster}. */
+/** The topologies to start, and the settings that they share. */
 export interface ClusterOptions extends ConnectingOptions, Connector {
   /** By name: libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
@@ -34,8 +34,8 @@ export interface ClusterStatus {
 /**
  * Several topologies that share connections. Created by {@link startCluster}.
  *
- * A node of two topologies is dialed once, and disconnected only when the last of them releases it and has a removal
- * that disconnects.
+ * A node that two topologies list is dialed only once. It is disconnected when the last of them drops it, and only if that
+ * topology's `removal` says so.
  */
 export interface Cluster extends AsyncDisposable {
   /** @throws IsthmusError `TOPOLOGY_EXISTS`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN` */
@@ -55,7 +55,7 @@ export interface Cluster extends AsyncDisposable {
   status(): ClusterStatus;
   /** Whether a topology keeps `node` connected. */
   dials(node: string): boolean;
-  /** Whether `node` is connected, and discovery does not name it any more. @param besides a topology that may still name it */
+  /** Whether `node` is still connected although discovery no longer lists it. @param besides a topology to disregard */
   isLeaving(node: string, besides?: string): boolean;
   /** Where `node` listens, if discovery has said so. */
   endpointOf(node: string): Endpoint | undefined;
@@ -109,9 +109,9 @@ class RunningCluster implements Cluster {
   readonly #hooks: ClusterHooks;
   readonly #connecting: Connecting;
   readonly #hub: EventHub<ClusterEvent>;
-  /** One for each set of hooks. */
+  /** There is one set of connections for each set of hooks. */
   readonly #connections = new Map<ClusterHooks, Connections>();
-  /** Those of the cluster's own hooks. */
+  /** The connections that use the cluster's own hooks. */
   readonly #own: Connections;
   readonly #topologies = new Map<string, Running>();
   /** Names of topologies whose strategy is being created. */
@@ -230,7 +230,9 @@ class RunningCluster implements Cluster {
     const topology = new RunningTopology({
       ...this.#connecting,
       ...parsed.settings,
-      ...{ name, connections, emit: (event) => this.#hub.emit(event) },
+      name,
+      connections,
+      emit: (event) => this.#hub.emit(event),
     });
     if (this.#draining) topology.drain();
     this.#topologies.set(name, { topology, connections });

@@ -1,3 +1,9 @@
+// Keeps the wanted nodes connected on behalf of several topologies, which are called owners here.
+//
+// Each wanted node has one Dialer, however many owners want it. An owner that no longer wants a node can mark it as leaving,
+// which keeps the connection but stops redialing, or release it. The hooks may not report every change, so a periodic round
+// also compares the wanted nodes with the connected ones.
+
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import type { RetryDelays } from "@isthmus/wire/internal";
 import { toIsthmusError } from "../errors.ts";
@@ -22,7 +28,7 @@ export interface ConnectionOwner {
 export interface Connecting {
   readonly delays: RetryDelays;
   readonly limit: DialLimit;
-  /** Between two comparisons of wanted and connected nodes. Milliseconds. */
+  /** The time between rounds that compare wanted and connected nodes, in milliseconds. */
   readonly intervalMs: number;
   readonly connectTimeoutMs: number;
   readonly logger: Logger;
@@ -30,7 +36,6 @@ export interface Connecting {
   readonly random: () => number;
 }
 
-/** Options of {@link Connections}. */
 export interface ConnectionsOptions extends Omit<Connecting, "random"> {
   readonly hooks: ClusterHooks;
   /** Called for every node that connects or disconnects, wanted or not. */
@@ -112,7 +117,9 @@ export class Connections {
       let entry = this.#entries.get(node);
       if (entry === undefined) {
         entry = {
-          ...{ dialer: this.#dialer(node), wanting: new Set(), keeping: new Set() },
+          dialer: this.#dialer(node),
+          wanting: new Set(),
+          keeping: new Set(),
           disconnectFor: undefined,
         };
         this.#entries.set(node, entry);
@@ -129,7 +136,7 @@ export class Connections {
     }
   }
 
-  /** Whether an owner keeps a node connected that none wants any more, `besides` the one with this name. */
+  /** Whether a node is kept connected although no owner wants it. The owner named `besides` is disregarded. */
   isLeaving(node: string, besides?: string): boolean {
     const { keeping, wanting = [] } = this.#entries.get(node) ?? {};
     return Boolean(keeping?.size) && [...wanting].every(({ name }) => name === besides);
@@ -149,7 +156,7 @@ export class Connections {
     if (entry.wanting.size === 0) entry.dialer.pause();
   }
 
-  /** Disconnects a leaving node that does not answer: one that ended without a word would stay until it misses a tick. */
+  /** Disconnects a leaving node if it does not respond. A node that died silently would otherwise stay until it misses a tick. */
   async check(node: string, owner: ConnectionOwner): Promise<void> {
     const { hooks, logger } = this.#options;
     if (!this.isLeaving(node) || hooks.answers === undefined) return;
@@ -290,7 +297,7 @@ export class Connections {
     const { node, attempt, retryMs, error, changed } = failure;
     const topologies = this.#topologies(node);
     const fields = { topologies, node, code: error.code, reason: error.message, attempt, retryMs };
-    // a new error is a warning; of repeated ones only the 2nd, 4th, 8th... is shown
+    // A new error is a warning. A repeated one is logged only at the 2nd, 4th, 8th... attempt.
     const level = changed ? "warn" : (attempt & (attempt - 1)) === 0 ? "info" : "debug";
     this.#options.logger[level](fields, "cannot connect");
     publish("connectError", () => ({ node, topologies, reason: connectReason(error), error }));

@@ -8,7 +8,7 @@ export interface FailedAttempt {
   /** Counts from 1 after each connection. */
   readonly attempt: number;
   readonly error: IsthmusError;
-  /** Whether the error has another code than that of the attempt before. */
+  /** Whether the error code differs from the previous attempt's. */
   readonly changed: boolean;
   /** Milliseconds until the next attempt. */
   readonly retryMs: number;
@@ -25,12 +25,11 @@ export interface DialerEvents {
   lost(node: string, reason: IsthmusError | undefined): void;
 }
 
-/** Options of {@link Dialer}. */
 export interface DialerOptions {
   readonly node: string;
   readonly connect: (node: string, signal: AbortSignal) => Promise<void>;
   readonly delays: RetryDelays;
-  /** Longest attempt, in milliseconds. */
+  /** The timeout for one attempt, in milliseconds. */
   readonly timeoutMs: number;
   readonly limit: DialLimit;
   readonly clock: Clock;
@@ -65,7 +64,7 @@ export class Dialer {
   /** Failed attempts since the last connection. */
   #failures = 0;
   #error: IsthmusError | undefined;
-  /** Lost connections in a row that were short. */
+  /** How many connections in a row were lost soon after they opened. */
   #quickLosses = 0;
 
   constructor(options: DialerOptions) {
@@ -202,7 +201,7 @@ export class Dialer {
     events.failed({ node, attempt: this.#failures, error, changed, retryMs });
   }
 
-  /** After a loss the node is dialed at once. Short connections count as failures, or they would be a busy loop. */
+  /** A lost node is redialed at once. Short-lived connections count as failures, or they would cause a busy loop. */
   #lost(since: number, reason: IsthmusError | undefined): void {
     const { node, delays, clock, events } = this.#options;
     this.#quickLosses = clock.now() - since < delays.lastingMs ? this.#quickLosses + 1 : 0;
@@ -211,7 +210,7 @@ export class Dialer {
     events.lost(node, reason);
   }
 
-  /** Also 0 waits for a later turn, because a new connection may be about to replace the lost one. */
+  /** Even a delay of 0 uses a timer, because a new connection may be about to replace the lost one. */
   #wait(ms: number): void {
     const { clock } = this.#options;
     const timer = clock.after(ms, () => {
@@ -221,7 +220,7 @@ export class Dialer {
   }
 }
 
-/** A constant delay, as libcluster, which retries in its next poll. */
+/** A constant delay, to imitate libcluster, which retries on its next poll. */
 export function fixedDelays(ms: number): RetryDelays {
   return { afterFailure: () => ms, afterLoss: () => ms, lastingMs: 0 };
 }

@@ -2,7 +2,6 @@ import { backoffDelay, type Clock, type Logger, type Timer } from "@isthmus/wire
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { Discovery, Strategy } from "../strategy.ts";
 
-/** Options of {@link DiscoveryRun}. */
 export interface DiscoveryRunOptions {
   /** Name of the topology. */
   readonly name: string;
@@ -74,7 +73,13 @@ export class DiscoveryRun {
     this.#abort = abort;
     const { signal } = abort;
     const context = {
-      ...{ self, epmdPort, logger, clock, signal, compat, keepsConnections },
+      self,
+      epmdPort,
+      logger,
+      clock,
+      signal,
+      compat,
+      keepsConnections,
       report: (discovery: Discovery): void => {
         if (signal.aborted) return;
         if (discovery.ok) this.#failedStarts = 0;

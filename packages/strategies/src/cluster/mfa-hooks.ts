@@ -9,7 +9,7 @@ import type { ClusterHooks } from "../strategy.ts";
  */
 export type Mfa = readonly [module: string, fun: string, args?: readonly Term[]];
 
-/** Options of {@link mfaHooks}. */
+/** Which BEAM node makes the connections, and which of its functions are called. */
 export interface MfaHooksOptions {
   /** The name of the BEAM node that connects. */
   readonly node: string;

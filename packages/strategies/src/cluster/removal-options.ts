@@ -44,7 +44,7 @@ export const GUARD_OPTIONS = {
   ),
 };
 
-/** The keys of a topology that say what an answer means, besides `guard`. */
+/** The topology keys, apart from `guard`, that control what happens to nodes that are no longer listed. */
 export const REMOVAL_OPTIONS = {
   removal: about(
     "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`, but for `isthmus run` it is `immediately` if `guard` or `compat: true` is set.",

@@ -17,7 +17,6 @@ export interface TopologySettings {
   readonly compat: boolean;
 }
 
-/** Options of {@link RunningTopology}. */
 export interface RunningTopologyOptions extends TopologySettings {
   readonly name: string;
   readonly connections: Connections;
@@ -43,7 +42,10 @@ export class RunningTopology implements ConnectionOwner {
     this.name = name;
     this.#options = options;
     this.#wanted = new WantedNodes({
-      ...{ connections, owner: this, rules, clock },
+      connections,
+      owner: this,
+      rules,
+      clock,
       events: {
         changed: (nodes, added, removed) => emit({ type: "nodes", topology: name, nodes, added, removed }),
         held: (nodes, answers) => this.#held(nodes, answers),
@@ -124,7 +126,15 @@ export class RunningTopology implements ConnectionOwner {
     const { name, connections, logger, clock, random } = this.#options;
     const { self, epmdPort } = connections.hooks;
     return new DiscoveryRun({
-      ...{ name, self, epmdPort, strategy, recreate, compat, logger, clock, random },
+      name,
+      self,
+      epmdPort,
+      strategy,
+      recreate,
+      compat,
+      logger,
+      clock,
+      random,
       keepsConnections: rules.removal === "when_lost",
       report: (discovery) => this.#discovered(discovery),
     });

@@ -114,7 +114,7 @@ function hasFunctions(value: unknown, names: readonly string[]): value is JsonOb
   return isObject(value) && names.every((name) => typeof value[name] === "function");
 }
 
-/** `{ graceMs }` as files have it. */
+/** Converts `{ graceMs }` to the spelling that configuration files use. */
 function snakeCased(value: unknown): unknown {
   if (!isObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [snakeCase(key), one]));

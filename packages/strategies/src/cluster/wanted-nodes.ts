@@ -1,3 +1,9 @@
+// Turns the answers of one topology's strategy into decisions about which nodes to dial, keep and disconnect.
+//
+// A node that appears is wanted at once. A node that disappears is treated with care, because a broken source looks just
+// like a shrinking cluster. A partial answer is first completed with recently listed nodes. The guard then holds back an
+// answer that omits suspiciously many nodes until it is confirmed. Only after that does the topology's `removal` rule apply.
+
 import { isDeepStrictEqual } from "node:util";
 import type { Clock, Timer } from "@isthmus/wire";
 import type { ConnectionOwner, Connections } from "./connections.ts";
@@ -24,7 +30,6 @@ export interface WantedNodesEvents {
   held(kept: readonly string[], answers: number): void;
 }
 
-/** Options of {@link WantedNodes}. */
 export interface WantedNodesOptions {
   readonly connections: Connections;
   readonly owner: ConnectionOwner;
@@ -33,7 +38,7 @@ export interface WantedNodesOptions {
   readonly events: WantedNodesEvents;
 }
 
-/** A node that is not connected is dialed for so long after a partial answer has named it. */
+/** How long a disconnected node is still dialed after a partial answer last listed it. */
 const PARTIAL_MS = 60_000;
 
 /** The nodes that one topology wants: the answers of its discovery, and its rules for missing nodes. */
@@ -46,11 +51,11 @@ export class WantedNodes {
   #confirmation: Timer | undefined;
   /** Connected nodes that are not wanted any more, with the end of their grace period if they have one. */
   readonly #leaving = new Map<string, Timer | undefined>();
-  /** When answers have named a node last, since the last complete one. */
+  /** When each node was last listed, since the last complete answer. */
   readonly #namedAt = new Map<string, number>();
-  /** Since when another strategy answers, while there may be nodes that only the earlier one has named. */
+  /** When the strategy was replaced. It is set while there may be nodes that only the previous strategy listed. */
   #replacedAt: number | undefined;
-  /** Whether even an empty answer of that strategy is a decision. */
+  /** Whether even an empty answer from the new strategy can be trusted. */
   #isFixed = false;
   /** The last answer of that strategy. */
   #last: ReadonlySet<string> | undefined;
@@ -83,7 +88,7 @@ export class WantedNodes {
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
     if (this.#replacedAt !== undefined && isPartial) {
-      // answers that vary may never name a node, although the source has it
+      // If the answers keep varying, a node that the source knows may simply not have come up yet.
       if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
       this.#last = new Set(answer);
     }
@@ -107,7 +112,8 @@ export class WantedNodes {
 
   /**
    * Discovery failed: the nodes stay, and no earlier answer is confirmed.
-   * @param isEmpty whether the source has answered without nodes, which its strategy doubts. Lost nodes are then forgotten in time
+   * @param isEmpty whether the failure is an empty answer that the strategy distrusts. Disconnected nodes are then forgotten
+   * over time
    */
   failed(isEmpty = false): void {
     if (isEmpty && this.#rules.removal === "when_lost" && this.#replacedAt === undefined)
@@ -152,7 +158,7 @@ export class WantedNodes {
     this.#confirmation = undefined;
   }
 
-  /** Adds what earlier answers have named: connected nodes, and for a while others. */
+  /** Completes a partial answer with the nodes of earlier answers that are connected or were listed recently. */
   #addKnown(answer: Set<string>): void {
     const { connections, clock } = this.#options;
     const now = clock.now();
@@ -163,7 +169,7 @@ export class WantedNodes {
     }
   }
 
-  /** Disconnects the nodes that would stay until they are lost: the configuration does not name their source any more. */
+  /** Disconnects the nodes that `when_lost` would keep, because their source has been removed from the configuration. */
   #releaseLeaving(): void {
     const { connections, owner } = this.#options;
     this.#replacedAt = undefined;
@@ -220,9 +226,9 @@ export interface ShrinkGuardOptions {
    * @default 1: only an empty answer is suspicious
    */
   readonly minimumNodes?: number | undefined;
-  /** An answer that lacks more than this part of the known nodes is suspicious; 0 to 1. @default 1: none is */
+  /** An answer that omits more than this fraction of the known nodes is suspicious. @default 1, which turns this check off */
   readonly maximumRemovalFraction?: number | undefined;
-  /** So many suspicious answers in a row are trusted. 1 trusts the first. @default 3 */
+  /** This many suspicious answers in a row are trusted. 1 trusts the first. @default 3 */
   readonly confirmations?: number | undefined;
   /** A suspicious answer is also trusted after so many milliseconds without another one. @default 30000 */
   readonly confirmMs?: number | undefined;

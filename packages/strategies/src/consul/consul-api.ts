@@ -20,7 +20,7 @@ export interface ConsulRequest {
   readonly query?: Readonly<Record<string, string | undefined>>;
   /** Sent as JSON. */
   readonly body?: unknown;
-  /** Statuses besides 2xx that are no errors. */
+  /** Statuses other than 2xx that should not be treated as errors. */
   readonly accept?: readonly number[];
   /** @default 10000 */
   readonly timeoutMs?: number;
@@ -41,7 +41,12 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
   const { path, method = "GET", query = {}, body, accept = [], timeoutMs = 10_000, signal } = request;
   const url = urlAt(baseUrl, `/v1${path}`, query);
   const answer = await httpRequest({
-    ...{ url, method, timeoutMs, rejectUnauthorized, ca, signal },
+    url,
+    method,
+    timeoutMs,
+    rejectUnauthorized,
+    ca,
+    signal,
     headers: { accept: "application/json", ...(token === undefined ? {} : { "x-consul-token": token }) },
     body: body === undefined ? undefined : JSON.stringify(body),
   });
@@ -70,7 +75,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
 }
 
 function refused(answered: number, path: string, text: string, retryAfter?: string): Error {
-  // a transaction that the token does not allow has the status of one that came too late
+  // A transaction that the token does not allow gets the same status, 409, as one that lost a race.
   const status = answered === 409 && text.includes("Permission denied") ? 403 : answered;
   const todo = status === 401 || status === 403 ? "Check the token and its policies." : "Check Consul's log.";
   return strategiesError("HTTP_STATUS", `Consul answered /v1${path} with status ${status}. ${todo}`, {

@@ -58,7 +58,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link consul}. */
+/** Selects the Consul service whose instances run the nodes, and how to query it. */
 export type ConsulOptions = OptionsInput<typeof OPTIONS>;
 
 /** The nodes of a service in Consul, as libcluster_consul's `Cluster.Strategy.Consul`, followed with blocking queries. */

@@ -38,7 +38,7 @@ export interface LookupRound {
   readonly waitMs: number;
   /** That of our own node. */
   readonly basename: string;
-  /** As the original: with `catalog` always the address of the Consul node. */
+  /** With `catalog`, always use the Consul node's address, as libcluster_consul does. */
   readonly compat: boolean;
   readonly signal: AbortSignal;
   readonly usePort: boolean;
@@ -85,7 +85,9 @@ async function askServers(
   const { headers, value } = await askConsul(access, {
     path: `/${using}/service/${encodeURIComponent(service.name)}`,
     query: {
-      ...{ dc, filter, index },
+      dc,
+      filter,
+      index,
       passing: passing && using === "health" ? "true" : undefined,
       wait: index === undefined ? undefined : `${waitMs}ms`,
     },
@@ -107,12 +109,12 @@ async function askAgent(lookup: ConsulLookup & { using: "agent" }, { signal }: L
   const { status, value } = await askConsul(access, {
     path: `/agent/health/service/${which}`,
     query: { dc },
-    // the status is that of the checks: 429 for warning, 503 for critical; the body has the instances all the same
+    // The status reflects the health checks (429 for warning, 503 for critical), but the body still lists the instances.
     accept: [404, 429, 503],
     signal,
   });
   if (status === 404) return { instances: [], index: undefined };
-  // the endpoint above knows no filter
+  // The health endpoint does not support filters, so a second request applies the filter.
   const services =
     filter && (await askConsul(access, { path: "/agent/services", query: { filter }, signal }));
   const instances = agentInstances(value, passing, services ? services.value : undefined);

@@ -1,7 +1,6 @@
 import type { Registration } from "../registration.ts";
 import { askConsul, type ConsulAccess } from "./consul-api.ts";
 
-/** Options of {@link serviceEntry}. */
 export interface RegistrationOptions {
   readonly access: ConsulAccess;
   /** Name of the service. */
@@ -29,7 +28,7 @@ export function serviceEntry({
 }: RegistrationOptions): Registration {
   const put = (path: string, more: object) =>
     askConsul(access, { path: `/agent/${path}`, method: "PUT", ...more });
-  // an unknown check or service: 500 up to Consul 1.10, 404 since
+  // An unknown check or service gives 500 up to Consul 1.10, and 404 in later releases.
   const accept = [404, 500];
   return {
     ttlMs,
@@ -37,7 +36,11 @@ export function serviceEntry({
       const id = `${service}-${self}`;
       const { status } = await put(`check/pass/${encodeURIComponent(`service:${id}`)}`, { accept, signal });
       const body = {
-        ...{ ID: id, Name: service, Port: port, Tags: tags, Meta: { node: self } },
+        ID: id,
+        Name: service,
+        Port: port,
+        Tags: tags,
+        Meta: { node: self },
         Address: address ?? self.slice(self.indexOf("@") + 1),
         Check: { TTL: `${ttlMs}ms`, Status: "passing", DeregisterCriticalServiceAfter: DEREGISTER_AFTER },
       };

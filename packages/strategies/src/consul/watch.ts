@@ -3,9 +3,8 @@ import { type PollAnswer, type Polling, startPolling } from "../polling-strategy
 import type { StrategyContext } from "../strategy.ts";
 import { type ConsulLookup, type LookupAnswer, longestQueryMs, lookUp } from "./lookup.ts";
 
-/** Options of {@link watchLookup}. */
 export interface WatchOptions {
-  /** Between two rounds, when Consul cannot wait for a change. */
+  /** The time between polls when a blocking query is not possible. */
   readonly intervalMs: number;
   /** Longest wait for a change; 0 for none. */
   readonly waitMs: number;
@@ -69,7 +68,7 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   };
 }
 
-/** Consul also answers without instances when a right is missing, or after the loss of its state. */
+/** An empty answer is suspicious, because Consul also gives one when the token lacks a permission or it has lost its state. */
 function emptied(using: string, which: string): Error {
   const message =
     `Consul (${using}) has no instance of ${which} any more. ` +

@@ -3,15 +3,15 @@ import { strategiesError } from "../errors.ts";
 
 /** A command that prints names. */
 export interface Command {
-  /** Program and arguments; with `shell` one text. */
+  /** The program and its arguments. With `shell`, it is a single command line. */
   readonly argv: readonly string[];
   /** Whether to run the text with `/bin/sh`. */
   readonly shell: boolean;
-  /** Longest output. Bytes. */
+  /** The size limit for the output, in bytes. */
   readonly maxBytes: number;
 }
 
-/** Length of the end of standard error that an error shows. */
+/** How many characters from the end of stderr are shown in an error. */
 const MAX_STDERR = 500;
 
 /**
@@ -68,7 +68,7 @@ function killGroup(child: ChildProcess): void {
   } catch {
     // it has exited already
   }
-  // a process that left the group would keep them open
+  // A process that has left the group could otherwise keep the pipes open.
   child.stdout?.destroy();
   child.stderr?.destroy();
 }

@@ -98,12 +98,12 @@ const OPTIONS = {
 
 type Options = OptionsOf<typeof OPTIONS>;
 
-/** Options of {@link custom}. */
+/** Where the node names come from, and how to find them in the answer. */
 export type CustomStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Node names from a source of your own: a function, a module, a command, a file or a URL. Text is a JSON array or has one
- * name a line. One invalid name makes the whole list a failure.
+ * Reads node names from your own source: a function, a module, a command, a file or a URL. Text must be a JSON array or have
+ * one name per line. One invalid name fails the whole answer.
  */
 export const custom = defineStrategy({
   name: "custom",
@@ -165,7 +165,7 @@ function readerOf(given: Options): ReadNames {
   return async (signal) => parse(await pagesOf(url!, given, signal), `The answer of ${origin}${pathname}`);
 }
 
-/** The answer, and those that `Link` names as the next (RFC 8288). */
+/** Fetches the first page and every page that a `Link` header names as the next (RFC 8288). */
 async function pagesOf(
   first: string,
   { headers, maxBytes, caFile }: Options,

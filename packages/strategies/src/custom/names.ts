@@ -8,7 +8,7 @@ import type { PollAnswer } from "../polling-strategy.ts";
 import { accepted, port } from "../schemas.ts";
 import type { Endpoint } from "../strategy.ts";
 
-/** Most names of one source. */
+/** The maximum number of names from one source. */
 export const MAX_NAMES = 10_000;
 
 /**
@@ -61,7 +61,7 @@ function valuesAt(json: unknown, path: string): unknown[] {
   return found;
 }
 
-/** Where the parts of a node are within an item. Without any the item is the name. */
+/** The paths to a node's name, address and port within an item. If none is set, the item itself is the name. */
 export interface ItemPaths {
   readonly namePath: string | undefined;
   readonly addressPath: string | undefined;

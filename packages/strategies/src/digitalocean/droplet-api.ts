@@ -4,7 +4,6 @@ import { eachPage, nextPage } from "../http/pages.ts";
 import { asObject, asObjects, asText } from "../json.ts";
 import { canonicalAddress } from "../node-names.ts";
 
-/** Options of {@link listDroplets}. */
 export interface DropletOptions {
   readonly baseUrl: string;
   readonly token: string;
@@ -24,7 +23,7 @@ export interface Droplet {
   readonly address: string | undefined;
 }
 
-/** Droplets of a page; the API allows no more. */
+/** The largest page size that the API allows. */
 const PER_PAGE = 200;
 
 /**

@@ -45,7 +45,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link digitalocean}. */
+/** Selects the droplets that run the nodes. */
 export type DigitaloceanOptions = OptionsInput<typeof OPTIONS>;
 
 /** A round can have several pages. */

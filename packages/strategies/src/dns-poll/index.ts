@@ -36,13 +36,13 @@ const OPTIONS = {
   ...DNS_OPTIONS,
 };
 
-/** Options of {@link dnsPoll}. */
+/** The DNS names to look up, and how to turn their records into node names. */
 export type DnsPollOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes on every address of a domain name, as libcluster's `Cluster.Strategy.DNSPoll`. */
 export const dnsPoll = defineStrategy({ name: "dns-poll", options: OPTIONS, create });
 
-/** The same as dns_cluster does it, which each new Phoenix application has: with its search list, and SRV records. */
+/** The counterpart of Phoenix's dns_cluster library. Unlike `dns-poll`, it uses the search list and SRV records by default. */
 export const dnsCluster = defineStrategy({
   name: "dns-cluster",
   options: {
@@ -59,11 +59,11 @@ function create(options: OptionsOf<typeof OPTIONS>): Strategy {
     const { query: name, basename = nodeBasename } = typeof one === "string" ? { query: one } : one;
     return { basename, name, types, search, srv };
   });
-  // Route 53 and Cloud Map name eight hosts at most, other ones each time
+  // Answers count as partial, because Route 53 and Cloud Map return at most eight hosts, and different ones each time.
   return dnsStrategy(sources, options, true);
 }
 
-/** The names can also be in one text. `ignore` turns dns_cluster off. */
+/** Several names can also be written in one string. `ignore` is how dns_cluster is turned off. */
 function readQueries(value: unknown): DnsPollQuery | readonly DnsPollQuery[] | undefined {
   if (typeof value === "string" && /^\s*:?ignore\s*$/.test(value)) return [];
   const all: unknown[] =

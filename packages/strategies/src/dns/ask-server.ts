@@ -14,22 +14,26 @@ export interface ServerAddress {
 /** The reply of a name server. `rcode` is missing in the types of the package. */
 export type Reply = DecodedPacket & { readonly rcode: string };
 
-/** With the longest answer over UDP that no usual path fragments (DNS flag day 2020). */
+/** The EDNS record. It announces the largest UDP size that usual networks do not fragment (DNS flag day 2020). */
 const EDNS = { type: "OPT", name: ".", udpPayloadSize: 1232 } as Answer;
 const TRUNCATED = 0x0200;
 const RCODE = 0x000f;
 /** NOERROR and NXDOMAIN. */
 const ANSWERED = [0, 3];
 const HEADER_BYTES = 12;
-/** Consul leaves out what does not fit, and does not mark the answer as truncated. A longer one is asked for again over TCP. */
+/**
+ * Consul omits records that do not fit without marking the answer as truncated. Any answer above this size is repeated over
+ * TCP.
+ */
 const SURE_BYTES = 400;
-/** Some firewalls let no TCP through. */
+/** Some firewalls block DNS over TCP. */
 const TCP_MS = 500;
 
 /**
- * Asks one name server: over UDP, and over TCP when the answer is longer. Without TCP the reply can be truncated.
- * Servers without EDNS refuse it with any code, or are silent (RFC 8906): then the question is also sent without it.
- * @param silenceMs how long a silence means that
+ * Asks one name server over UDP, and again over TCP if the answer is large. If TCP fails, the reply may be truncated. A
+ * server without EDNS support may refuse the query with any code or not answer at all (RFC 8906), so the query is then
+ * repeated without EDNS.
+ * @param silenceMs how long to wait before repeating the query without EDNS
  * @throws the error of the socket, or an `AbortError`
  */
 export async function askServer(
@@ -61,7 +65,7 @@ export async function askServer(
       const reply = read(bytes, query);
       const isBadVersion = reply?.additionals?.some((one) => one.type === "OPT" && one.extendedRcode > 0);
       if (isBadVersion || !ANSWERED.includes(flags & RCODE)) {
-        // only the header, because a refusal often repeats no question
+        // Check only the header, because a refusal often omits the question.
         if (query === plain) return decode(Buffer.concat([bytes.subarray(0, 4)], HEADER_BYTES)) as Reply;
         askPlainIn(0);
         continue;

@@ -20,7 +20,6 @@ export interface HostSource {
   readonly port?: string;
 }
 
-/** Options of {@link HostFinder}. */
 export interface HostFinderOptions {
   readonly lookup: DnsResolver | HostsFunction;
   /** Whether a name without records means no hosts instead of a failure. */
@@ -49,7 +48,7 @@ const PARALLEL = 16;
 /** For each source, so that a silent one does not delay the round beyond its timeout. */
 const SOURCE_TIMEOUT_MS = 10_000;
 
-/** Finds the hosts of names. A lookup that fails counts with its last result, so that it removes no node. */
+/** Finds the hosts behind DNS names. A failed lookup reuses its last result, so that a failure never removes a node. */
 export class HostFinder {
   readonly #options: HostFinderOptions;
   readonly #lastGood = new Map<string, readonly string[]>();
@@ -183,7 +182,7 @@ async function lookUpType(
   return { ...answer, hosts, ...(failure?.error && { error: failure.error }) };
 }
 
-/** The addresses of a SRV record's target: IPv6 only without IPv4. */
+/** The addresses of an SRV record's target. IPv6 addresses are used only if it has no IPv4 address. */
 async function addresses(resolver: DnsResolver, name: string, signal: AbortSignal): Promise<DnsAnswer> {
   const query = { name: `${name}.`, search: false, signal };
   const answer = await resolver.resolve({ ...query, type: "A" });

@@ -17,7 +17,7 @@ export interface DnsAnswer {
   readonly outcome: "found" | "nodata" | "nxdomain";
   /** Addresses, as Erlang prints them, or the targets of SRV records. Empty unless `found`. */
   readonly hosts: readonly string[];
-  /** Whether it is known to lack some. */
+  /** Whether the answer is known to be missing some records. */
   readonly partial?: boolean;
 }
 
@@ -42,7 +42,6 @@ export interface DnsResolver {
   resolve(query: DnsQuery): Promise<DnsAnswer>;
 }
 
-/** Options of {@link dnsResolver}. */
 export interface ResolverOptions {
   /** The servers to ask, in turn. @default those of `resolv.conf` */
   readonly servers?: readonly string[] | undefined;
@@ -129,7 +128,7 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
   throw failure;
 }
 
-/** A server without recursion only names other servers. That is no empty answer (RFC 2308, section 2.2). */
+/** A server without recursion answers with a referral, which must not be mistaken for an empty answer (RFC 2308, section 2.2). */
 function isReferral({ rcode, flag_aa, flag_ra, answers = [], authorities = [] }: Reply): boolean {
   const isEmpty = rcode === "NOERROR" && answers.length === 0 && !flag_aa && !flag_ra;
   return isEmpty && authorities.length > 0 && authorities.every(({ type }) => type !== "SOA");

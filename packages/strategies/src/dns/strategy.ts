@@ -76,8 +76,8 @@ export interface NodeSource extends Omit<HostSource, "types"> {
 
 /**
  * A strategy that looks up names in rounds.
- * @param partial whether a name server may leave out hosts without saying so. That of Kubernetes may not: its specification requires a
- * record for each ready pod. So a pod that it no longer names is leaving, and gets no new calls. An answer that is cut is always partial
+ * @param partial whether the name server may silently omit hosts. Kubernetes DNS must list every ready pod, so a pod that it
+ * omits is leaving and gets no new calls. A truncated answer always counts as partial
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when a basename is not valid in a node name
  */
 export function dnsStrategy(

@@ -57,7 +57,7 @@ interface DescribedInstances {
   readonly NextToken?: string | undefined;
 }
 
-/** Instances of a page; EC2 allows no more. */
+/** The largest page size that EC2 allows. */
 const PAGE = 1000;
 const MAX_PAGES = 100;
 
@@ -71,7 +71,7 @@ export async function ec2Api(
   load: () => Promise<Ec2Sdk> = () => import("@aws-sdk/client-ec2"),
 ): Promise<Ec2Api> {
   const sdk = await loadOptional("The strategy ec2", "@aws-sdk/client-ec2", load);
-  // no attempts of its own: the next round is one
+  // Turn off the SDK's retries, because the next poll is the retry.
   const client = new sdk.EC2Client({
     region,
     maxAttempts: 1,

@@ -59,7 +59,7 @@ const OPTIONS = {
   pollingInterval: pollingInterval(),
 };
 
-/** Options of {@link ec2}. */
+/** Selects the instances that run the nodes, and how their addresses become node names. */
 export type Ec2Options = OptionsInput<typeof OPTIONS>;
 
 /** Running EC2 instances with a tag, as libcluster_ec2's `ClusterEC2.Strategy.Tags`. */
@@ -103,7 +103,7 @@ function namesOf(addresses: readonly string[], basename: string): string[] {
   return nodeNames(basename, addresses);
 }
 
-/** The function of the user can return anything. */
+/** Filters the result of `ipToNodename`, which is the user's code and can return anything. */
 function validNames(names: readonly string[], logger: Logger): string[] {
   return [...new Set(names)].filter((name) => {
     if (typeof name === "string" && isNodeName(name)) return true;

@@ -8,7 +8,8 @@ export interface InstanceMetadata {
   /** @throws IsthmusError `DISCOVERY_FAILED` */
   instanceId(signal: AbortSignal): Promise<string>;
   /**
-   * The value of a tag; undefined without the tag, or when the metadata has no tags, which is the default of instances.
+   * The value of a tag. It is undefined if the tag is missing, or if tags are not exposed in the metadata, which is the
+   * default.
    * @throws IsthmusError `DISCOVERY_FAILED`
    */
   tag(name: string, signal: AbortSignal): Promise<string | undefined>;

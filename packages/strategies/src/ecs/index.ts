@@ -15,11 +15,11 @@ const OPTIONS = {
     "The host to use in node names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
     v.optional(oneOf(["ipv4", "ipv6", "hostname"]), "ipv4"),
   ),
-  // all nodes of an account share its requests
+  // The default is slow because all nodes in an account share one rate limit.
   pollingInterval: pollingInterval(10_000),
 };
 
-/** Options of {@link ecs}. */
+/** Selects the ECS services whose tasks run the nodes. */
 export type EcsOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes on the running tasks of services of Amazon ECS, as libcluster_ecs. */
@@ -46,7 +46,7 @@ export const ecs = defineStrategy({
   },
 });
 
-/** Only a task with the network mode `awsvpc` has any. */
+/** Only tasks in the `awsvpc` network mode have addresses. */
 function hostsOf({ attachments, containers }: JsonObject) {
   const { details } = asObjects(attachments).find(({ type }) => type === "ElasticNetworkInterface") ?? {};
   const detail = (wanted: string) =>

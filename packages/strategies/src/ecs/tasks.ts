@@ -27,12 +27,12 @@ export const TASK_OPTIONS = {
 };
 type TaskSearch = OptionsOf<typeof TASK_OPTIONS>;
 
-/** Tasks that one request can describe. */
+/** How many tasks one request can describe. */
 const BATCH = 100;
-/** While a task is activating, its containers run, and its load balancer may wait until it has a cluster. */
+/** An activating task counts, because its containers are running and its health check may be waiting for the cluster to form. */
 const RUNS = ["ACTIVATING", "RUNNING"];
 
-/** Returns a function that finds the tasks that run, and should. It describes a task only until it runs. */
+/** Returns a function that finds the running tasks that are not being stopped. A task's details are cached once it runs. */
 export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promise<JsonObject[]> {
   let place: Awaited<ReturnType<typeof locate>> | undefined;
   const running = new Map<unknown, JsonObject>();
@@ -52,7 +52,7 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
     for (const arn of running.keys()) if (!listed.has(arn)) running.delete(arn);
     const unknown = [...listed].filter((arn) => !running.has(arn));
     while (unknown.length > 0) {
-      // a new task can be among the failures, as MISSING, until a later round
+      // A new task can be reported as MISSING at first. The next poll asks for it again.
       const { tasks } = await call("DescribeTasks", { cluster, tasks: unknown.splice(0, BATCH) }, signal);
       for (const task of asObjects(tasks))
         if (RUNS.includes(String(task["lastStatus"]))) running.set(task["taskArn"], task);
@@ -61,7 +61,7 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
   };
 }
 
-/** Completes a search by what our own task is. */
+/** Fills in the cluster and service that the options leave out from our own task's metadata. */
 async function locate(search: TaskSearch, signal: AbortSignal) {
   const { cluster, service: services, region, endpoint } = search;
   const open = (arn: string) => awsApi(ECS, { region: region ?? arn.split(":")[3], endpoint });

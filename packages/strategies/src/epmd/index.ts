@@ -6,7 +6,7 @@ import { optionInvalid } from "../errors.ts";
 import type { OptionsInput } from "../options.ts";
 import { about, list, orInfinity, text, whole } from "../schemas.ts";
 
-// a variable of the environment may be empty
+// An empty string is allowed, because the value often comes from an environment variable.
 const hosts = v.union(
   [list(text), v.literal("")],
   "must be a list of node names, or one string that contains them.",
@@ -23,7 +23,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link epmd}. */
+/** The fixed list of nodes to connect to. */
 export type EpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**

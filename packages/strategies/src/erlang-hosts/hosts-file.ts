@@ -4,7 +4,7 @@ import { isNodeName } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
 import { readTextFile } from "../text-file.ts";
 
-/** Most hosts of one file. */
+/** The maximum number of hosts in one file. */
 export const MAX_HOSTS = 1024;
 
 /** The letters of escape sequences, and the characters that they mean. */

@@ -26,7 +26,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link erlangHosts}. */
+/** Where the hosts file is, and which of the nodes on its hosts to use. */
 export type ErlangHostsStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**

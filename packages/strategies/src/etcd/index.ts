@@ -28,7 +28,7 @@ const OPTIONS = {
   pollingInterval: pollingInterval(),
 };
 
-/** Options of {@link etcd}. */
+/** Where in etcd the node names are kept, and how to reach it. */
 export type EtcdOptions = OptionsInput<typeof OPTIONS>;
 
 const base64 = (value: string): string => Buffer.from(value).toString("base64");
@@ -40,7 +40,7 @@ export const etcd = defineStrategy({
   options: OPTIONS,
   create(options) {
     const { announce, ttl: ttlMs, pollingInterval: intervalMs } = options;
-    // with the slash, so that /shop does not have the nodes of /shop2; 0 is the character after it
+    // The slash keeps /shop from matching the keys of /shop2. The range ends at "0", the character after the slash.
     const folder = options.prefix.replace(/\/$/, "");
     const range = { key: base64(`${folder}/`), range_end: base64(`${folder}0`) };
     const call = etcdApi(options);
@@ -60,7 +60,7 @@ export const etcd = defineStrategy({
       await call("/kv/put", { key: base64(`${folder}/${self}`), value: base64(self), lease }, signal);
       names.push(self);
     };
-    // the older of the two paths, which every release has
+    // Of the two paths for this call, every etcd release supports the older one.
     const withdraw = async (_: string, signal: AbortSignal) =>
       lease && call("/kv/lease/revoke", { ID: lease }, signal);
     return registryStrategy(

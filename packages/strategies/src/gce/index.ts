@@ -37,7 +37,7 @@ const OPTIONS = {
     "The metadata server to ask for the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
     v.optional(httpUrl()),
   ),
-  // all nodes of a project share its requests
+  // The default is slow because all nodes in a project share one rate limit.
   pollingInterval: pollingInterval(10_000),
 };
 
@@ -46,7 +46,7 @@ const INSTANCE_FIELDS = "name,zone,hostname,status,networkInterfaces(networkIP,i
 const ONE_ZONE_FIELDS = `kind,nextPageToken,warning/code,items(${INSTANCE_FIELDS})`;
 const ALL_ZONES_FIELDS = `kind,nextPageToken,warning/code,unreachables,items/*/warning/code,items/*/instances(${INSTANCE_FIELDS})`;
 
-/** Options of {@link gce}. */
+/** Selects the Compute Engine instances that run the nodes. */
 export type GceOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes on the running instances of Google Compute Engine that have some labels, as libcluster_gce. */
@@ -100,7 +100,7 @@ function lacksSome({ warning }: JsonObject): boolean {
 
 function hostsOf({ name, zone, hostname, networkInterfaces }: JsonObject, project: string) {
   const [first = {}] = asObjects(networkInterfaces);
-  // the project example.com:shop is shop.example.com there
+  // In DNS, a domain-scoped project such as example.com:shop is written shop.example.com.
   const domain = `${String(zone).split("/").at(-1)}.c.${project.split(":").reverse().join(".")}.internal`;
   return {
     ipv4: asText(first["networkIP"]),

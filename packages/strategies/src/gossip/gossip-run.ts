@@ -7,13 +7,12 @@ import { decodeGossipPacket, encodeHeartbeat, encryptHeartbeat, gossipKey } from
 import { type PacketLimits, RateLimit } from "./rate-limit.ts";
 import { GossipSocket, type GossipSocketOptions } from "./socket.ts";
 
-/** Options of {@link GossipRun}. */
 export interface GossipRunOptions {
   readonly socket: GossipSocketOptions;
   readonly secret: string | undefined;
   /** Whether we send heartbeats. */
   readonly announce: boolean;
-  /** Longest time between two of our heartbeats; each is random. Milliseconds. */
+  /** The maximum time between our heartbeats, in milliseconds. The actual delays are random. */
   readonly heartbeatInterval: number;
   /** Silence after which a node is removed. Milliseconds; undefined for never. */
   readonly expiryMs: number | undefined;
@@ -159,8 +158,8 @@ export class GossipRun {
   }
 
   /**
-   * Removes silent nodes while others send heartbeats. When all are silent, the network is more likely to be broken than
-   * the cluster gone, and no node is removed.
+   * Removes silent nodes, but only while other nodes are still heard. If all are silent, the network is more likely to be
+   * broken than the whole cluster to be gone.
    */
   #expire(): void {
     const { clock, logger } = this.#context;
@@ -221,7 +220,7 @@ export class GossipRun {
     } else if (this.#failing) this.#report();
   }
 
-  /** The first of each kind is a warning, others are not: strangers can cause as many as they like. */
+  /** Only the first problem of each kind is a warning, because anyone on the network can cause any number of them. */
   #levelOf(kind: string): "debug" | "warn" {
     if (this.#warned.has(kind)) return "debug";
     this.#warned.add(kind);

@@ -13,7 +13,7 @@ const GROUP = "233.252.1.32";
 const BROADCAST = "255.255.255.255";
 const DEFAULT_EXPIRY_MS = 60_000;
 
-/** Also the four numbers of an Erlang tuple. */
+/** Also accepts the four numbers of an Erlang address tuple. */
 const ipAddress = parsed<string>("an IP address", (value) => {
   const text = Array.isArray(value) ? value.join(".") : value;
   return typeof text === "string" && isIP(text) !== 0 ? text : undefined;
@@ -77,7 +77,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link gossip}. */
+/** The multicast group, the secret and the limits of the gossip strategy. */
 export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**

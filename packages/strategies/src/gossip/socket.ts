@@ -2,7 +2,6 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
 
-/** Options of {@link GossipSocket}. */
 export interface GossipSocketOptions {
   readonly port: number;
   /** Address to bind to. */

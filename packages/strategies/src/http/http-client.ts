@@ -1,3 +1,6 @@
+// The HTTP client for all discovery services. Every request has a deadline and a size limit, and errors never include
+// headers or query strings, which may contain credentials.
+
 import { type IncomingHttpHeaders, type IncomingMessage, request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
 import { StringDecoder } from "node:string_decoder";
@@ -16,9 +19,9 @@ export interface HttpRequest {
   /** Never shown in errors, because they can hold secrets. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** For the whole answer; for {@link httpLines} the longest silence. Milliseconds. @default 15000 */
+  /** The deadline for the whole response, in milliseconds. For {@link httpLines} it limits silence instead. @default 15000 */
   readonly timeoutMs?: number;
-  /** Longest answer; for {@link httpLines} longest line. Bytes. @default 16 MiB */
+  /** The size limit for the response, in bytes. For {@link httpLines} it applies to each line. @default 16 MiB */
   readonly maxBytes?: number;
   /** Certificates to trust instead of the system's, PEM. */
   readonly ca?: string | Buffer | undefined;
@@ -31,7 +34,7 @@ export interface HttpRequest {
   readonly servername?: string | undefined;
   /** A Unix socket to use instead of the URL's host. */
   readonly socketPath?: string | undefined;
-  /** Whether the error for a refusal has the service's reason. Only for services whose reasons are known to be no secrets. */
+  /** Whether to include the service's own error text in our error. Set it only if that text never contains secrets. */
   readonly explains?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
@@ -220,17 +223,17 @@ export function urlAt(
   return url;
 }
 
-/** Whether a service has refused the request itself, as each of its servers would. */
+/** Whether the service rejected the request itself, so that asking another of its servers would not help. */
 export function isRefusal(error: unknown): boolean {
   return isIsthmusError(error) && [400, 401, 403].includes(Number(error.context["status"]));
 }
 
 const LONGEST_RETRY_AFTER_MS = 3_600_000;
 
-/** How long a service wants no request after `error`, by its `Retry-After`: seconds, or a date. Milliseconds. */
+/** How many milliseconds the `Retry-After` header behind `error` asks us to wait. The header has seconds or a date. */
 export function retryAfterMs(error: unknown): number {
   const given = isIsthmusError(error) ? String(error.context["retryAfter"] ?? "") : "";
-  // every date of HTTP is in GMT, also in the old form that does not say so
+  // HTTP dates are always in GMT, even in the obsolete format that has no time zone.
   const until = Date.parse(given.replace(/(?<=:\d\d \d{4})$/, " GMT"));
   const ms = /^\d+(\.\d+)?$/.test(given) ? Number(given) * 1000 : until - Date.now();
   return Number.isNaN(ms) ? 0 : Math.min(Math.max(0, ms), LONGEST_RETRY_AFTER_MS);

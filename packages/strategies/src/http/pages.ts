@@ -1,6 +1,6 @@
 import { strategiesError } from "../errors.ts";
 
-/** Pages of one round, so that links in a circle end. */
+/** The maximum number of pages in one poll. It also stops links that go in a circle. */
 const MAX_PAGES = 100;
 
 /**
@@ -21,7 +21,7 @@ export async function eachPage(
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
-/** The URL of the page that the one at `url` links to. @throws IsthmusError `HTTP_BODY_INVALID` when it is on another server */
+/** Resolves a link to the next page. @throws IsthmusError `HTTP_BODY_INVALID` if it points to another server */
 export function nextPage(url: string, link: string | undefined): string | undefined {
   if (link === undefined) return undefined;
   const { origin } = new URL(url);
@@ -30,7 +30,7 @@ export function nextPage(url: string, link: string | undefined): string | undefi
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
-/** The error for JSON that is not what a service documents. @param option the one with its address */
+/** The error for a response that does not have the documented shape. @param option the option that holds the service's URL */
 export function notFrom(service: string, option: string): Error {
   const message = `The answer does not look like it comes from ${service}. Check that ${option} points to the right service.`;
   return strategiesError("HTTP_BODY_INVALID", message);

@@ -16,7 +16,7 @@ const OPTIONS = {
   ...DNS_OPTIONS,
 };
 
-/** Options of {@link kubernetesDns}. */
+/** Names the headless service whose pods run the nodes. */
 export type KubernetesDnsOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes on every address of a headless Kubernetes service, as libcluster's `Cluster.Strategy.Kubernetes.DNS`. */

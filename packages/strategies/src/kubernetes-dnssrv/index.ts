@@ -18,7 +18,7 @@ const OPTIONS = {
   ...DNS_OPTIONS,
 };
 
-/** Options of {@link kubernetesDnssrv}. */
+/** Names the headless service of the StatefulSet that runs the nodes. */
 export type KubernetesDnssrvOptions = OptionsInput<typeof OPTIONS>;
 
 /**

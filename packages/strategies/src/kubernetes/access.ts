@@ -14,7 +14,7 @@ export interface KubernetesApiOptions {
   readonly token?: string | undefined;
   /** A file with the token, read for every request. */
   readonly tokenFile?: string | undefined;
-  /** Authorities to trust, PEM. */
+  /** The CA certificates to trust, in PEM format. */
   readonly ca?: string | Buffer | undefined;
   /** @default our own */
   readonly namespace?: string | undefined;
@@ -24,7 +24,6 @@ export interface KubernetesApiOptions {
   readonly timeoutMs?: number;
 }
 
-/** Options of {@link ApiAccess}. */
 export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
   readonly url: URL;
   readonly serviceAccountPath: string;
@@ -50,9 +49,9 @@ export interface Writing {
 /** The folder that Kubernetes mounts into every container. */
 export const SERVICE_ACCOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** 500 pods of 10 kB are 5 MB; a cached list has one page only. */
+/** A page of 500 pods is about 5 MB, but a list from the cache is not paged and can be much larger. */
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
-/** etcd stores objects of up to 1.5 MB, which are longer as JSON. */
+/** etcd stores objects of up to 1.5 MB, and they are larger as JSON. */
 const MAX_EVENT_BYTES = 4 * 1024 * 1024;
 
 /** Authorized requests to a Kubernetes API. Files are read for every request, because Kubernetes replaces them. */
@@ -118,7 +117,7 @@ export class ApiAccess {
     const { url: base, serviceAccountPath, caFile, certFile, keyFile, insecureSkipTlsVerify } = this.#options;
     const url = new URL(path, base);
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    // plain HTTP would show the token to everyone on the way; `kubectl proxy` adds its own
+    // Never send the token over plain HTTP. That is only useful with `kubectl proxy`, which adds its own credentials.
     if (url.protocol === "http:") return { url };
     const [token, ca, cert, key] = await Promise.all([
       this.#token(),
@@ -130,7 +129,11 @@ export class ApiAccess {
       keyFile === undefined ? undefined : required(keyFile, "key_file"),
     ]);
     return {
-      ...{ url, ca, cert, key, rejectUnauthorized: !insecureSkipTlsVerify },
+      url,
+      ca,
+      cert,
+      key,
+      rejectUnauthorized: !insecureSkipTlsVerify,
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
       // certificates have names without the final dot
       servername: url.hostname.endsWith(".") ? url.hostname.slice(0, -1) : undefined,
@@ -165,7 +168,6 @@ function failed(message: string, context: Readonly<Record<string, unknown>>): Er
   return strategiesError("DISCOVERY_FAILED", message, { context });
 }
 
-/** Options of {@link apiUrl}. */
 export interface ApiPlace {
   /** Host, `host:port` or URL; undefined for the API of our own cluster. */
   readonly master: string | undefined;
@@ -221,7 +223,9 @@ export function kubernetesApi(options: KubernetesApiOptions = {}): ApiAccess {
   const domain = process.env["CLUSTER_DOMAIN"] || "cluster.local";
   return new ApiAccess({
     ...options,
-    ...{ serviceAccountPath, timeoutMs, insecureSkipTlsVerify: false },
+    serviceAccountPath,
+    timeoutMs,
+    insecureSkipTlsVerify: false,
     url: apiUrl({ master, domain }, process.env),
   });
 }

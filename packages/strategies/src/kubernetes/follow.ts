@@ -9,7 +9,6 @@ import { type Listed, list, resourceOf, type Selection } from "./list.ts";
 import type { Lookup, PodAddress } from "./lookup.ts";
 import { type WatchEnd, watch } from "./watch.ts";
 
-/** Options of {@link Follower}. */
 export interface FollowOptions {
   readonly api: Pick<ApiAccess, "namespace" | "json" | "lines">;
   /** @default EndpointSlices, or Endpoints where the API does not give them */
@@ -18,9 +17,9 @@ export interface FollowOptions {
   /** Whether lists may come from the cache of the API server. */
   readonly cached: boolean;
   readonly watch: boolean;
-  /** Between two lists without a watch, and first delay after a failure. Milliseconds. */
+  /** The time between lists when not watching, which is also the first delay after a failure, in milliseconds. */
   readonly intervalMs: number;
-  /** Between two lists with a watch. Milliseconds. */
+  /** The time between lists while watching, in milliseconds. */
   readonly resyncMs: number;
   /** The addresses of one object. */
   read(object: JsonObject, lookup: Lookup): readonly PodAddress[];
@@ -41,8 +40,8 @@ const FORBIDDEN_MS = 300_000;
 const LONGEST_BACKOFF_MS = 30_000;
 
 /**
- * Follows the objects of a selection: lists them and watches for changes. It lists again when the watch cannot continue,
- * and regularly to be sure. Without the right to watch it lists at intervals.
+ * Tracks the selected objects by listing them and then watching for changes. It lists again when the watch cannot continue,
+ * and periodically as a safety net. If it is not allowed to watch, it polls.
  */
 export class Follower {
   readonly #context: StrategyContext;
@@ -102,7 +101,7 @@ export class Follower {
     }
   }
 
-  /** Waits after a failure. A refresh ends only the part that the API has not asked for. */
+  /** Waits after a failure. A refresh can cut our own backoff short, but not the API's `Retry-After`. */
   async #pause(ms: number, error: unknown, phase: AbortSignal): Promise<void> {
     const { clock } = this.#context;
     const askedMs = retryAfterMs(error);
@@ -123,7 +122,7 @@ export class Follower {
     return [{ ...selection, lookup: this.#lookup }, version];
   }
 
-  /** Roles of earlier releases allow only Endpoints, and old APIs have nothing else. A role can also change meanwhile. */
+  /** Switches between EndpointSlices and Endpoints. Older Roles and API servers allow only Endpoints, and a Role can change. */
   async #listOther(selection: Selection, error: unknown, signal: AbortSignal): Promise<Listed> {
     const { api, cached, lookup: given } = this.#options;
     if (given !== undefined || ![403, 404].includes(statusOf(error) ?? 0)) throw error;

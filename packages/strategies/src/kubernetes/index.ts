@@ -116,7 +116,7 @@ const OPTIONS = {
 
 type Options = OptionsOf<typeof OPTIONS>;
 
-/** Options of {@link kubernetes}. */
+/** Selects the pods that run the nodes, and says how to name the nodes and reach the API. */
 export type KubernetesOptions = OptionsInput<typeof OPTIONS>;
 
 /**
@@ -187,7 +187,7 @@ function domainOf({ clusterDomain, clusterName }: Options): string {
   return clusterDomain ?? (process.env["CLUSTER_DOMAIN"] || `${clusterName}.local`);
 }
 
-/** Pods are looked up by applications whose readiness waits for the cluster, so readiness does not count there. */
+/** Applications look up pods when their readiness depends on the cluster, so that lookup must not wait for readiness. */
 function defaultCondition(lookup: Lookup | undefined, compat: boolean): (typeof CONDITIONS)[number] {
   if (lookup !== "pods") return "ready";
   return compat ? "any" : "running";
@@ -209,7 +209,7 @@ function namesOf(
   return nodeNames(basename, known, logger);
 }
 
-/** Kubernetes marks endpoints that have more than their thousand addresses. */
+/** Warns once when Kubernetes has cut an Endpoints object down to 1,000 addresses. */
 function truncationWarner(logger: Logger): (object: JsonObject) => void {
   let warned = false;
   return (object) => {

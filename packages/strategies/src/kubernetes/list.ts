@@ -54,7 +54,7 @@ export async function list(
     try {
       return await pages(api, selection, { ...whole, limit: String(PAGE_SIZE) }, signal, new Inventory(read));
     } catch (error) {
-      // 410: the pages are too old, which a list without pages cannot be
+      // 410 means that the continue token has expired. A list without paging cannot expire.
       if (statusOf(error) !== 410) throw error;
       return await pages(api, selection, whole, signal, new Inventory(read));
     }
@@ -90,7 +90,7 @@ async function pages(
   throw failed(`${path} has more than ${MAX_PAGES} pages. Check that master points to a Kubernetes API.`);
 }
 
-/** Adds the way out to a refusal of the API. */
+/** Adds advice to an error from the API. */
 function explained(error: unknown, { lookup, namespace }: Selection): unknown {
   const status = statusOf(error);
   const resource = resourceOf(lookup);

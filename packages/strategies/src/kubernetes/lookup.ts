@@ -56,10 +56,11 @@ export function addressesOf(
 }
 
 /**
- * Keeps one address of each pod: a service with both families has slices of both, and several services can have the same pods, but a
- * node has one name. Only the headless service of a StatefulSet gives a pod its host name, so that address is preferred.
- * @param family preferred for pods with both
- * @param needsName whether node names have the host name. Otherwise only the family counts
+ * Keeps one address per pod, because a node has only one name. A pod can appear several times: a dual-stack service has
+ * slices for both families, and several services can select the same pod. Only a StatefulSet's headless service gives the pod
+ * a host name, so that entry is preferred.
+ * @param family the preferred address family
+ * @param needsName whether node names use the host name. If not, only the family matters
  */
 export function onePerPod(
   addresses: readonly PodAddress[],
@@ -176,7 +177,7 @@ function address(
 /** Forms of the host in node names: address, DNS name of the pod, or host name in a service. */
 export const MODES = ["ip", "dns", "hostname"] as const;
 
-/** Options of {@link hostOf}. */
+/** How addresses become the host part of node names. */
 export interface Naming {
   readonly mode: (typeof MODES)[number];
   /** For `hostname`. @default the service of the object */

@@ -21,7 +21,7 @@ export interface WatchEnd {
 
 /** The API ends a watch after this time, so that a dead connection is noticed. */
 const WATCH_SECONDS = 120;
-/** For a slow API to end it. */
+/** The extra time that a slow API server gets to end the watch. */
 const GRACE_MS = 15_000;
 
 /**

@@ -14,7 +14,7 @@ const OPTIONS = {
   timeout: about("How long to wait for epmd, in milliseconds.", v.optional(milliseconds(), 5000)),
 };
 
-/** Options of {@link localEpmd}. */
+/** Which epmd to ask, and which of its nodes to use. */
 export type LocalEpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**

@@ -17,10 +17,10 @@ const OPTIONS = {
   pollingInterval: pollingInterval(),
 };
 
-/** Options of {@link nomad}. */
+/** Selects the Nomad service whose instances run the nodes, and how to reach Nomad. */
 export type NomadOptions = OptionsInput<typeof OPTIONS>;
 
-/** The tag of an instance that has the name of its node, or its basename. */
+/** The prefix of the service tag that gives an instance's node name or basename. */
 const NODE_TAG = "node=";
 
 /** Nodes on the instances of a service in HashiCorp Nomad. */

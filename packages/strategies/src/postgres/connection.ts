@@ -44,7 +44,6 @@ interface PgNotification {
   readonly payload?: string | undefined;
 }
 
-/** Options of {@link connectPostgres}. */
 export interface PostgresConnectionOptions {
   /** Configuration of the npm package `pg`, which reads the rest from `PGHOST` and its like. */
   readonly database: object;

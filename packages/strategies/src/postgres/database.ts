@@ -17,8 +17,9 @@ export interface DatabaseOptions {
 type Part = "host" | "port" | "user" | "password" | "database";
 
 /**
- * The configuration of the npm package `pg`. There an address replaces each other value, also by an empty one; here it is
- * completed by them, and `ignored` is called for each that the address has in another way.
+ * Builds the configuration for the npm package `pg`. That package lets a URL override every other setting, even with empty
+ * values. Here the other settings fill in what the URL leaves out, and `ignored` is called for each one that conflicts with
+ * it.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) => void): object {
@@ -63,7 +64,7 @@ function parseAddress(text: string): URL {
   return address;
 }
 
-/** What an address says; "" when it does not. */
+/** Reads one part of a URL, or returns "" if the URL does not have it. */
 function partOf(address: URL, part: Part): string {
   const { hostname, port, username, password, pathname } = address;
   const isSocket = address.protocol === "socket:";
@@ -104,7 +105,7 @@ function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object
   });
   const tls = { ...Object.fromEntries(files), ...(given === true ? {} : given) };
   if (mode === "no-verify") return { rejectUnauthorized: false, ...tls };
-  // as libpq: only verify-full checks the name, and without an authority nothing is checked
+  // As in libpq, only verify-full checks the host name, and nothing is checked without a CA certificate.
   if (searchParams.get("uselibpqcompat") !== "true" || mode === null || mode === "verify-full") return tls;
   return "ca" in tls
     ? { checkServerIdentity: () => undefined, ...tls }

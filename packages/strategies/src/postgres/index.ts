@@ -68,7 +68,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link postgres}. */
+/** The database and the channel on which the nodes announce themselves. */
 export type PostgresOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes that announce themselves on a channel of PostgreSQL, as libcluster_postgres. */
@@ -86,7 +86,7 @@ export const postgres = defineStrategy({
   },
 });
 
-/** The configuration of `pg`. An address has all parts, but may leave the password to its own option. */
+/** Builds the configuration for `pg`. A URL excludes the separate options, except for the password. */
 function databaseOf(options: OptionsOf<typeof OPTIONS>): object {
   const { url, hostname: host, port, username: user, password, database, ssl } = options;
   const parts = { host, port, user, database };

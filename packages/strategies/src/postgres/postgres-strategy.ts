@@ -11,7 +11,6 @@ import { Heartbeats } from "../heartbeats.ts";
 import type { Strategy, StrategyContext } from "../strategy.ts";
 import type { ConnectionEvents, PostgresConnection } from "./connection.ts";
 
-/** Options of {@link PostgresStrategy}. */
 export interface PostgresStrategyOptions {
   readonly heartbeatMs: number;
   /** Heartbeats that a node may miss; 0 for any number. */
@@ -66,7 +65,7 @@ export class PostgresStrategy implements Strategy {
     const { missedHeartbeats, format } = this.#options;
     this.#context = context;
     if (context.passive === true) this.#announcing = false;
-    // originals without a goodbye never remove a node
+    // The Elixir strategies that have no goodbye message never remove a node.
     const unlimited = context.compat && format !== "heartbeat";
     this.#missed = missedHeartbeats ?? (unlimited ? 0 : DEFAULT_MISSED_HEARTBEATS);
     context.signal.addEventListener("abort", () => void this.stop(), { once: true });
@@ -176,7 +175,7 @@ export class PostgresStrategy implements Strategy {
       if (!this.#reported) this.#report();
       this.#beat(connection);
     });
-    // while our own heartbeats do not return, those of others may be lost too
+    // If our own heartbeats are not coming back, those of other nodes may be getting lost too.
     if (this.#unanswered > 0) this.#members.renew(clock.now());
     else this.#expire();
     this.#unanswered++;

@@ -25,7 +25,7 @@ const OPTIONS = {
   ),
 };
 
-/** Options of {@link rancher}. */
+/** Selects the Rancher service whose containers run the nodes. */
 export type RancherOptions = OptionsInput<typeof OPTIONS>;
 
 /** Nodes on every container of a Rancher 1.x service, as libcluster's `Cluster.Strategy.Rancher`. */

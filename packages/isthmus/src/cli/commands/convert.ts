@@ -7,7 +7,7 @@ import { EXIT } from "../exit-status.ts";
 export interface ConvertOptions {
   /** The file to write, which must not exist. @default standard output */
   readonly out?: string;
-  /** Values for variables of the environment that the file reads: `NAME=VALUE`, or `NAME` for one that is not set. */
+  /** Values for the environment variables that the project reads: `NAME=VALUE`, or `NAME` for one that is not set. */
   readonly env: readonly string[];
   /** The node to ask instead of reading a file, and the file with its cookie. */
   readonly node?: string;
@@ -15,7 +15,7 @@ export interface ConvertOptions {
 }
 
 /**
- * `isthmus convert`: a configuration of libcluster or skycluster as one of `isthmus form`.
+ * `isthmus convert` turns a libcluster or skycluster configuration into a file for `isthmus form`.
  * @throws IsthmusError `CONFIG_UNREADABLE`, and the codes of the conversion
  */
 export async function convert(file: string, { out, env, node, cookieFile }: ConvertOptions): Promise<number> {
@@ -29,7 +29,7 @@ export async function convert(file: string, { out, env, node, cookieFile }: Conv
     writeFileSync(out, yaml, { flag: "wx", mode: 0o600 });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
-    console.error(`isthmus: ${out} exists and was not changed. Give another name, or remove it.`);
+    console.error(`isthmus: ${out} exists and was not changed. Choose another name, or remove the file.`);
     return EXIT.FAILED;
   }
   console.error(`${out} written. Read its comments, then try: isthmus form --dry-run ${out}`);
