@@ -80,7 +80,7 @@ defmodule Reader do
 
     for {name, _} = topology <- all, name != :dns_cluster, not Enum.any?(started, &same?.(topology, &1)) do
       place = Project.place_of(name) || "the configuration"
-      {"a dependency starts this topology from #{place} (no call in the project was found that does)", [topology]}
+      {"a dependency or other code that was not followed starts this topology from #{place}", [topology]}
     end
   end
 

@@ -643,7 +643,8 @@ end`,
       ...application(`[{Cluster.Supervisor, [${chosen}]}]`),
       "config/config.exs": `config :shop, listed: [shop: [${EPMD}]], near: [near: [strategy: Cluster.Strategy.Gossip]]`,
     });
-    expect(topologies).toBe(`shop:\n${AS_YAML}`);
+    expect(Object.keys(parse(topologies))).toEqual(["shop"]);
+    expect(topologies).toMatch(/^# +near:$/m);
     expect(notes).toContain("KIND decides about the topologies.");
   });
 

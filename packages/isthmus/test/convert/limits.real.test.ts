@@ -90,7 +90,9 @@ it("shows what a dependency may start beside dns_cluster, and keeps the project'
   expect(parse(topologies)).toEqual({
     dns_cluster: { strategy: "dns-cluster", config: { query: "shop.internal", resource_types: ["srv"] } },
   });
-  expect(topologies).toMatch(/# When a dependency starts this topology from config\/config.exs:2.*- lan@h/s);
+  expect(topologies).toMatch(
+    /# When a dependency .* starts this topology from config\/config.exs:2.*- lan@h/s,
+  );
   expect(notes).toContain("lib/shop.ex:3: Platform.child() cannot be followed");
 });
 
