@@ -46,7 +46,7 @@ describe("the search path of .hosts.erlang", () => {
     await writeFile(latin1, "db1.\n'b\u00fcro'.\n", "latin1");
     for (const [file, why] of [
       [path, /EISDIR/],
-      [long, /longer than/],
+      [long, /larger than the limit/],
       [binary, /not UTF-8/],
       [latin1, /Latin-1.*line 2/],
     ] as const)

@@ -1,9 +1,9 @@
-import dns from "node:dns";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
+import * as hosts from "@isthmus/epmd-client/internal";
 import { describe, expect, it, vi } from "vitest";
 import type { ApiServer } from "./api-server.ts";
 import { endpoints } from "./objects.ts";
@@ -154,16 +154,17 @@ describe("the API's certificate", () => {
     "is for %s, whose name may be complete",
     async (host) => {
       const api = await shop();
-      const asked = vi
-        .spyOn(dns.promises, "lookup")
-        .mockResolvedValue([{ address: "127.0.0.1", family: 4 }] as never);
+      const asked = vi.fn((_host, options, done) =>
+        options.all ? done(null, [{ address: "127.0.0.1", family: 4 }]) : done(null, "127.0.0.1", 4),
+      );
+      const spy = vi.spyOn(hosts, "lookupUntil").mockReturnValue(asked);
       try {
         expect(await answered(bench().start(api, { master: `${host}:${api.port}` }))).toEqual([
           "shop@10.0.0.1",
         ]);
         expect(asked.mock.calls.at(-1)?.[0]).toBe(host.endsWith(".") ? host : `${host}.cluster.local`);
       } finally {
-        asked.mockRestore();
+        spy.mockRestore();
       }
     },
   );
