@@ -5,8 +5,14 @@ import { type CallOptions, type HiddenNode, type NodeOptions, startNode } from "
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import type { Atom, Pid, Term } from "@isthmus/etf";
 import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
-import { type Balance, type ClientEvents, Connections, hasCause, isNameError } from "./connections.ts";
-import { Discovery, isNodeSource, type NodeSource } from "./discovery.ts";
+import {
+  type ClientBalance,
+  ClientConnections,
+  type ClientEvents,
+  hasCause,
+  isNameError,
+} from "./connections.ts";
+import { isNodeSource, NodeFinder, type NodeSource } from "./discovery.ts";
 import { ClientName, elixirName } from "./names.ts";
 import { checkChoice, checkSubscription, withLimits } from "./options.ts";
 import { PubSubs } from "./pubsub.ts";
@@ -36,7 +42,7 @@ export interface ConnectOptions {
    * Which of several connected nodes gets a request: always the first, each in turn, or the one that your function returns.
    * @default "first"
    */
-  readonly balance?: Balance | undefined;
+  readonly balance?: ClientBalance | undefined;
   /** The cookie of the cluster. @default your `~/.erlang.cookie`, as for `iex` */
   readonly cookie?: NodeOptions["cookie"] | undefined;
   /**
@@ -113,7 +119,7 @@ export async function connect<Modules extends object = AnyModules>(
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const source = isNodeSource(nodes) ? nodes : undefined;
-  const discovered = source && new Discovery(source, { closing: closing.signal, logger });
+  const discovered = source && new NodeFinder(source, { closing: closing.signal, logger });
   try {
     const names = isNodeSource(nodes)
       ? ((await discovered?.first(signal, timeoutMs || DISCOVERY_TIMEOUT_MS)) ?? [])
@@ -130,11 +136,11 @@ export async function connect<Modules extends object = AnyModules>(
 /** Connects under a name that no other running client has. */
 async function firstConnection(
   names: readonly string[],
-  discovered: Discovery | undefined,
+  discovered: NodeFinder | undefined,
   options: ConnectOptions,
   closing: AbortSignal,
   logger: Logger,
-): Promise<Connections> {
+): Promise<ClientConnections> {
   const { host } = parseNodeName(`${names[0]}`);
   const { signal, tls, timeoutMs, profile: _, balance = "first", ...rest } = options;
   for (let attempt = 0, rejections = 0; ; attempt++) {
@@ -159,7 +165,7 @@ async function firstConnection(
       if (ended.aborted) next[Symbol.dispose]();
       return next.text;
     };
-    const connections = new Connections({
+    const connections = new ClientConnections({
       node,
       names,
       closing: ended,
@@ -190,7 +196,7 @@ async function firstConnection(
 
 /** Calls functions and servers on Elixir nodes, and subscribes to their events. Create one with {@link connect}. */
 export class Client<Modules extends object = AnyModules> implements AsyncDisposable {
-  readonly #connections: Connections;
+  readonly #connections: ClientConnections;
   readonly #requests: Requests;
   readonly #profile: ProfileName;
   readonly #closing: AbortController;
@@ -201,7 +207,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
 
   /** Use {@link connect}. */
   constructor(
-    connections: Connections,
+    connections: ClientConnections,
     profile: ProfileName,
     closing: AbortController,
     logger: Logger = stderrLogger,

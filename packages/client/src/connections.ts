@@ -4,7 +4,7 @@ import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@ist
 import { type Atom, atom } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { backoffDelays } from "@isthmus/wire/internal";
-import type { Discovery } from "./discovery.ts";
+import type { NodeFinder } from "./discovery.ts";
 import { clientError } from "./errors.ts";
 import { Liveness } from "./liveness.ts";
 import type { Gap } from "./subscription.ts";
@@ -15,7 +15,7 @@ const DELAYS = backoffDelays({ firstMs: 100, maxMs: 3000 }, Math.random);
 const MAX_PREPARING_MS = 1000;
 
 /** Which of several connected nodes gets a request; see `ConnectOptions.balance`. */
-export type Balance = "first" | "round-robin" | ((nodes: readonly string[]) => string);
+export type ClientBalance = "first" | "round-robin" | ((nodes: readonly string[]) => string);
 
 /** What happens to the connections of a client. */
 export interface ClientEvents {
@@ -33,8 +33,8 @@ interface ConnectionsOptions {
   /** Aborted when the client is closed. */
   readonly closing: AbortSignal;
   readonly logger: Logger;
-  readonly balance: Balance;
-  readonly discovered: Discovery | undefined;
+  readonly balance: ClientBalance;
+  readonly discovered: NodeFinder | undefined;
   readonly tickTimeMs: number;
   /** Chooses another name for our node. Undefined if the program has chosen the name. */
   readonly nextName: (() => Promise<string>) | undefined;
@@ -44,7 +44,7 @@ interface ConnectionsOptions {
  * The connections to the nodes that a client was given or has discovered. The client stays connected to all of them, so that it gets
  * the events of each, and can fail over at once.
  */
-export class Connections {
+export class ClientConnections {
   readonly node: HiddenNode;
   readonly closing: AbortSignal;
   readonly events = new EventEmitter<ClientEvents>();
@@ -58,8 +58,8 @@ export class Connections {
   readonly #nextName: ConnectionsOptions["nextName"];
   #renaming: Promise<void> | undefined;
   readonly #logger: Logger;
-  readonly #balance: Balance;
-  readonly #discovered: Discovery | undefined;
+  readonly #balance: ClientBalance;
+  readonly #discovered: NodeFinder | undefined;
   #names: readonly Atom[] = [];
   /** Nodes that discovery has dropped. They are still used until they disconnect. */
   #leaving: readonly string[] = [];

@@ -35,7 +35,7 @@ export function isNodeSource(nodes: string | readonly string[] | NodeSource): no
 }
 
 /** Follows a source of node names. A failure or an empty answer removes no node. */
-export class Discovery {
+export class NodeFinder {
   /** The endpoints from the source's latest report. */
   endpoints: Endpoints | undefined;
   #nodes: readonly string[] = [];

@@ -21,7 +21,7 @@ export {
   type FunctionCallOptions,
   type SubscribeOptions,
 } from "./client.ts";
-export type { Balance, ClientEvents } from "./connections.ts";
+export type { ClientBalance as Balance, ClientEvents } from "./connections.ts";
 export type { NodeSource } from "./discovery.ts";
 export { CLIENT_ERROR_CODES, type ClientErrorCode } from "./errors.ts";
 export { type OkOf, ok } from "./reply.ts";

@@ -3,7 +3,7 @@ import type { CallOptions } from "@isthmus/core";
 import { withActiveSpan } from "@isthmus/core/internal";
 import { type Atom, inspectTerm, Pid, type Term } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
-import type { Connections } from "./connections.ts";
+import type { ClientConnections } from "./connections.ts";
 import { explained } from "./explained.ts";
 import { withLimits } from "./options.ts";
 import type { ValueSettings } from "./reply.ts";
@@ -48,13 +48,13 @@ export interface RequestCounts {
 
 /** Sends requests, counts them, and tells subscribers of the tracing channel. */
 export class Requests {
-  readonly connections: Connections;
+  readonly connections: ClientConnections;
   readonly settings: ValueSettings;
   #running = 0;
   #succeeded = 0;
   #failed = 0;
 
-  constructor(connections: Connections, settings: ValueSettings) {
+  constructor(connections: ClientConnections, settings: ValueSettings) {
     this.settings = settings;
     this.connections = connections;
   }

@@ -18,7 +18,7 @@ const FEATURES_REPLY = atom("features_reply");
 const ERPC = atom("erpc");
 
 /** A function call. */
-interface Job {
+interface RexRequest {
   readonly module: Atom;
   readonly name: Atom;
   readonly args: readonly Term[];
@@ -27,7 +27,7 @@ interface Job {
 /** `rex`, the server of `rpc`: runs exposed functions for callers that do not use `erpc`. */
 export function startRex(runtime: Runtime, exposed: Exposed): void {
   const { context, outbound, registry } = runtime;
-  const run = (job: Job, answer: (value: Term) => void): void => {
+  const run = (job: RexRequest, answer: (value: Term) => void): void => {
     const outcome = exposed.run(job.module, job.name, job.args);
     if (outcome instanceof Promise) void outcome.then((late) => server.alive && answer(replyOf(late)));
     else answer(replyOf(outcome));
@@ -81,7 +81,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
 }
 
 /** `{Kind, Module, Function, Args, GroupLeader}`. */
-function jobOf(request: Term, kind: Atom, other: Atom): Job | undefined {
+function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
   if (!(request instanceof Tuple) || request.size !== 5) return undefined;
   const [found, module, name, args] = request.elements;
   if (found !== kind && found !== other) return undefined;

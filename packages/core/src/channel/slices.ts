@@ -13,7 +13,7 @@ import { SIZES } from "./sizes.ts";
 export const LONG_TERM_BYTES = 64 * 1024;
 
 /** Work that takes several turns of the event loop. */
-export interface Job {
+export interface SlicedWork {
   /** Length of the message. */
   readonly bytes: number;
   /** The sending cluster's room. It also identifies the job's owner for the scheduler. */
@@ -25,12 +25,12 @@ export interface Job {
 }
 
 /** Calls `step` until it is done or a turn's time is over. @returns whether it is done */
-export function runSlice(step: Job["step"]): boolean {
+export function runSlice(step: SlicedWork["step"]): boolean {
   return runNow({ step: () => step(SIZES.stepUnits) });
 }
 
 /** Runs a job in slices, so that other signals are not delayed. Clusters take turns, however many messages each has. */
-export function addJob(job: Job): void {
+export function addJob(job: SlicedWork): void {
   const { bytes, room } = job;
   room?.countBusy(bytes);
   const step = (): boolean => {
