@@ -18,6 +18,7 @@ await main(async () => {
   if (!(await build())) throw new StepFailed("The packages do not compile.");
   const folder = join(root, "package");
   rmSync(folder, { recursive: true, force: true });
-  await writePackage({ name: "isthmus", folder, alone: true });
+  // Yarn 1 drops every folder called node_modules when it packs a git dependency.
+  await writePackage({ name: "isthmus", folder, alone: true, declarations: "included" });
   return 0;
 });

@@ -9,9 +9,10 @@ const OURS = /^@isthmus\//;
 /**
  * Writes a compiled package of this workspace into a new folder, as it is published.
  * @param alone whether to include our other packages in it instead of depending on them
+ * @param declarations the folder below `dist` for the types of the included packages; see {@link includeDeclarations}
  * @returns its manifest
  */
-export async function writePackage({ name, folder, alone = false }) {
+export async function writePackage({ name, folder, alone = false, declarations = "node_modules" }) {
   const source = folderOf(name);
   const manifest = publishedManifest({ name, alone });
   const filter = (file) => !file.endsWith(".tsbuildinfo");
@@ -25,7 +26,7 @@ export async function writePackage({ name, folder, alone = false }) {
   if (manifest.exports["./*"] !== undefined) entries.push(...writeLibraries({ source, folder }));
   const modules = Object.fromEntries(entries.map(([file, path]) => [file.slice(5, -3), path]));
   await bundlePackage({ source, manifest, folder, entries: modules, alone });
-  if (alone) includeDeclarations(folder, withDependencies(name).slice(1));
+  if (alone) includeDeclarations(folder, declarations, withDependencies(name).slice(1));
   return manifest;
 }
 
@@ -80,8 +81,8 @@ function writeLibraries({ source, folder }) {
  * packages of the same name and version. So the copies are laid out like that, and an `Atom` or a node of one self-contained package
  * type-checks as an argument of another.
  */
-function includeDeclarations(folder, names) {
-  const included = join(folder, "dist", "node_modules", "@isthmus");
+function includeDeclarations(folder, declarations, names) {
+  const included = join(folder, "dist", declarations, "@isthmus");
   for (const name of names) {
     const copy = join(included, name.replace(OURS, ""));
     cpSync(join(folderOf(name), "dist"), join(copy, "dist"), {
