@@ -1,14 +1,14 @@
-# Made of examples/form/config.exs by isthmus convert.
+# Generated from examples/form/config.exs by isthmus convert.
 # config.exs:20: &Shop.Dns.resolve/1 has no value here.
-# Run it beside the BEAM with: isthmus form FILE. What is different: docs/form.md of isthmus.
+# Run it next to the BEAM with: isthmus form FILE. The differences from libcluster are in docs/form.md of isthmus.
 
-# the BEAM node beside which this runs; an Elixir release has these variables
+# The local BEAM node. An Elixir release sets these variables.
 node:
   name: ${RELEASE_NODE}
   cookie: ${RELEASE_COOKIE}
 
-# libcluster disconnects nodes that discovery no longer names (except with epmd, local-epmd, erlang-hosts and
-# gossip). This does not, unless a topology has removal: immediately.
+# libcluster disconnects nodes that discovery no longer lists (except with epmd, local-epmd, erlang-hosts and
+# gossip). isthmus form does that only for a topology with removal: immediately.
 topologies:
   pods:
     strategy: kubernetes

@@ -80,12 +80,13 @@ describeNetwork("the manual, with real releases", () => {
 
   it.concurrent("run: long names without epmd, the releases start first", () =>
     onMachines(project, async ({ web1, web2, pay1, gate }) => {
-      const [listed, unlisted] = await Promise.all([
+      const [listed, unlisted, billing] = await Promise.all([
         web1.install({ ...SHOP, ...longName("shop@10.0.0.11") }, NO_EPMD).start(),
         web2.install({ ...SHOP, ...longName("shop@10.0.0.12") }, NO_EPMD).start(),
         pay1.install({ ...BILLING, ...longName("billing@10.0.0.13") }).start(),
       ]);
-      gate.file("isthmus.yaml", fromManual(NODES, "# isthmus.yaml"));
+      const mirrors = 'mirrors: [{ from: billing, to: shop, as: "{name}-{host}@10.0.0.14" }]';
+      gate.file("isthmus.yaml", `${fromManual(NODES, "# isthmus.yaml")}${mirrors}\n`);
       const ping = gate.isthmus("isthmus ping --port 6789 shop@10.0.0.11", {
         ISTHMUS_COOKIE: COOKIES.SHOP_COOKIE,
       });
@@ -93,6 +94,9 @@ describeNetwork("the manual, with real releases", () => {
       const call = callOf("to_billing@10.0.0.14");
       const dialed = `:"to_billing@10.0.0.14" in Node.list(:hidden) && ${call}`;
       expect(await Promise.all([listed.rpc(dialed), unlisted.rpc(call)])).toEqual(["42", "42"]);
+      // the replicas share the name `shop`, and each has its own mirror
+      const pings = 'Enum.all?([11, 12], &(Node.ping(:"shop-10-0-0-#{&1}@10.0.0.14") == :pong))';
+      expect(await billing.rpc(pings)).toBe("true");
     }));
 
   it.concurrent("run: a firewall lets only the bridge connect", () =>
