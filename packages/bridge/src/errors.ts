@@ -9,18 +9,18 @@ export const BRIDGE_ERRORS = {
   },
   NAME_LIMIT: {
     meaning: "A cluster has sent too many atoms or functions that are new to a node.",
-    cure: "Look for a process that creates atoms, such as by `list_to_atom/1`.",
+    cure: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
   },
   RELATION_LIMIT: {
-    meaning: "A cluster, or one of its nodes, has too many links and monitors to others.",
+    meaning: "A cluster, or one of its nodes, has too many links and monitors to other clusters.",
     cure: "Look for a process that never removes them, or raise `maxRelations`.",
   },
   WAITING_LIMIT: {
-    meaning: "Too many bytes wait for a node that is being connected.",
+    meaning: "Too much data is queued for a node that is still connecting.",
     cure: "Check why the node does not connect.",
   },
   BRIDGE_OPTIONS_INVALID: {
-    meaning: "Options contradict each other.",
+    meaning: "An option is invalid, or options contradict each other.",
     cure: "Correct the option that the message names.",
   },
   MIRROR_NAME_TAKEN: {
@@ -28,11 +28,11 @@ export const BRIDGE_ERRORS = {
     cure: 'Choose another `as`. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   MIRROR_HOST_INVALID: {
-    meaning: "A node with a mirror of its own name is not at the host in that name.",
+    meaning: "A node should be mirrored under its own name, but it is not at the host in that name.",
     cure: "Add the node to `hosts` or discovery, or correct its name.",
   },
   MIRROR_LIMIT: {
-    meaning: "There are `max` mirrors, or all `ports` are in use.",
+    meaning: "There are already `max` mirrors, or all `ports` are in use.",
     cure: "Raise `max`, add ports, or match fewer nodes.",
   },
   STATE_FILE_FAILED: {

@@ -2,16 +2,16 @@ import type { LogFacts } from "@isthmus/wire/internal";
 import { EMBEDDED_EPMD_LOG } from "./connections/log-messages.ts";
 import { POOL_LOG } from "./pool/log-messages.ts";
 
-/** The messages that this package logs, each with its meaning. */
+/** The messages that this package logs, with the explanations that `isthmus explain` prints. */
 export const BRIDGE_LOG = {
   ...POOL_LOG,
   ...EMBEDDED_EPMD_LOG,
   "bridge node started": {
-    meaning: "The bridge has joined a cluster with the node `node`.",
+    meaning: "The bridge has joined a cluster under the node name `node`.",
   },
   "clusters connected directly": {
     meaning:
-      "`node` is connected with `peer` of another cluster, past the bridge, so no rule applies to what they send.",
+      "`node` has a direct connection to `peer` in another cluster. It bypasses the bridge, so no rule applies to what they send.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
   },
   "function has no node": {
@@ -24,36 +24,36 @@ export const BRIDGE_LOG = {
     cure: "Raise the limit, or export fewer groups.",
   },
   "mirror limit reached": {
-    meaning: "There are `max` mirrors already; `of` gets none.",
+    meaning: "There are already `max` mirrors, so the node `of` does not get one.",
     cure: "Raise `max`, or match fewer nodes.",
   },
   "mirror name taken": {
     meaning: "Another mirror already has the name.",
-    cure: "Give the entry another `as`.",
+    cure: 'Give the entry another `as`. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   "mirror start failed": {
     meaning: "A mirror cannot start. The bridge tries again after `retryMs`.",
-    cure: "Follow `reason`: choose a free name or port.",
+    cure: "See `reason`. Usually the mirror needs a name or port that is free.",
   },
   "mirror started": {
-    meaning: "A node of another cluster has a mirror.",
+    meaning: "A node of another cluster now has a mirror in this cluster.",
   },
   "mirror stopped": {
     meaning: "The mirrored node is gone, or the entry was removed.",
   },
   "mirrors stay hidden": {
     meaning:
-      "The bridge is not connected to `nodes`, to which other nodes of the cluster are. `global` would take visible mirrors for a partition.",
-    cure: "Make these nodes reachable for the bridge: `code` says why they are not.",
+      "The bridge is not connected to `nodes`, although other nodes of the cluster are. If the mirrors were visible, `global` would see that as a network partition.",
+    cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node cannot reach visible mirrors": {
     meaning:
       "Nodes have joined a cluster with visible mirrors, and the bridge cannot connect to them. `global` may disconnect other nodes from them.",
-    cure: "Make these nodes reachable for the bridge: `code` says why they are not.",
+    cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node connected past the bridge": {
     meaning:
-      "The node `node` has a connection of its own with the node that `mirror` stands for. The mirror does not replace it.",
+      "`node` is directly connected to the node that `mirror` stands for. The mirror does not replace that connection.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
   },
   "node answers again": {
@@ -65,24 +65,26 @@ export const BRIDGE_LOG = {
     cure: "Check whether the node is frozen, or the network between it and the bridge is down.",
   },
   "node connected": {
-    meaning: "A node is connected.",
+    meaning: "A node has connected to the bridge.",
   },
   "node disconnected": {
-    meaning: "The connection with a node is lost. Its links and monitors ended with `noconnection`.",
-    cure: "Check the node if it should run; `reason` says why. It is dialled again.",
+    meaning:
+      "The connection to a node has closed, and its links and monitors have ended with `noconnection`.",
+    cure: "If the node should be running, check it and see `reason`. The bridge keeps trying to reconnect.",
   },
   "nodes not listed": {
-    meaning: "A node did not say which nodes it is connected to.",
+    meaning: "A node did not answer when the bridge asked which nodes it is connected to.",
   },
   "remote peer is not a bridge": {
-    meaning: "The other end of a trunk is no Isthmus bridge, or one with other flags.",
+    meaning: "The other end of a trunk is not an Isthmus bridge, or it uses different distribution flags.",
     cure: "Check the address of the site, and upgrade the older bridge.",
   },
   "signal allowed": {
     meaning: "A rule with `audit: true` has allowed a signal.",
   },
   "signal denied": {
-    meaning: "A signal was denied. `rule` has decided; without `rule` no route exports the name.",
+    meaning:
+      "A signal was denied by the rule in `rule`. If that field is missing, no route exports the name.",
     cure: "If it should cross, add a route or a rule, and test it with `isthmus check --explain`.",
   },
   "signal would be allowed": {
@@ -91,11 +93,11 @@ export const BRIDGE_LOG = {
   },
   "signal would be denied": {
     meaning:
-      "The policy denies the signal, but `policy_mode: log`, or `mode: log` of the rule, has forwarded it.",
+      "The policy denies the signal, but it was forwarded because of `policy_mode: log` or the rule's `mode: log`.",
     cure: "Add a rule that allows it before you enforce the policy or the rule.",
   },
   "spans exported again": {
-    meaning: "The collector takes spans again.",
+    meaning: "The collector accepts spans again.",
   },
   "spans delayed": {
     meaning:
@@ -104,11 +106,12 @@ export const BRIDGE_LOG = {
   },
   "spans lost": {
     meaning:
-      "Spans do not reach the collector, or it refuses them. They are counted, and no call waits for it.",
+      "Spans do not reach the collector, or it refuses them. Lost spans are counted, and calls are not delayed.",
     cure: "Check `tracing.otlp` and `tracing.headers`. The port for HTTP is usually 4318; 4317 is for gRPC.",
   },
   "state file not saved": {
-    meaning: "Proxy pids would be dead after a restart. The old file is whole, and saving is tried again.",
-    cure: "Mend what `reason` names.",
+    meaning:
+      "The state file could not be written, so newer proxy pids would not survive a restart. The old file is intact, and the bridge keeps trying.",
+    cure: "Fix the problem that `reason` describes.",
   },
 } satisfies LogFacts;

@@ -1,18 +1,18 @@
 import { type BridgeOptions, isRemote } from "./options.ts";
 
 /**
- * A cluster of ours and one of another site. For both bridges they are a cluster of two nodes, the bridges, which have the same
- * names at both sites.
+ * One of our clusters, joined with a cluster of another site. Each bridge treats the link as a small cluster whose only two nodes are
+ * the bridges themselves. Both sites derive the same names for those nodes.
  */
 export interface JoinedClusters {
-  /** Our name of the remote cluster. */
+  /** The remote cluster's name in our configuration. */
   readonly id: string;
   /** The other site. */
   readonly site: string;
   /** Our cluster, and the remote one as its site names it. */
   readonly own: string;
   readonly remote: string;
-  /** Our node, and the only other one. */
+  /** The node names of our bridge and of the other site's bridge on this link. */
   readonly node: string;
   readonly peer: string;
 }
@@ -32,12 +32,12 @@ export function joinedClusters({
   return joined;
 }
 
-/** The name of their link, which is the same at both sites: first the cluster of the site that connects. */
+/** The name of the link. It is the same at both sites, because the cluster of the site that dials comes first. */
 export function linkName({ own, remote }: Pick<JoinedClusters, "own" | "remote">, dials: boolean): string {
   return dials ? `${escaped(own)} ${escaped(remote)}` : `${escaped(remote)} ${escaped(own)}`;
 }
 
-/** The cluster of ours that a cluster of another site is joined with; undefined when that is not clear, and for our own. */
+/** Which of our clusters another site's cluster is joined with; undefined if that is ambiguous, or if `id` is our own. */
 export function joinedWith(clusters: BridgeOptions["clusters"], id: string): string | undefined {
   const cluster = clusters[id]!;
   if (!isRemote(cluster)) return undefined;
@@ -49,7 +49,7 @@ function nodeName(cluster: string, site: string): string {
   return `isthmus-${escaped(cluster)}@${escaped(site)}`;
 }
 
-/** A name without characters that have a meaning in names of nodes or links. */
+/** Escapes the characters that have a special meaning in node names and link names. */
 function escaped(name: string): string {
   return Array.from(Buffer.from(name), (byte) =>
     /[A-Za-z0-9_.-]/.test(String.fromCharCode(byte))

@@ -11,7 +11,10 @@ export interface FunctionPattern {
 
 const FORM = /^([^\s:*/]+):([^\s:/]+)(?:\/(\*|\d{1,3}))?$/u;
 
-/** Functions that can run any other function. `*` stands for all functions of a module. */
+/**
+ * Functions whose purpose is to run any other function. They are refused, while the rest of OTP only gets a warning.
+ * `*` stands for all functions of a module.
+ */
 const RUNS_ANYTHING: Readonly<Record<string, string>> = {
   erlang: "apply spawn spawn_link spawn_monitor spawn_opt spawn_request hibernate",
   rpc: "*",
@@ -31,8 +34,10 @@ const RUNS_ANYTHING: Readonly<Record<string, string>> = {
  */
 export function functionPattern(text: string): FunctionPattern | string {
   const match = FORM.exec(inErlangSyntax(text));
-  if (match === null)
-    return "must be module:function/arity, such as orders:lookup/1, MyApp.Orders.get/1 or MyApp.Orders.*. The module must not contain a *.";
+  if (match === null) {
+    const stars = text.includes("*") ? " The module must not contain a *." : "";
+    return `must be module:function/arity, such as orders:lookup/1, MyApp.Orders.get/1 or MyApp.Orders.*.${stars}`;
+  }
   const [, module, name, arity] = match as unknown as [string, string, string, string | undefined];
   const number = arity === undefined || arity === "*" ? undefined : Number(arity);
   if (number !== undefined && number > 255) return "has an arity above 255, the maximum of a function.";

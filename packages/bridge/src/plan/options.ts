@@ -25,7 +25,7 @@ export interface OwnClusterOptions {
   readonly tls?: NodeTls;
   /** Nodes that are always kept connected. @default none */
   readonly hosts?: readonly string[];
-  /** Topologies by name. The nodes that they find are kept connected. @default none */
+  /** Discovery topologies by name. The bridge stays connected to the nodes that they find. @default none */
   readonly discovery?: Readonly<Record<string, DiscoveryOptions>>;
   /** @default 60 */
   readonly tickTimeSeconds?: number;
@@ -136,7 +136,7 @@ export interface MirrorOptions {
    * @default `{name}@` and the host of the bridge's own name in `from`
    */
   readonly as?: string;
-  /** Ports of the mirrors, one each. @default any free port */
+  /** The range of ports for the mirrors. Each mirror needs one. @default any free port */
   readonly ports?: { readonly from: number; readonly to: number };
   /** Maximum number of mirrors. @default 64 */
   readonly max?: number;
@@ -165,12 +165,12 @@ export interface GroupOptions {
    */
   readonly named?: boolean;
   /**
-   * Makes both clusters one for Phoenix.Presence: exports the groups in both directions, mirrors the nodes under their own names,
-   * and allows messages to the processes that are registered there with the names of the groups.
+   * Lets Phoenix.Presence treat both clusters as one. It exports the groups in both directions, mirrors the nodes under their own
+   * names, and allows messages to the processes that are registered under the names of the groups.
    * @default false
    */
   readonly presence?: boolean;
-  /** Maximum number of members of all groups. Further ones are left out and logged once. @default 100000 */
+  /** Maximum number of members across all groups. Further members are left out, which is logged once. @default 100000 */
   readonly maxMembers?: number;
   /** Maximum number of members of one group. @default 10000 */
   readonly maxMembersPerGroup?: number;
@@ -185,7 +185,7 @@ export interface PairOptions {
   readonly clusters: readonly [string, string];
   readonly trust: "full";
   /**
-   * Whether the mirrors are visible nodes: `nodes()` lists them, and `global`, `pg` and what is made with them cover both clusters.
+   * Whether the mirrors are visible nodes. If so, `nodes()` lists them, and `global`, `pg` and libraries built on them span both clusters.
    * @default false
    */
   readonly visible?: boolean | undefined;
@@ -200,7 +200,7 @@ export interface PolicyRule {
   readonly id?: string;
   readonly action: "allow" | "deny";
   /**
-   * `log`: the rule is tried. The rules after it decide, and what it would have done is counted and logged.
+   * With `log`, the rule is only tried out. The rules after it decide, and what it would have done is counted and logged.
    * @default "enforce"
    */
   readonly mode?: PolicyMode;
@@ -228,14 +228,14 @@ export interface PolicyRule {
    * @default for `allow` call, cast, info, reply and monitor (with `pid` also link, with `rpc` only call and cast); all for `deny`
    */
   readonly operations?: readonly (Operation | "send")[];
-  /** `rpc`: the nodes that run the functions. */
+  /** For `rpc`, the nodes that run the functions. */
   readonly nodes?: readonly string[];
-  /** `rpc`: how to choose among `nodes`. @default "first_up" */
+  /** For `rpc`, how to choose among `nodes`. @default "first_up" */
   readonly balance?: Balance;
-  /** Allow funs of `erl_eval` in messages, and any funs in arguments of `rpc`. @default false */
+  /** Allows interpreted (`erl_eval`) funs in messages, and any fun in the arguments of `rpc`. @default false */
   readonly funs?: boolean;
   /**
-   * Send native records of OTP 29 to older releases as tuples: the name, then the values. Otherwise such messages are denied.
+   * Converts OTP 29's native records to tuples (the name, then the values) for older releases. Otherwise such messages are denied.
    * @default false
    */
   readonly records?: boolean;
@@ -245,19 +245,19 @@ export interface PolicyRule {
   readonly rate?: { readonly perSecond: number; readonly burst: number };
   /** Also log the signals that this rule allows. @default false */
   readonly audit?: boolean;
-  /** Let tokens of `seq_trace` cross with allowed signals, and the labels of sampled calls. @default false */
+  /** Lets `seq_trace` tokens and the labels of sampled calls cross with the allowed signals. @default false */
   readonly trace?: boolean;
 }
 
 /** Limits of a bridge. */
 export interface BridgeLimits {
-  /** Node incarnations of other clusters that one cluster may know. @default 65536 */
+  /** How many incarnations of other clusters' nodes one cluster may learn about. @default 65536 */
   readonly maxIdentities: number;
-  /** Maximum length of a message, in bytes. A longer one is answered with `system_limit`. @default 128 MiB */
+  /** Maximum size of a message, in bytes. A larger one is answered with `system_limit`. @default 128 MiB */
   readonly maxMessageBytes: number;
-  /** Links and monitors of one cluster; one node may have a quarter of them. Each needs 1 KB of memory. @default 65536 */
+  /** Maximum number of links and monitors per cluster. One node may use a quarter of them, and each takes 1 KB. @default 65536 */
   readonly maxRelations: number;
-  /** Bytes that may wait until nodes of one cluster are connected. @default 64 MiB */
+  /** How many bytes may be queued for a cluster's nodes while they connect. @default 64 MiB */
   readonly maxWaitingBytes: number;
 }
 
@@ -269,17 +269,17 @@ export const DEFAULT_BRIDGE_LIMITS: BridgeLimits = {
   maxWaitingBytes: 64 * 1024 * 1024,
 };
 
-/** One node may use a quarter of what its cluster may. */
+/** One node may use at most a quarter of its cluster's limit. */
 export const NODE_SHARE = 4;
-/** Of links, monitors and waiting bytes a node may always use this part, however much others of its cluster do. */
+/** A node can always use 1/1024 of its cluster's links, monitors and queued bytes, however much the other nodes use. */
 export const OWN_SHARE = 1024;
 
-/** A node is disconnected when more than this waits for it, besides the message that is being sent. */
+/** A node is disconnected when more than this is queued for it, not counting the message that is being sent. */
 export const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
-/** A node is disconnected when it reads nothing for this time although data waits. */
+/** A node is disconnected when it reads nothing for this long while data is queued for it. */
 export const STALL_MS = 10_000;
 
-/** Options of {@link startBridge}. */
+/** The clusters that {@link startBridge} links, and what may cross between them. */
 export interface BridgeOptions {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
   /** Exported names and functions. A route also allows the usual signals to what it exports, so it needs no rule. */
@@ -304,7 +304,7 @@ export interface BridgeOptions {
   /** `log`: signals that the rules deny are forwarded and logged. @default "enforce" */
   readonly policyMode?: PolicyMode;
   readonly limits?: Partial<BridgeLimits>;
-  /** Makes spans of calls. @default none */
+  /** Records calls as spans. @default none */
   readonly tracing?: TracingOptions;
   readonly logger?: Logger;
   readonly clock?: Clock;
@@ -316,17 +316,17 @@ export interface BridgeOptions {
   /** Keeps proxy pids valid when another bridge takes over. @default none */
   readonly takeover?: TakeoverOptions;
   /**
-   * Whether it disconnects another bridge with the same node names, as the holder of a lease must.
-   * @default only one that does not answer
+   * Whether to disconnect another bridge that has the same node names, which the holder of a lease must do.
+   * @default false, and only a bridge that does not answer is replaced
    */
   readonly replacesOthers?: boolean;
 }
 
 /** Shared by a bridge and those that can take over from it. */
 export interface TakeoverOptions {
-  /** The same in all of them, at least 16 characters. It lets its owner make valid proxy pids. */
+  /** At least 16 characters, and the same in all of these bridges. Anyone who knows it can forge proxy pids. */
   readonly secret: string;
-  /** The state of the last active bridge: read at the start, replaced every second. A lease keeps it. */
+  /** The last active bridge's state, which a lease stores. It is read at startup and replaced every second. */
   readonly store: { state: string | undefined };
 }
 

@@ -9,7 +9,7 @@ export interface Pattern {
   readonly text: string;
   /** Whether it has no `*`. */
   readonly literal: boolean;
-  /** Whether it stands for this text. */
+  /** Whether the pattern matches the whole text. */
   matches(text: string): boolean;
 }
 

@@ -3,19 +3,19 @@ import type { SecureContextOptions } from "node:tls";
 import { urlToHttpOptions } from "node:url";
 import type { OptionPath } from "@isthmus/wire";
 
-/** Which calls become spans, and where these go. */
+/** Which calls are recorded as spans, and where the spans are sent. */
 export interface TracingOptions {
-  /** The part of the calls that is sampled, from 0 to 1. A call with a label follows the flag of its label. @default 0.01 */
+  /** The fraction of calls to sample, from 0 to 1. A call with a trace label follows the label's sampled flag. @default 0.01 */
   readonly sample?: number;
-  /** @default none: only the status has the slowest calls */
+  /** @default none, and the slowest calls appear only in the status */
   readonly otlp?: OtlpOptions;
 }
 
-/** A collector that takes OTLP over HTTP, as JSON. */
+/** A collector that accepts OTLP as JSON over HTTP. */
 export interface OtlpOptions {
-  /** The whole address, such as `http://collector:4318/v1/traces`. */
+  /** The full URL, such as `http://collector:4318/v1/traces`. */
   readonly url: string;
-  /** Headers of each request, such as a key. They are never logged. @default none */
+  /** Headers for each request, such as an API key. They are never logged. @default none */
   readonly headers?: Readonly<Record<string, string>>;
   /** Attributes of all spans. @default `service.name` is `isthmus` */
   readonly resource?: Readonly<Record<string, string>>;
@@ -23,14 +23,14 @@ export interface OtlpOptions {
   readonly gzip?: boolean;
   /** How long one request may take. @default 10000 */
   readonly timeoutMs?: number;
-  /** For `https`. @default the authorities of Node.js, and no certificate of our own */
+  /** For `https`. @default Node.js's certificate authorities, and no client certificate */
   readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key">;
 }
 
 /** The default of {@link TracingOptions.sample}. */
 export const DEFAULT_SAMPLE = 0.01;
 
-/** Reports what is wrong. No message has an address or the value of a header: they may be secrets. */
+/** Reports invalid tracing options. The messages never quote the URL or a header's value, which may be secrets. */
 export function checkTracing(
   { sample = DEFAULT_SAMPLE, otlp }: TracingOptions,
   report: (path: OptionPath, message: string) => void,
@@ -48,10 +48,10 @@ export function checkTracing(
   }
 }
 
-/** Why this is not the address of a collector: the rest of a sentence. */
+/** Why this is not a collector's URL, as the rest of a sentence; undefined if it is. */
 export function collectorProblem(url: string): string | undefined {
   try {
-    // as a request does, which decodes the password
+    // Parse it the way a request does, which also decodes the password.
     if (/^https?:$/.test(urlToHttpOptions(new URL(url)).protocol!)) return undefined;
   } catch {
     if (/^https?:.*@/.test(url)) return "is not an address. In a password write % # / ? as %25 %23 %2F %3F.";
@@ -59,13 +59,13 @@ export function collectorProblem(url: string): string | undefined {
   return "must be an address with http:// or https://, such as http://collector:4318.";
 }
 
-/** Why this header cannot be sent: the rest of a sentence. */
+/** Why this header cannot be sent, as the rest of a sentence; undefined if it can. */
 export function headerProblem(name: string, value: string): string | undefined {
   try {
     validateHeaderName(name);
     validateHeaderValue(name, value);
     return undefined;
   } catch {
-    return "is not a header of HTTP: write a name without blanks, and one line of ASCII as its value.";
+    return "is not a header that HTTP allows. Use a name without spaces, and one line of ASCII as the value.";
   }
 }

@@ -21,10 +21,10 @@ export interface TrunkOptions {
 
 /** Another site. */
 export interface SiteOptions extends CredentialOptions {
-  /** How to connect to it, tried in turn; none for a site that connects to us. */
+  /** The ways to connect to it, which are tried in turn. Leave this out for a site that connects to us. */
   readonly open?: readonly OpenWire[];
   /** Delays between attempts to connect. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
-  /** For each two joined clusters. */
+  /** Limits for each pair of joined clusters. */
   readonly limits?: Partial<TrunkLimits>;
 }

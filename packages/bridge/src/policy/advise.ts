@@ -6,8 +6,8 @@ import { shippedWith } from "./standard-modules.ts";
 /** A denied signal, and what would allow it. */
 export interface AdvisedDenial extends Denial {
   /**
-   * An entry to add to the configuration. Missing where a person should think first: for functions of OTP and Elixir, exits, system
-   * messages, names of OTP, and for what a rule of the configuration denies.
+   * An entry to add to the configuration. None is proposed where a person should think first: for functions of OTP and Elixir, exits,
+   * system messages, OTP's registered names, and anything that one of the configured rules denies.
    */
   readonly allow?: {
     /** The key of the configuration that gets the entry. */
@@ -25,9 +25,9 @@ interface KnownCluster {
   readonly connected: readonly { readonly node: string; readonly hidden: boolean }[];
 }
 
-/** What a route allows. */
+/** The operations that a route allows. */
 const HARMLESS: ReadonlySet<string> = new Set(["call", "cast", "info", "monitor", "send"]);
-/** Names that mean the same to YAML and to every reader. Others may be made up to deceive. */
+/** Only plain names are proposed. A peer could craft any other name to mislead YAML or the person who pastes the entry. */
 const PLAIN = /^[a-z][\w.@-]*$/i;
 const YAML_WORDS = /^(true|false|null|yes|no|on|off|y|n)$/i;
 /** A function of an Elixir module, in a spelling that needs no escaping. */

@@ -1,7 +1,7 @@
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import { atomFromBytes } from "@isthmus/etf/raw";
 
-/** Longer binaries may be attached to the writer instead of copied into its slab. */
+/** Larger binaries may be attached to the writer instead of copied into its slab. */
 const ATTACHED_BYTES = 4096;
 
 /** Tags of the external term format. A canonical copy has one tag for each type, but also references to atoms. */
@@ -20,10 +20,10 @@ const ATOM = 119;
 const LONG_ATOM = 118;
 const ATOM_REF = 82;
 const ALIAS = atom("alias");
-/** Terms that are skipped at most, in some milliseconds: real ones before the part that matters are short. */
+/** Skipping this many terms takes a few milliseconds. In real messages, only a few terms precede the part that is classified. */
 const MAX_TERMS = 1_000_000;
 
-/** Reads a canonical copy term by term. Reused for each signal, it does not allocate. */
+/** Reads a canonical copy term by term. One reader is reused for all signals, so reading does not allocate. */
 export class CanonicalTerm {
   #out!: TermWriter;
   #bytes!: Buffer;
@@ -43,12 +43,12 @@ export class CanonicalTerm {
     return this.goTo(0);
   }
 
-  /** Whether not all terms were skipped, because there were too many: the position is then without meaning. */
+  /** Whether skipping stopped at `MAX_TERMS`. The position is meaningless after that. */
   get isCut(): boolean {
     return this.#left === 0;
   }
 
-  /** The present position, as a mark of the writer. */
+  /** The current position, as a mark of the writer. */
   get mark(): number {
     return this.#at + this.#toMark;
   }

@@ -1,3 +1,8 @@
+/**
+ * Works out which operation a message is, from its shape alone. A plain send can be a call, a system message or a request that makes
+ * a server run any function, and rules have to tell these apart. It reads the copy that will be forwarded, so that the policy judges
+ * exactly the bytes that the receiver gets.
+ */
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import type { TermCopier } from "@isthmus/etf/raw";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
@@ -98,7 +103,7 @@ const NODE_UP = atom("nodeup");
  */
 const ANSWERING: readonly (Atom | undefined)[] =
   "code_server init heart mnesia_locker mnesia_tm mnesia_controller mnesia_down".split(" ").map(atom);
-// shared: signals are classified one after the other
+// One reader is enough, because signals are classified one at a time.
 const term = new CanonicalTerm();
 
 /**
@@ -109,7 +114,7 @@ const term = new CanonicalTerm();
 export function classify(out: TermWriter, toAlias: boolean): number {
   term.start(out);
   const operation = classifyTerm(toAlias ? OPERATION.REPLY : OPERATION.INFO);
-  // behind so many terms there may be any request
+  // Any request could be hidden behind that many terms, so assume the most dangerous one.
   return term.isCut ? OPERATION.SPAWN : operation;
 }
 
@@ -207,7 +212,7 @@ export function spawnedCall(
 
 /**
  * The function that `rex` would call for the message in `out`.
- * @param inner of the copier that has written it, to pass over long arguments
+ * @param inner of the copier that has written it, to skip large arguments
  */
 export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionCall | undefined {
   const size = term.start(out).tuple();
@@ -227,7 +232,7 @@ export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionC
   return call && !term.isCut ? { ...call, leaderAt: term.mark } : undefined;
 }
 
-/** Reads a module and a function name. Arguments follow: only their number is read, because they may be long. */
+/** Reads a module and a function name. Arguments follow: only their number is read, because they may be large. */
 function called(operation: number): FunctionCall | undefined {
   const module = term.atom?.text;
   const name = term.skip().atom?.text;

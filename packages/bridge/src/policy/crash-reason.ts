@@ -1,15 +1,15 @@
 import { atom, type TermWriter, tuple } from "@isthmus/etf";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 
-/** A larger reason counts as a crash: the search blocks the event loop. */
+/** A larger reason is treated as a crash, because searching it would block the event loop. */
 const MAX_TERMS = 100_000;
-/** The kind of an error without a name, such as an exception of Elixir. */
+/** Used for an error that does not start with an atom, such as an Elixir exception. */
 const ERROR = atom("error");
 const term = new CanonicalTerm();
 
 /**
  * Reduces the reason of a crash to its kind: `{{badmatch, State}, Stacktrace}` becomes `{badmatch, []}`. Stack traces and error
- * values would show the state of a server to the other cluster. The reason of a deliberate exit stays, and so does the result of
+ * values would show the state of a server to the other cluster. A deliberate exit keeps its reason, and so does the result of
  * `erpc`, which starts with a reference.
  * @param out a canonical copy of the reason, and nothing else
  */
@@ -19,7 +19,7 @@ export function keepKindOfCrash(out: TermWriter): void {
   while (term.tuple() > 0);
   const kind = term.atom ?? ERROR;
   out.truncate(0);
-  // what is left out must not be in the header, either
+  // The atoms of the removed parts must not leak through the distribution header.
   out.atomReferences = undefined;
   out.term(tuple(kind, []));
 }

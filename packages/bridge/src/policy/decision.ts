@@ -11,7 +11,7 @@ export function isOverLimit(verdict: number): boolean {
   return verdict === VERDICT.TOO_LARGE || verdict === VERDICT.TOO_MANY;
 }
 
-/** Texts of {@link VERDICT} for the log. */
+/** How the log describes each {@link VERDICT}. */
 export const REASONS: readonly string[] = [
   "allowed",
   "denied",
@@ -20,11 +20,11 @@ export const REASONS: readonly string[] = [
   "contains a fun, or a native record for an older release",
 ];
 
-/** What changes with each signal that a rule decides about. */
+/** A rule's counters and the token bucket of its rate limit. */
 interface Tally {
   allowed: number;
   denied: number;
-  /** Signals that the rate still allows at once, when the last one was counted. */
+  /** The tokens that were left in the bucket at the time `at`. */
   tokens: number;
   at: number;
 }
@@ -35,7 +35,7 @@ export class Decision {
   readonly rule: string;
   readonly allows: boolean;
   readonly audit: boolean;
-  /** Whether tokens of `seq_trace` cross. */
+  /** Whether `seq_trace` tokens cross. */
   readonly trace: boolean;
   /** Number of signals that it allowed and denied; the audit log counts them. */
   readonly tally: Tally;

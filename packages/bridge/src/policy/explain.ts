@@ -123,10 +123,9 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const others = new Set(cases.flatMap((one) => (one.rule === rule ? [] : [one.rule.id])));
   if (others.size > 0) lines.push(`for some nodes ${[...others].join(" or ")} decides, with the same result`);
   if (rule.allows && !isExported) lines.push(`but ${missingExport(question, shown)}`);
-  if (rule.allows && isExported) {
-    if (exportedAs !== undefined) lines.push(`callers in ${from} use the name ${exportedAs}`);
-    lines.push(...describeAllowed(plan, cases));
-  }
+  if (exportedAs !== undefined && crosses(plan, first))
+    lines.push(`callers in ${from} use the name ${exportedAs}`);
+  if (rule.allows && isExported) lines.push(...describeAllowed(plan, cases));
   for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
   if (rule.allows && isExported) return lines;
   // A signal that a rule allows lacks only a route. One that a rule denies would not be helped by a route.

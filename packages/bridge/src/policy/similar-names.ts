@@ -1,7 +1,8 @@
 import { nearest } from "@isthmus/wire";
 
 /** Up to this many comparisons, every name is compared with every other. */
-const MAX_COMPARISONS = 2000;
+const MAX_COMPARISONS = 500;
+const BASE = 0x01000193;
 
 /**
  * Finds the name that was probably meant by a mistyped one. In a large file, comparing all pairs would take minutes. There, only
@@ -10,7 +11,7 @@ const MAX_COMPARISONS = 2000;
 export class SimilarNames<T extends { readonly name: string }> {
   readonly #known: readonly T[];
   #comparisons = 0;
-  #index: Map<string, T[]> | undefined;
+  #index: Map<number, T[]> | undefined;
 
   constructor(known: readonly T[]) {
     this.#known = known;
@@ -35,13 +36,28 @@ export class SimilarNames<T extends { readonly name: string }> {
           else list.push(one);
         }
     }
-    const index = this.#index;
-    return [...new Set(shortened(name).flatMap((key) => index.get(key)?.slice(0, 4) ?? []))].slice(0, 4);
+    const close = new Set<T>();
+    for (const key of shortened(name))
+      for (const one of this.#index.get(key) ?? []) if (close.size < 4) close.add(one);
+    return [...close];
   }
 }
 
-/** The name in lower case, and each text that results from removing one letter. */
-function shortened(name: string): string[] {
+/**
+ * Hashes of the name in lower case and of each text that results from removing one letter. Building those texts would take most of
+ * the time of a large reload, and a collision only adds a candidate.
+ */
+function shortened(name: string): number[] {
   const text = name.replace(/^Elixir\./, "").toLowerCase();
-  return Array.from({ length: text.length + 1 }, (_one, i) => text.slice(0, i) + text.slice(i + 1));
+  const prefixes = [0];
+  for (let i = 0; i < text.length; i++)
+    prefixes.push((Math.imul(prefixes[i]!, BASE) + text.charCodeAt(i)) | 0);
+  // The shifts keep the hashes small enough for V8 to store them without allocating.
+  const hashes = [prefixes[text.length]! >> 1];
+  for (let i = text.length - 1, suffix = 0, power = 1; i >= 0; i--) {
+    hashes.push((Math.imul(prefixes[i]!, power) + suffix) >> 1);
+    suffix = (suffix + Math.imul(text.charCodeAt(i), power)) | 0;
+    power = Math.imul(power, BASE);
+  }
+  return hashes;
 }

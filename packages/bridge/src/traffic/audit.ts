@@ -3,14 +3,14 @@ import { type Decision, REASONS, VERDICT } from "../policy/decision.ts";
 import { type AuditRecord, Denials, reasonLabel } from "./denials.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** What {@link AuditLog.apply} decides about. */
+/** A signal that can describe itself for the log. */
 export interface Described {
   describe(): AuditRecord;
-  /** Its counters, whose name is for metrics. */
+  /** The counters of its route, whose name labels the denial in metrics. */
   readonly traffic?: Traffic | undefined;
 }
 
-/** Equal records are logged at most once in this time, with their number. */
+/** Identical records are logged at most once in this interval, with a count of the repeats. */
 const REPEAT_MS = 30_000;
 /** Maximum number of different records to remember: a peer can invent names. */
 const MAX_KINDS = 1000;
@@ -40,7 +40,7 @@ export class AuditLog {
   readonly #clock: Clock;
 
   constructor(logger: Logger, clock: Clock) {
-    // a peer can invent names, and each would be logged
+    // Bound the rate of log lines, because a peer can invent names and each would be logged.
     this.logger = boundedLogger(logger, clock);
     this.#clock = clock;
     this.denials = new Denials(clock);

@@ -15,7 +15,7 @@ export interface DenialCount {
   readonly count: number;
 }
 
-/** Kinds that are remembered for each sending cluster. */
+/** How many different denials are remembered for each sending cluster. */
 const MAX_RECENT = 50;
 
 /** Counts denied signals, and remembers the last ones. */
@@ -50,7 +50,7 @@ export class Denials {
     recent.set(kind, { record, count: (known?.count ?? 0) + 1, last: this.#clock.now() });
   }
 
-  /** Forgets the last kinds, not the counters: new rules may allow them. */
+  /** Forgets the recent denials, which new rules may allow. The counters stay. */
   forget(): void {
     this.#recent.clear();
   }
@@ -59,7 +59,7 @@ export class Denials {
     return Array.from(this.#counts.values(), (one) => ({ ...one }));
   }
 
-  /** The last kinds, the newest first. */
+  /** The recent denials, newest first. */
   recent(): Denial[] {
     const now = this.#clock.now();
     return [...this.#recent.values()]
@@ -69,7 +69,7 @@ export class Denials {
   }
 }
 
-/** A node that invents names replaces its own denials, not those of others. */
+/** Chooses the denial to evict. A node that invents names pushes out its own denials, not those of other nodes. */
 function leastWanted(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
   for (const [kind, { record }] of recent) if (record.node === node) return kind;
   return recent.keys().next().value!;

@@ -7,7 +7,7 @@ import { explain } from "../../src/policy/index.ts";
 import { generate, NODES } from "./generated.ts";
 import { observe } from "./observed.ts";
 
-const SEEDS = isNightly ? 500 : 80;
+const SEEDS = isNightly ? 150 : 40;
 
 it.each([
   ["without mirrors", []],

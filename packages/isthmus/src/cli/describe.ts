@@ -72,12 +72,16 @@ function describeCluster(config: BridgeConfig, id: string): string[] {
   const cluster = config.clusters[id]!;
   return [
     `cluster ${id}`,
-    ...(isRemote(cluster) ? describeFar(config, id, cluster) : describeOwn(config, id, cluster)),
+    ...(isRemote(cluster) ? describeRemote(config, id, cluster) : describeOwn(config, id, cluster)),
     ...describeUse(config, id, isRemote(cluster) ? undefined : cluster.node),
   ];
 }
 
-function describeFar({ clusters, addresses }: BridgeConfig, id: string, far: RemoteClusterOptions): string[] {
+function describeRemote(
+  { clusters, addresses }: BridgeConfig,
+  id: string,
+  far: RemoteClusterOptions,
+): string[] {
   const { site, as = id } = far;
   const joins = far.joins ?? Object.keys(clusters).find((other) => !isRemote(clusters[other]!));
   const ways = addresses.get(site) ?? [];
@@ -127,7 +131,7 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
   const { clusters, routes, mirrors, groups } = config;
   const lines: string[] = [];
   const denied = deniedRoutes(config);
-  for (const route of routes as readonly AnyRouteOptions[]) {
+  for (const route of routes) {
     const { from, as, to, nodes = [], balance } = route;
     const name = route.function ?? route.name;
     if (from !== id) continue;
@@ -188,7 +192,7 @@ function calls(exported: string, node: string): string[] {
   ];
 }
 
-/** The trunk, and the settings of the process. */
+/** The trunk, and the settings of the bridge process itself. */
 function describeOperation({
   trunk,
   addresses,

@@ -2,33 +2,35 @@ import type { LogFacts } from "@isthmus/wire/internal";
 
 const NO_NODE = {
   meaning:
-    'No node of the route is connected, or the bridge is down. Or the call did not name the bridge\'s node, as `{MyApp.Orders, :"bridge@10.0.0.5"}` does.',
+    "The bridge is down, none of the route's nodes is connected, or the call was not addressed to the bridge's node, as in `{MyApp.Orders, :\"bridge@10.0.0.5\"}`.",
   cure: "Run `isthmus status`, which lists what is missing.",
 };
 
 /** What Erlang programs see when a call through a bridge fails. */
 export const REASONS = {
   noproc: {
-    meaning: "The process does not exist, or the bridge denied the signal: then its log has `signal denied`.",
-    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"`, which says whether the call is allowed, and `isthmus tap "shop -> billing orders"`, which shows the answer of the node. There, `Process.whereis(:orders)` must be a pid.',
+    meaning:
+      "The process does not exist, or the bridge denied the signal. In that case the bridge logs `signal denied`.",
+    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the node answers. On that node, `Process.whereis(:orders)` must return a pid.',
   },
   noconnection: NO_NODE,
   nodedown: NO_NODE,
   undef: {
-    meaning: "The function does not exist, or no rule allows it: then the log has `signal denied`.",
-    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"`, which says whether a rule allows it.',
+    meaning:
+      "The function does not exist, or no route or rule allows it. In that case the bridge logs `signal denied`.",
+    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"` to see whether the function is allowed.',
   },
   timeout: {
     meaning:
-      "No answer came in time: the server is slow, or the network is cut and no tick has shown it yet.",
-    cure: 'Run `isthmus tap "shop -> billing orders"`, which shows whether the call and its answer cross.',
+      "No reply arrived in time. Either the server is slow, or the network is down and the tick timeout has not detected it yet.",
+    cure: 'Run `isthmus tap "shop -> billing orders"` to see whether the call and its reply cross the bridge.',
   },
   system_limit: {
-    meaning: "The signal exceeds a limit of the bridge.",
-    cure: "Look for its code in the log, and run `isthmus explain CODE`.",
+    meaning: "The signal exceeds one of the bridge's limits.",
+    cure: "Find the error code in the bridge's log, and run `isthmus explain CODE`.",
   },
   "Invalid challenge reply": {
-    meaning: "The cookies of two nodes differ; Isthmus calls it `HANDSHAKE_COOKIE_REJECTED`.",
+    meaning: "The two nodes have different cookies. Isthmus reports this as `HANDSHAKE_COOKIE_REJECTED`.",
     cure: "Set the same cookie on both nodes.",
   },
 } satisfies LogFacts;

@@ -1,1 +1,0 @@
-export { RESERVED_NAMES } from "../plan/reserved-names.ts";
