@@ -27,7 +27,6 @@ const LAYERS = [
 const MISPLACED: Record<string, string> = {
   "runtime/membership.ts": "connections",
   "runtime/cluster-logger.ts": "connections",
-  "sites/node-names.ts": "router",
 };
 
 const layerOf = (file: string) =>

@@ -42,8 +42,10 @@ it("a node that answers anything does not stop the search for direct connections
   const peers = ["x".repeat(300), 1, atom("shop2@shop"), atom("billing1@billing"), atom("billing1@billing")];
   for (const name of ["shop1", "shop2"])
     two.clusters.node(name).processes.expose({ "erlang:nodes/0": () => peers });
-  clock.advance(2000);
-  const found = () => two.clusters.bridge.status().directConnections;
+  const found = () => {
+    clock.advance(2000);
+    return two.clusters.bridge.status().directConnections;
+  };
   await expect.poll(found).toMatchObject([{ cluster: "shop", to: "billing", peer: "billing1@billing" }]);
 });
 

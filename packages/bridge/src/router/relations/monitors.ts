@@ -121,7 +121,7 @@ export class ClusterMonitors {
     this.#context.calls.down(monitor, signal, isMissing);
     if (isMissing) {
       monitor.direction.from.counters.undeliverable++;
-      monitor.route?.missing(target, monitor.watcher, monitor.ref);
+      monitor.route?.missing(target);
       if (!(monitor.address instanceof Pid))
         this.#context.states.get(monitor.source)?.missing.add(monitor.ref);
     }

@@ -72,7 +72,7 @@ export class Destination {
   }
 
   /** Reports that a caller's monitor has ended with `noproc`. */
-  missing(connection: Connection, _caller?: Pid, _ref?: Reference): void {
+  missing(connection: Connection): void {
     this.target.registered?.missing(connection);
   }
 }

@@ -1,0 +1,126 @@
+// Single examples of the guarantees in docs/guarantees.md. The simulator looks for the races.
+import { type Down, startPg } from "@isthmus/core";
+import { atom, encode, type Pid, type Term, tuple } from "@isthmus/etf";
+import { describe, expect, it } from "vitest";
+import { BRIDGE, down, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+
+const LIMIT = 100_000;
+const SYSTEM_LIMIT = atom("system_limit");
+const [REG_SEND, MONITOR_P] = [6, 19];
+
+/** A process in each cluster, and the pid by which each knows the other. */
+async function pair(two: TwoClusters) {
+  const [near, far] = [two.shop1.spawn({ trapExit: true }), two.billing1.spawn({ trapExit: true })];
+  const farHere = await two.give(far.pid);
+  near.send(farHere, near.pid);
+  return { near, far, farHere, nearThere: await far.receive<Pid>() };
+}
+
+describe("a message that is dropped at a limit", () => {
+  it("fires the monitors of both processes before a later message arrives, and no others", async () => {
+    await using two = await startTwoClusters({ limits: { maxMessageBytes: LIMIT } });
+    const { near, far, farHere, nearThere } = await pair(two);
+    const others = await pair(two);
+    const seen: Term[] = [];
+    const onDown = ({ reason }: Down) => void seen.push(reason);
+    const fired = down(near, farHere);
+    far.monitor(nearThere, { onDown });
+    near.monitor(others.farHere, { onDown: () => void seen.push(atom("unrelated")) });
+    others.far.monitor(nearThere, { onDown: () => void seen.push(atom("unrelated")) });
+    await two.settled();
+    near.send(farHere, Buffer.alloc(2 * LIMIT));
+    near.send(farHere, atom("later"));
+    seen.push(await far.receive());
+    expect((await fired).reason).toBe(SYSTEM_LIMIT);
+    await two.settled();
+    expect(seen).toEqual([SYSTEM_LIMIT, atom("later")]);
+    expect(two.relations).toBe(2);
+  });
+
+  it("breaks their link", async () => {
+    await using two = await startTwoClusters({ limits: { maxMessageBytes: LIMIT } });
+    const { near, far, farHere, nearThere } = await pair(two);
+    near.link(farHere);
+    await two.settled();
+    near.send(farHere, Buffer.alloc(2 * LIMIT));
+    expect(await near.receive()).toEqual(tuple(atom("EXIT"), farHere, SYSTEM_LIMIT));
+    expect([far.alive, nearThere.node.text, two.relations]).toEqual([true, BRIDGE, 0]);
+  });
+
+  it("fires nothing when a rule has denied it", async () => {
+    await using two = await startTwoClusters({ policy: [{ action: "allow", pid: true, maxBytes: 1000 }] });
+    const { near, far, farHere } = await pair(two);
+    near.monitor(farHere);
+    near.send(farHere, Buffer.alloc(2000));
+    near.send(farHere, atom("later"));
+    expect(await far.receive()).toBe(atom("later"));
+    await two.settled();
+    expect([near.mailboxSize, two.relations]).toEqual([0, 1]);
+  });
+});
+
+it("a request is not delivered after its monitor was told noproc, even if a reload allows it", async () => {
+  await using two = await startTwoClusters();
+  const ledger = two.billing1.spawn({ name: "ledger" });
+  const peer = await two.clusters.raw("shop", "raw1");
+  const [me, refused] = [peer.pid(5), peer.reference(1, 2, 3)];
+  peer.send(tuple(MONITOR_P, me, atom("ledger"), refused));
+  await peer.next(({ control, body }) => (body ?? control.elements.at(-1)) === atom("noproc"));
+  await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "ledger" }] });
+  for (const [ref, request] of [
+    [refused, "first"],
+    [peer.reference(4, 5, 6), "second"],
+  ] as const)
+    peer.send(
+      tuple(REG_SEND, me, atom(""), atom("ledger")),
+      encode(tuple(atom("$gen_call"), tuple(me, ref), atom(request))),
+    );
+  expect(await ledger.receive()).toMatchObject({
+    elements: [atom("$gen_call"), expect.anything(), atom("second")],
+  });
+});
+
+it("a broadcast to many members is not overtaken by a later message to one of them", async () => {
+  const groups = [{ from: "shop", to: "billing", groups: ["all"], mode: "fan_out" }] as const;
+  await using two = await startTwoClusters({ groups });
+  const [here, there] = [startPg(two.shop1), startPg(two.billing1)];
+  const last = two.billing1.spawn();
+  there.join(atom("all"), [...Array.from({ length: 2000 }, () => two.billing1.spawn()), last]);
+  const lastHere = await two.give(last.pid);
+  await expect.poll(() => two.clusters.bridge.status().groups[0]?.members).toBe(2001);
+  await expect.poll(() => here.members(atom("all"))).toHaveLength(1);
+  const sender = two.shop1.spawn();
+  for (let i = 0; i < 10; i++) sender.send(i % 2 === 0 ? here.members(atom("all"))[0]! : lastHere, i);
+  for (let i = 0; i < 10; i++) expect(await last.receive()).toBe(i);
+});
+
+it("a third cluster gets no replies from a cluster whose functions another may call", async () => {
+  const clusters = { shop: ["shop1"], billing: ["billing1"], stock: ["stock1"] };
+  const policy = [
+    { action: "allow", from: ["shop"], to: ["billing"], rpc: ["a:b/0"], nodes: ["billing1@billing"] },
+  ] as const;
+  const routes = [ROUTE, { from: "stock", to: "shop", name: "relay", nodes: ["shop1@shop"] }];
+  await using two = await startTwoClusters({ clusters, policy, routes });
+  // The shop passes a pid of billing on to stock, which has no route to billing.
+  const far = two.billing1.spawn();
+  const farInShop = await two.give(far.pid);
+  two.shop1.serve("relay", { call: () => farInShop });
+  const stock1 = two.clusters.node("stock1");
+  const farInStock = (await stock1.call({ name: "relay", node: BRIDGE }, 0)) as Pid;
+  const forged = stock1.spawn();
+  forged.send(farInStock, tuple(forged.monitor({ name: "relay", node: BRIDGE }), atom("answer")));
+  await expect
+    .poll(() => two.clusters.denied)
+    .toMatchObject([{ cluster: "stock", operation: "reply", rule: "default:deny" }]);
+  expect(far.mailboxSize).toBe(0);
+});
+
+it("the proxy of one of the bridge's own processes leads nowhere", async () => {
+  await using two = await startTwoClusters();
+  const own = two.clusters.bridge.node("billing").spawn();
+  const proxy = await two.give(own.pid);
+  const sender = two.shop1.spawn();
+  sender.send(proxy, atom("hello"));
+  expect((await down(sender, proxy)).reason).toBe(atom("noproc"));
+  expect(own.mailboxSize).toBe(0);
+});
