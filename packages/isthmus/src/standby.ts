@@ -21,12 +21,12 @@ export type StandbyState = "standby" | "starting" | "active" | "stopping" | "sto
 export interface Active {
   /**
    * Stops the service. Without a reason it may drain first.
-   * @param lost why the lease was lost: then connections must be closed when the call returns. May follow a call without
+   * @param lost why the lease was lost. If given, connections must be closed before the call returns, even during a drain
    */
   close(lost?: IsthmusError): Promise<void>;
 }
 
-/** Options of {@link startStandby}. */
+/** The lease to compete for, and the service to run while holding it. */
 export interface StandbyOptions<T extends Active> {
   /** The lease to acquire. It must be free for this use: not held, and not being acquired. */
   readonly lease: Lease;
@@ -38,7 +38,7 @@ export interface StandbyOptions<T extends Active> {
   readonly clock?: Clock;
 }
 
-/** The state of a {@link Standby}. */
+/** What a {@link Standby} reports about itself. */
 export interface StandbyStatus {
   readonly state: StandbyState;
   /** False until the lease service has accepted this process as a contender, and while it refuses it or does not answer. */
@@ -59,7 +59,7 @@ export function startStandby<T extends Active>(options: StandbyOptions<T>): Stan
   return new Standby(options);
 }
 
-/** One of several processes of which one is active. Made by {@link startStandby}. */
+/** One of several processes that compete for a lease. Made by {@link startStandby}. */
 export class Standby<T extends Active> {
   readonly #options: StandbyOptions<T>;
   readonly #logger: Logger;
@@ -78,7 +78,7 @@ export class Standby<T extends Active> {
     this.#options = options;
     this.#logger = options.logger ?? silentLogger;
     this.#clock = options.clock ?? systemClock;
-    // a standby has no open handle, and the process would exit
+    // a waiting standby may have no open handle, so Node.js would exit
     const keepAlive = setInterval(() => undefined, 2 ** 30);
     this.#running = this.#run().finally(() => clearInterval(keepAlive));
   }
@@ -163,7 +163,7 @@ export class Standby<T extends Active> {
       }
       closing ??= this.#close(running, lost);
       await closing;
-      // the lease may have been lost during the drain: then `closing` is another promise
+      // if the lease was lost during the drain, `closing` is now a different promise
       if (lost !== undefined) await closing;
       return false;
     } catch (error) {

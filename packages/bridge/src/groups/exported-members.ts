@@ -10,7 +10,7 @@ interface ExportedMember {
   times: number;
 }
 
-/** Options of {@link ExportedMembers}. */
+/** Identifies one group and the direction in which it is exported. */
 export interface ExportedMembersOptions {
   /** The cluster that the group is exported to, and the bridge's scope there. */
   readonly from: Router;
@@ -22,7 +22,7 @@ export interface ExportedMembersOptions {
   readonly onLimit: (error: unknown) => void;
 }
 
-/** Announces the members of a group in another cluster by their proxy pids. */
+/** Implements `mode: members`: announces each member of a group to another cluster under its proxy pid. */
 export class ExportedMembers {
   readonly #options: ExportedMembersOptions;
   readonly #exported = new Map<string, ExportedMember>();
@@ -67,7 +67,7 @@ export class ExportedMembers {
     if (withdrawn.length > 0 && scope.process.alive) scope.withdraw(group, withdrawn);
   }
 
-  /** Announces members again whose proxy pid has changed. */
+  /** Withdraws and re-announces the members whose proxy pid has changed. */
   renew(pids: readonly Pid[]): void {
     const changed = pids.filter((own) => {
       const member = this.#exported.get(pidKey(own));

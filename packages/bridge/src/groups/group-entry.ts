@@ -7,7 +7,7 @@ export const DEFAULT_MAX_MEMBERS = 100_000;
 /** The default of {@link GroupOptions.maxMembersPerGroup}. */
 export const DEFAULT_MAX_MEMBERS_PER_GROUP = 10_000;
 
-/** The state of one entry of `groups`. */
+/** What the status reports about one entry of `groups`. */
 export interface GroupStatus {
   readonly from: string;
   readonly to: string;
@@ -17,7 +17,7 @@ export interface GroupStatus {
   readonly mode: "members" | "fan_out";
   /** Number of exported groups. */
   readonly shared: number;
-  /** Their members; one that joined twice counts twice. */
+  /** The members of those groups. A process that joined twice counts twice. */
   readonly members: number;
   /** Members that were left out because of a limit, since the entry was configured. */
   readonly leftOut: number;
@@ -47,7 +47,7 @@ export class GroupEntry {
     return anyMatches(this.#patterns, name);
   }
 
-  /** How many of `count` further members a group of `size` may have. Logs once when the limit is reached. */
+  /** Returns how many of `count` new members still fit into a group of `size`. Logs once when a limit is reached. */
   room(size: number, count: number): number {
     const { maxMembers = DEFAULT_MAX_MEMBERS, maxMembersPerGroup = DEFAULT_MAX_MEMBERS_PER_GROUP } =
       this.options;
@@ -56,7 +56,7 @@ export class GroupEntry {
     return room;
   }
 
-  /** A member could not be exported, because a limit of the other cluster is reached. */
+  /** Records a member that could not be exported because the other cluster has reached a limit. */
   notExported(error: unknown): void {
     this.leaveOut(1, isIsthmusError(error) ? { code: error.code, reason: error.message } : {});
   }

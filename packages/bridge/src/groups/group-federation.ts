@@ -35,7 +35,7 @@ interface Shared {
   readonly seats: Seats | undefined;
 }
 
-/** Exports process groups between clusters, by the entries of `groups`. */
+/** Exports process groups between clusters. The bridge joins each `pg` scope in both clusters like an ordinary node. */
 export class GroupFederation {
   readonly #options: GroupFederationOptions;
   /** The bridge's scopes by cluster and name. */
@@ -50,7 +50,7 @@ export class GroupFederation {
   }
 
   /**
-   * Joins the scopes of all entries, and exports nothing yet. After an error nothing has changed.
+   * Joins the scopes of all entries without exporting anything yet. If this throws, the scopes that it joined are left again.
    * @throws IsthmusError `NAME_TAKEN` when a process of a bridge's node has the name of a scope
    */
   prepare(groups: readonly GroupOptions[]): void {
@@ -71,7 +71,7 @@ export class GroupFederation {
   }
 
   /**
-   * Replaces the entries, and applies the present rules. Groups that stay exported do not change.
+   * Replaces the entries and applies the current rules. Groups that stay exported are not disturbed.
    * @throws IsthmusError as {@link GroupFederation.prepare}
    */
   configure(groups: readonly GroupOptions[]): void {
@@ -153,7 +153,7 @@ export class GroupFederation {
     this.#stopScopes();
   }
 
-  /** The scope of this name in a cluster. Starts it if necessary. */
+  /** Returns the bridge's scope with this name in a cluster, and starts it if necessary. */
   #scope(router: Router, name: string): PgScope {
     const { logger, clock } = this.#options;
     const key = JSON.stringify([router.id, name]);
@@ -172,7 +172,7 @@ export class GroupFederation {
     return scope;
   }
 
-  /** Stops the scopes that no entry uses. Other nodes then remove the members that these announced. */
+  /** Stops the scopes that no entry uses. The nodes then drop the members that those scopes announced. */
   #stopScopes(): void {
     const used = new Set([...this.#shares.values()].flatMap(({ here, there }) => [here, there]));
     for (const [key, scope] of this.#scopes) {

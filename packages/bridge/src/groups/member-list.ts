@@ -1,7 +1,7 @@
 import type { Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 
-/** The members of a group. One that joined twice is a member twice. */
+/** The members of a group. As in `pg`, a process that joined twice is a member twice. */
 export class MemberList {
   readonly #members = new Map<string, { readonly pid: Pid; times: number }>();
   #pids: readonly Pid[] | undefined;

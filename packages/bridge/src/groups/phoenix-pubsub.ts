@@ -2,7 +2,7 @@ import { PHOENIX_PUBSUB_SCOPE } from "@isthmus/core";
 import { atom, inspectTerm } from "@isthmus/etf";
 import type { GroupOptions } from "../plan/options.ts";
 
-/** Options of {@link phoenixPubSub}. */
+/** Which Phoenix.PubSub server to bridge, and in which direction. */
 export interface PhoenixPubSubGroups {
   /** The cluster that broadcasts. */
   readonly from: string;
@@ -10,7 +10,7 @@ export interface PhoenixPubSubGroups {
   readonly to: string;
   /** The server's name in both clusters, as Elixir writes it: `Shop.PubSub`. */
   readonly name: string;
-  /** See `GroupOptions.presence`: then one entry is for both directions. @default false */
+  /** See `GroupOptions.presence`. With it, one entry covers both directions. @default false */
   readonly presence?: boolean;
 }
 

@@ -9,14 +9,14 @@ import type { Router } from "../router/router.ts";
 import type { GroupEntry } from "./group-entry.ts";
 import { SharedGroup } from "./shared-group.ts";
 
-/** Groups whose name is longer in Erlang syntax are not exported. */
+/** A group is not exported if its name in Erlang syntax is longer than this. */
 const MAX_NAME = 1024;
 
-/** Finds the atoms in the name of a group. The copy is not used. */
+/** Copying a group's name charges its atoms to the budget. The copy itself is discarded. */
 const copier = new TermCopier({ translate: () => undefined });
 const copy = new TermWriter({ slabBytes: 4096 });
 
-/** Options of {@link ScopeShare}. */
+/** Identifies one scope and the direction in which its groups are exported. */
 export interface ScopeShareOptions {
   /** The cluster that the groups are exported to, and the bridge's scope there. */
   readonly from: Router;
@@ -24,7 +24,7 @@ export interface ScopeShareOptions {
   /** The cluster that has the members, and the bridge's scope there. */
   readonly to: Router;
   readonly there: PgScope;
-  /** Whether `to` is at another site: then its bridge announces the members of its cluster. */
+  /** Whether `to` is at another site, whose bridge announces the members on behalf of its nodes. */
   readonly fromFar: boolean;
   readonly context: Pick<RouterContext, "policy" | "audit">;
   readonly logger: Logger;
@@ -33,7 +33,7 @@ export interface ScopeShareOptions {
 /** Exports the groups of one `pg` scope from one cluster to another. */
 export class ScopeShare {
   readonly #options: ScopeShareOptions;
-  /** By the scope's term for the group, which is the same object while the group exists. */
+  /** Keyed by the scope's term for the group, which stays the same object as long as the group exists. */
   readonly #groups = new Map<Term, SharedGroup>();
   readonly #monitor: PgMonitor;
   readonly #unsubscribe: () => void;
@@ -49,7 +49,7 @@ export class ScopeShare {
     });
   }
 
-  /** Replaces the entries, of which the first that matches a group exports it. Must also be called after the rules changed. */
+  /** Replaces the entries. The first entry that matches a group exports it. Call this after the rules have changed, too. */
   configure(entries: readonly GroupEntry[]): void {
     const { there } = this.#options;
     this.#entries = entries;
@@ -96,7 +96,7 @@ export class ScopeShare {
     if (shared?.size === 0) this.#stop(group, shared);
   }
 
-  /** The nodes that see a group keep the atoms of its name for life, so another cluster may bring only so many. */
+  /** A BEAM never frees the atoms in a group's name, so they count against the other cluster's atom budget. */
   #mayName(entry: GroupEntry, group: Term, node: Atom): boolean {
     const { from, to } = this.#options;
     const { foreignNames } = from;
@@ -113,7 +113,7 @@ export class ScopeShare {
     }
   }
 
-  /** The exported group; undefined when it has no members or must not be exported. */
+  /** Returns the exported group, or undefined if it has no members or must not be exported. */
   #share(group: Term, entry: GroupEntry, [first]: readonly Pid[]): SharedGroup | undefined {
     const known = this.#groups.get(group);
     if (known !== undefined || first === undefined || !this.#mayName(entry, group, first.node)) return known;
@@ -141,7 +141,7 @@ export class ScopeShare {
 
   /**
    * Whether a member is a process of the node that announces it. Members announced by another bridge live in a third cluster:
-   * exporting them again would make a loop. Only a cluster of another site is always announced by its bridge.
+   * exporting them again could create a loop. The exception is another site, whose members are always announced by its bridge.
    */
   #isOwnMember(pid: Pid, node: Atom): boolean {
     const { to, fromFar } = this.#options;

@@ -7,12 +7,12 @@ import type { GroupEntry } from "./group-entry.ts";
 import { MemberList } from "./member-list.ts";
 
 /**
- * Members of one node in a named group. A name has one process on each node; a few more may join before the exits of their
+ * The most members that one node may have in a named group. A name has one process per node, but a few more may join before the exits of their
  * predecessors are noticed. Each member costs a copy of each broadcast.
  */
 const MAX_NAMED_PER_NODE = 4;
 
-/** Options of {@link SharedGroup}. */
+/** Identifies one group, its entry in `groups`, and the direction in which it is exported. */
 export interface SharedGroupOptions {
   /** The entry that exports the group. */
   readonly entry: GroupEntry;
@@ -81,7 +81,7 @@ export class SharedGroup {
     this.#exported?.renew(members);
   }
 
-  /** Those of `pids` that a named group has room for. */
+  /** Returns the pids that still fit into a named group. */
   #named(pids: readonly Pid[]): readonly Pid[] {
     const counts = new Map<Atom, number>();
     const hasRoom = ({ node }: Pid): boolean => {

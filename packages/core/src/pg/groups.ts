@@ -2,10 +2,10 @@ import type { Pid, Term } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import { groupOf } from "./group-key.ts";
 
-/** Work that may take long: it can stop at each `yield`. */
+/** Long-running work that can be suspended at each `yield`. */
 export type Steps<T = void> = Generator<void, T, void>;
 
-/** Takes all steps at once. */
+/** Runs all steps without a pause. */
 export function finish<T>(steps: Steps<T>): T {
   for (;;) {
     const { done, value } = steps.next();
@@ -41,7 +41,7 @@ export class MemberSource {
   size = 0;
   /** Memory that the names of its groups take. */
   nameBytes = 0;
-  /** Whether it is lost, and gets no more members. */
+  /** Whether its scope process is gone, so that no more members may be added. */
   isLost = false;
   /** Name of its node. */
   readonly node: string;
@@ -54,8 +54,8 @@ export class MemberSource {
 }
 
 /**
- * Limits of each of some sources; members beyond them are ignored. When all together have ten times as many, each may have a
- * hundredth, because a peer that knows the cookie can also invent nodes.
+ * The limits for each source. Members beyond them are ignored. Once all sources together exceed ten times a limit, each gets only a
+ * hundredth of it, because a peer that knows the cookie can also invent nodes.
  */
 export class SourceLimits {
   readonly maxMembers: number;
@@ -69,7 +69,7 @@ export class SourceLimits {
     this.maxNameBytes = maxNameBytes;
   }
 
-  /** The part of the limits that a source may use now. */
+  /** The fraction of the limits that a source may use now. */
   get part(): number {
     return this.members < this.maxMembers * 10 && this.nameBytes < this.maxNameBytes * 10 ? 1 : 0.01;
   }
@@ -180,7 +180,7 @@ export class Groups {
   }
 
   /**
-   * Removes `pids` from several groups, from each as often as `groups` says. The groups cost a peer no pids, so this takes no more
+   * Removes `pids` from several groups, from each as often as `groups` says. A peer can list many groups cheaply, so this must take no more
    * steps than there are pids, groups and memberships.
    */
   *leave(source: MemberSource, groups: ReadonlyMap<string, number>, pids: readonly Pid[]): Steps {

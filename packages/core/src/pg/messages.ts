@@ -52,7 +52,7 @@ export type PgMessage =
 export type KeyReader = (reader: TermReader) => string | undefined;
 
 /**
- * Reads a message to a scope process. Names of groups without members are skipped, so that each group costs its sender a pid.
+ * Reads a message to a scope process. Groups without members are skipped, so a sender cannot make us decode names for free.
  * @throws IsthmusError when it is not valid
  */
 export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMessage> {
@@ -141,7 +141,7 @@ export function changed(self: Pid, version: number, { group, add, remove }: Chan
   ];
 }
 
-/** One change for each group. Members that joined and left are left out. */
+/** Merges events into one change per group. A join and a leave of the same member cancel out. */
 export function* together(events: readonly KeyedEvent[]): Steps<Change[]> {
   const groups = new Map<string, { group: Term; members: Map<string, { pid: Pid; times: number }> }>();
   for (const [{ type, group, pids }, key] of events) {

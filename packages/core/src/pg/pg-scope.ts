@@ -71,7 +71,7 @@ export class PgScope implements Disposable {
       name: options.scope,
       trapExit: true,
       encoded: true,
-      // messages of our own node are terms, and are ignored: it has no other scope
+      // local messages arrive as terms and are ignored, because this node has no other scope of this name
       onMessage: (message: unknown, _process, connection?: Connection) => {
         if (message instanceof TermReader) this.#run(this.#receive(message), message.end, connection);
       },
@@ -246,7 +246,7 @@ export class PgScope implements Disposable {
     }
   }
 
-  /** Works in slices if it takes long. Later messages of the connection wait. */
+  /** Splits long work across turns of the event loop, and pauses the connection until it is done. */
   #run(steps: Steps<unknown>, bytes = 0, connection?: Connection): void {
     connection?.pause();
     const step = (): boolean => {

@@ -15,7 +15,7 @@ import {
 import { allGroups, changed, discover, type KeyedEvent, type PgMessage, together } from "./messages.ts";
 import type { CompletePgOptions } from "./options.ts";
 
-/** Memberships that all peers together get in a millisecond. Changes after that are gathered, for so long at most. */
+/** The most memberships that we send to all peers together per millisecond. Further changes are batched for up to `MAX_WAIT_MS`. */
 const MEMBERS_PER_MS = 100;
 const MAX_WAIT_MS = 1000;
 
@@ -34,9 +34,9 @@ interface Peer {
   readonly source: MemberSource;
   /** Version of the protocol; 0 until the peer uses a newer one. */
   version: number;
-  /** Whether it gets all our members next. */
+  /** Whether the next message to it must be a full sync. */
   waits: boolean;
-  /** Number of gathered events that it must not get: all until it has our members, because OTP 25 to 27 crash on some. */
+  /** How many batched events to skip. It is infinite until the first sync, because OTP 25 to 27 crash when an unknown member leaves. */
   skips: number;
   /** Whether it gets no changes until it is refreshed. */
   isFrozen: boolean;
@@ -46,7 +46,7 @@ interface Peer {
   logged: boolean;
 }
 
-/** Options of {@link ScopePeers}. */
+/** The parts of a scope that talking to its peers needs. */
 export interface ScopePeersOptions extends CompletePgOptions {
   readonly node: ScopeNode;
   /** Our scope process. */
@@ -59,8 +59,8 @@ export interface ScopePeersOptions extends CompletePgOptions {
 }
 
 /**
- * The scope processes of other nodes: receives their members, and announces ours. They do not notice a hidden node, so
- * we ask first. From then on they treat us as one of theirs.
+ * Talks to the scope processes of other nodes: receives their members and announces ours. They do not notice a hidden node, so
+ * we contact them first. From then on they treat us like any other peer.
  */
 export class ScopePeers {
   readonly #options: ScopePeersOptions;
@@ -70,7 +70,7 @@ export class ScopePeers {
   #events: KeyedEvent[] = [];
   #isAnnouncing = false;
   readonly #onSent: (() => void)[] = [];
-  /** Number of members that were looked at for peers since the last pause. */
+  /** How many members we have processed for peers since the last pause. */
   #sent = 0;
 
   constructor(options: ScopePeersOptions) {
@@ -109,7 +109,7 @@ export class ScopePeers {
     }
   }
 
-  /** Announces an event of our members to all peers; after many others, later and together. */
+  /** Announces a change of our members to all peers. After a burst, changes are delayed and batched. */
   announce(event: PgEvent, key: string): void {
     this.#events.push([event, key]);
     this.#start();
@@ -158,7 +158,7 @@ export class ScopePeers {
     this.#isAnnouncing = true;
     const steps = this.#update();
     const step = (): boolean => steps.next().done === true;
-    // at once, so that a member that sends a message after it has joined is known when that arrives
+    // start right away, so that a join reaches the peer before any message that the member sends afterwards
     if (!runSlice(step)) addJob({ bytes: 0, step });
   }
 
@@ -209,7 +209,7 @@ export class ScopePeers {
       look(key);
       yield;
     }
-    // changed meanwhile
+    // these groups have changed while we were collecting
     for (const [, key] of this.#events.slice(peer.skips)) look(key);
     // both messages leave in one write, so the node has neither set of members only for an instant
     if (peer.replaces !== undefined) this.#send(peer, allGroups(peer.replaces, peer.version, []));
@@ -218,7 +218,7 @@ export class ScopePeers {
     peer.skips = this.#events.length;
   }
 
-  /** Those of our members that the peer may see. */
+  /** Returns the members that the peer may see. */
   #seen({ pid: { node } }: Peer, members: readonly Pid[]): readonly Pid[] {
     this.#sent += members.length;
     return members.filter((member) => !this.#options.hides(node, member));
@@ -229,7 +229,7 @@ export class ScopePeers {
     return peer !== undefined && samePid(peer.pid, pid) ? peer : undefined;
   }
 
-  /** A node has one scope process, and must be connected: a message cannot make us connect to a node. */
+  /** We keep one scope process per node. The node must already be connected, so that a message cannot make us dial anywhere. */
   #add(pid: Pid): Peer | undefined {
     const { process, node, remove } = this.#options;
     if (pid.node.text === node.name || !this.#isConnected(pid.node)) return undefined;

@@ -10,7 +10,7 @@ export interface Readiness {
   readonly reasons: readonly UnreadyReason[];
 }
 
-/** One thing that is missing. */
+/** One reason why the bridge or a cluster is not in order. */
 export interface UnreadyReason {
   /** Missing when the reason concerns the whole bridge. */
   readonly cluster?: string;
@@ -22,7 +22,7 @@ export interface UnreadyReason {
  * trunk is up. The bridge is ready when at least one cluster is in order, so that one unreachable cluster does not take it away
  * from the others. A standby is ready once the lease service has accepted it, because only then could it take over. In a
  * pool, a rolling upgrade stops the next bridge as soon as this one is ready, so the pool can veto readiness.
- * @param only a cluster that must be in order, whatever the others are
+ * @param only judges only this cluster
  */
 export function readiness(
   clusters: Readonly<Record<string, ClusterOptions>>,

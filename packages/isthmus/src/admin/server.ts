@@ -12,14 +12,14 @@ import type { Readiness } from "./readiness.ts";
 import type { DaemonStatus } from "./status.ts";
 import { type StartTap, streamTap } from "./tap.ts";
 
-/** Options of {@link startAdmin}. */
+/** Where the admin server listens, and where it gets its data. */
 export interface AdminOptions {
   readonly host: string;
   /** 0 for any free port. */
   readonly port: number;
   /** Accepted values of the `Host` header, besides addresses and `localhost`. @default none */
   readonly hosts?: readonly string[];
-  /** The path of a Unix socket for the user of the process alone. There, `/tap` shows the content of messages. @default none */
+  /** The path of a Unix socket that only the process's user can open. Only there does `/tap` show message contents. @default none */
   readonly socket?: string | undefined;
   readonly status: () => DaemonStatus;
   /** @param cluster the only one that counts */
@@ -58,7 +58,7 @@ type Reports = ReadonlyMap<string, () => Promise<Answer>>;
  */
 export async function startAdmin(given: AdminOptions): Promise<Admin> {
   const { host, port, socket, logger, readiness } = given;
-  const status = kept(given.status);
+  const status = cached(given.status);
   const options = { ...given, status };
   const metrics = new Metrics();
   const { contentType: type } = metrics;
@@ -68,8 +68,8 @@ export async function startAdmin(given: AdminOptions): Promise<Admin> {
     body: await metrics.collect(status(), readiness(status())),
   });
   const reports: Reports = new Map([
-    ["/metrics", kept(scrape)],
-    ["/status", kept(async () => json(200, status()))],
+    ["/metrics", cached(scrape)],
+    ["/status", cached(async () => json(200, status()))],
   ]);
   const sockets = new Set<Socket>();
   const server = httpServer(options, reports, sockets, false);
@@ -94,10 +94,10 @@ export async function startAdmin(given: AdminOptions): Promise<Admin> {
 }
 
 /**
- * Calls `make` again only after ten times as long as it took. However many requests there are, they leave most of the time to
- * others.
+ * Caches the result of `make` for ten times as long as it took to compute, so that a flood of requests cannot take most of the
+ * CPU time.
  */
-function kept<T>(make: () => T): () => T {
+function cached<T>(make: () => T): () => T {
   let last: readonly [T] | undefined;
   return () => {
     if (last !== undefined) return last[0];
@@ -156,23 +156,24 @@ async function listen(server: Server, at: { host: string; port: number } | { pat
         ? `${at.path} (${code}). Give admin.socket a path in a folder of its user.`
         : `${at.host}, port ${at.port} (${code}). Give admin.listen another host or port.`;
     throw isthmusError("ADMIN_LISTEN_FAILED", `The admin server cannot listen on ${text}`, {
-      ...{ cause, context: at },
+      cause,
+      context: at,
     });
   }
 }
 
 /** Listens on a Unix socket that only its owner can open. */
 async function listenPrivately(server: Server, path: string): Promise<void> {
-  // after a crash the file is still there, and no one listens
+  // a crash leaves the socket file behind with nobody listening
   const before = connect(path);
   const isStale = await once(before, "connect").then(
     () => false,
     (error: NodeJS.ErrnoException) => error.code === "ECONNREFUSED",
   );
   before.destroy();
-  // a file that is no socket refuses connections, too
+  // a regular file refuses connections too, and must not be deleted
   if (isStale && lstatSync(path).isSocket()) unlinkSync(path);
-  // the file is made during this call: it must never be open to others
+  // listen creates the file synchronously, and it must never be accessible to other users
   const mask = process.umask(0o177);
   const listening = listen(server, { path });
   process.umask(mask);
@@ -201,7 +202,7 @@ async function answer(
     return json(readiness.ready ? 200 : 503, readiness);
   }
   if (path === "/tap" && method === "GET") {
-    // a page of another site cannot send this header, and so cannot use up the taps
+    // a web page from another origin cannot send this header, so it cannot use up the taps
     if (headers["x-isthmus"] !== "tap")
       return text(403, "Use isthmus tap, or send the header x-isthmus: tap.");
     const { bridge } = options.status();

@@ -4,7 +4,7 @@ import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
 import { type LeaseObject, withVersion } from "./record.ts";
 import { type RecordApi, RecordStore } from "./record-store.ts";
 
-/** Options of {@link consulLease}. */
+/** How to reach the Consul agent that keeps the lease. */
 export interface ConsulLeaseOptions extends LeaseOptions {
   /** A Consul agent or server. @default "http://127.0.0.1:8500" */
   readonly url?: string;
@@ -17,8 +17,8 @@ export interface ConsulLeaseOptions extends LeaseOptions {
 const SERVICE = { name: "Consul", todo: {} };
 
 /**
- * A lease that is the key `isthmus/lease/NAME` of Consul 1.8 or later. The holder renews its record, and of two writes at once Consul
- * refuses one. Sessions would need 10 to 30 seconds to notice a crash.
+ * A lease that is the key `isthmus/lease/NAME` of Consul 1.8 or later. The holder keeps rewriting its record with check-and-set, so only
+ * one of two concurrent writes succeeds. Consul's sessions would need 10 to 30 seconds to notice a crash.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function consulLease(options: ConsulLeaseOptions): Lease {
@@ -35,7 +35,7 @@ interface Entry {
   readonly ModifyIndex: number;
 }
 
-/** One key of Consul as an object with a `resourceVersion`. */
+/** Presents a Consul key as a Kubernetes object with a `resourceVersion`. */
 function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   const { name, url = "http://127.0.0.1:8500" } = options;
   if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {

@@ -12,13 +12,13 @@ import { isthmusError } from "../errors.ts";
 /** A lock with a time limit that at most one process holds at a time. It is kept in a service that all contenders can reach. */
 export interface Lease {
   /**
-   * Whether this process holds it, by the clock: it becomes false before another process can hold it, even if nothing
+   * Whether this process holds the lease. It is computed from the clock, so it turns false before another process can hold it, even if nothing
    * else in this process has run meanwhile.
    */
   readonly held: boolean;
   /**
-   * What the last holder has left for the next one. Set it while the lease is held: it is written at the next renewal, and at the
-   * release. At most 200 kB. Others who can read the lease can read it.
+   * Data that one holder passes to the next. Set it while the lease is held. It is written at the next renewal and at the
+   * release. At most 200 kB. Anyone who can read the lease can read it.
    */
   state: string | undefined;
   /** Why the last attempt to acquire it failed; undefined when the service has answered. */
@@ -42,7 +42,7 @@ export interface Lease {
   renew(): Promise<void>;
   /**
    * Releases it, so that another process can hold it at once. Whatever it protects must have stopped before. Does nothing
-   * when it is not held. Without the service it expires.
+   * when it is not held. If the service is unreachable, the lease expires instead.
    */
   release(): Promise<void>;
   /**
@@ -52,13 +52,13 @@ export interface Lease {
   onLost(listener: (reason: IsthmusError) => void): () => void;
 }
 
-/** Keeps a lease in a service. Calls may fail; each settles within a third of the time to live. */
+/** Keeps a lease in a service. Calls may fail, and each request times out after a third of the time to live. */
 export interface LeaseStore {
   /** Names the lease in logs. */
   readonly description: string;
   /**
    * Tries to acquire it.
-   * @returns `settleMs`: how long to wait before it counts, because a former holder may not know of its loss; undefined
+   * @returns `settleMs`: how long to wait before relying on it, because the previous holder may not know that it lost it; undefined
    * while another process has it
    */
   tryAcquire(): Promise<{ readonly settleMs: number } | undefined>;
@@ -73,7 +73,7 @@ export interface LeaseStore {
   probe?(): Promise<void>;
   /** Releases it after its holder has stopped. */
   release(): Promise<void>;
-  /** Drops it without a release: the next holder must wait. */
+  /** Gives it up without a release, so the next holder has to wait. */
   abandon(): void;
   /** See {@link Lease.state}; read before the lease is acquired. */
   state: string | undefined;
@@ -90,7 +90,7 @@ export interface LeaseStoreEvents {
   mayBeFree(): void;
 }
 
-/** Options of every lease. */
+/** The settings that all kinds of lease share. */
 export interface LeaseOptions {
   /** The purpose of the lease, such as "isthmus/berlin". Competitors use the same name. */
   readonly name: string;
@@ -99,7 +99,7 @@ export interface LeaseOptions {
    * it. Milliseconds. @default 10000
    */
   readonly ttlMs?: number;
-  /** Between two attempts to acquire it. Milliseconds. @default a quarter of `ttlMs`, at most 1000 */
+  /** The delay between two attempts to acquire it, in milliseconds. @default a quarter of `ttlMs`, at most 1000 */
   readonly retryMs?: number;
   readonly logger?: Logger;
   readonly clock?: Clock;
@@ -229,7 +229,7 @@ export class KeptLease implements Lease {
       this.#lose(kept ? "it was not renewed in time" : "another process may have it", undefined);
       throw this.#notHeld();
     }
-    // counted from the request, so that the service keeps it for longer, never for less
+    // count from when we asked, so that the service always keeps the lease longer than we rely on it
     this.#keepUntil(askedAt);
   }
 
@@ -240,7 +240,7 @@ export class KeptLease implements Lease {
     try {
       await this.#store.release();
     } catch (error) {
-      // it expires
+      // the lease will expire instead
       this.#store.abandon();
       this.#logger.warn(this.#fields(error), "lease release failed");
     }

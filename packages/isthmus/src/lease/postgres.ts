@@ -10,11 +10,11 @@ import {
   leaseTtl,
 } from "./lease.ts";
 
-/** Options of {@link postgresLease}. */
+/** How to reach the PostgreSQL server that keeps the lease. */
 export interface PostgresLeaseOptions extends LeaseOptions {
   /**
    * Configuration of the npm package `pg`: `connectionString`, or `host`, `port`, `user`, `password`, `database`, `ssl`.
-   * `pg` reads the rest from `PGHOST` and its like. A pooler in between must keep sessions: advisory locks belong to one.
+   * `pg` reads missing values from `PGHOST` and similar variables. A pooler must run in session mode, because advisory locks belong to a session.
    */
   readonly database: object;
   /** @default loads the npm package `pg` */
@@ -46,7 +46,7 @@ class PostgresStore implements LeaseStore {
   readonly #ttlMs: number;
   /** The number of the advisory lock. */
   readonly #key: string;
-  /** Contenders notify each other on it. */
+  /** The channel on which contenders notify each other. */
   readonly #channel: string;
   /** Marks our own notifications. */
   readonly #id = randomBytes(12).toString("hex");
@@ -70,7 +70,7 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection ?? (await this.#connect());
     if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
-    // notifications arrive in order: after our own, all earlier ones are known
+    // notifications arrive in order, so once ours is sent we have seen all earlier ones
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     const released = this.#lastNotice === "released";
     this.#lastNotice = undefined;
@@ -149,7 +149,7 @@ class PostgresStore implements LeaseStore {
     }
     this.#written = state;
     try {
-      // creating it needs the right to do so, even if it is there
+      // CREATE TABLE IF NOT EXISTS needs the CREATE privilege even if the table exists
       const create = "CREATE TABLE IF NOT EXISTS isthmus_lease (name text PRIMARY KEY, state text NOT NULL)";
       if (!(await this.#hasTable(connection))) await this.#within(connection, connection.query(create));
       const write =
@@ -167,7 +167,7 @@ class PostgresStore implements LeaseStore {
     return (rows[0] as { readonly found?: unknown }).found === true;
   }
 
-  /** State is a convenience: a refusal is an answer, too, and keeps the lease. @throws the error of a lost connection */
+  /** The state is optional, so a query that the server refuses still renews the lease. @throws the error of a lost connection */
   #refusal(connection: PostgresConnection, error: unknown): { lease: string; reason: string } {
     if (this.#connection !== connection) throw error;
     return { lease: this.description, reason: error instanceof Error ? error.message : String(error) };

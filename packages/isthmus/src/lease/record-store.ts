@@ -18,13 +18,13 @@ import {
   withVersion,
 } from "./record.ts";
 
-/** Attempts to write our own record when others change it at the same time. */
+/** How often we retry writing our record when others change it concurrently. */
 const MAX_WRITES = 4;
 
 /** Reads and writes one object, as the API of Kubernetes does: a write with an old `resourceVersion` fails with status 409. */
 export type RecordApi = Pick<ApiAccess, "namespace" | "json">;
 
-/** The service of a {@link RecordStore}, and what to do about statuses of its answers. */
+/** The service's name for messages, and advice for each HTTP status. */
 export interface RecordService {
   readonly name: string;
   readonly todo: Readonly<Record<number, string>>;
@@ -55,7 +55,7 @@ export class RecordStore implements LeaseStore {
   #creating = false;
   /** Whether the service is known to let us write the record. */
   #mayWrite = false;
-  /** Until then a holder that we have never seen may still rely on the lease. */
+  /** Before this time, a holder that we have never seen may still rely on the lease. */
   #notBefore = Number.NEGATIVE_INFINITY;
 
   /** @param ttlMs replaces that of the options */
@@ -110,7 +110,7 @@ export class RecordStore implements LeaseStore {
   }
 
   abandon(): void {
-    // a request that has arrived is still executed; then our name stays in the object until it expires
+    // the service may still execute an aborted request, in which case our name stays in the record until it expires
     this.#abortRequests();
     this.#expiry?.cancel();
     this.#own = undefined;
@@ -167,7 +167,7 @@ export class RecordStore implements LeaseStore {
     return answered(this.#api.json(await this.#path(this.#name), {}, signal), 404);
   }
 
-  /** Each of the next three returns the new object, or undefined when another write came first. */
+  /** This and the next two methods return the new object, or undefined if another write came first. */
   async #create(signal: AbortSignal): Promise<LeaseObject | undefined> {
     const metadata = { name: this.#name, namespace: await this.#api.namespace() };
     const body = newLease(metadata, this.#identity, this.#ttlMs, this.#time());
@@ -233,7 +233,7 @@ export class RecordStore implements LeaseStore {
   }
 }
 
-/** The Lease of an answer; undefined for one of the statuses in `none`. */
+/** Returns the Lease in an answer, or undefined if the HTTP status is listed in `none`. */
 async function answered(
   answer: Promise<unknown>,
   ...none: readonly number[]

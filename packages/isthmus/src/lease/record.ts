@@ -20,7 +20,7 @@ const MAX_INTEGER = 2 ** 31 - 1;
 export function leaseObject(value: unknown): LeaseObject {
   const object = members(value);
   const { resourceVersion } = members(object["metadata"]);
-  // a write without it would overwrite any change
+  // a write without a version would overwrite concurrent changes
   if (typeof resourceVersion === "string" && resourceVersion !== "") return object;
   throw isthmusError("LEASE_FAILED", "The answer is not a Lease. Check the address of the service.");
 }
@@ -30,7 +30,7 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
   const { holderIdentity, leaseDurationSeconds: seconds, acquireTime, renewTime } = spec;
   const holder = typeof holderIdentity === "string" ? holderIdentity : "";
   const known = typeof seconds === "number" && seconds > 0;
-  // client-go releases with one second and no name; after another change a holder may still rely on the lease
+  // client-go releases by writing no holder and one second. After any other edit, a holder may still rely on the lease
   const released = holder === "" && known && seconds <= 1;
   return {
     holder,
@@ -96,7 +96,7 @@ export function newLease(
   ...[holder, ttlMs, time]: readonly [holder: string, ttlMs: number, time: string]
 ): LeaseObject {
   const kind = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata };
-  // the first holder is no transition
+  // the first holder does not count as a transition
   return heldLease({ ...kind, spec: { leaseTransitions: -1 } }, holder, ttlMs, time);
 }
 
