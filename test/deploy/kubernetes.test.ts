@@ -38,7 +38,14 @@ const { parseAllDocuments } = createRequire(packageFile)("yaml") as {
   parseAllDocuments(text: string): readonly { toJS(): ApiObject }[];
 };
 const manifests = fileURLToPath(new URL("../../deploy/kubernetes/", import.meta.url));
-const OVERLAYS = ["one-bridge", "with-standby", "two-sites/south", "two-sites/north", "form"] as const;
+const OVERLAYS = [
+  "one-bridge",
+  "pool",
+  "with-standby",
+  "two-sites/south",
+  "two-sites/north",
+  "form",
+] as const;
 type Overlay = (typeof OVERLAYS)[number];
 
 interface Source {
@@ -239,8 +246,9 @@ zone:
       project(overlay, at);
       const account = join(at, "account/secrets/kubernetes.io/serviceaccount");
       mkdirSync(account, { recursive: true });
-      const token =
-        overlay === "one-bridge" || overlay === "form" ? "" : await kubernetes.tokenOf(namespace, "isthmus");
+      const token = ["one-bridge", "pool", "form"].includes(overlay)
+        ? ""
+        : await kubernetes.tokenOf(namespace, "isthmus");
       for (const [name, text] of Object.entries({ token, namespace, "ca.crt": kubernetes.ca }))
         writeFileSync(join(account, name), text);
       writeFileSync(join(at, "authority"), certificate!.ca);
@@ -255,6 +263,7 @@ zone:
       const program = [process.execPath, command, ...args, "--log-format", "json"];
       return host.start(overlay, "sh", ["-c", script, "sh", join(at, "account"), ...program], {
         ...{
+          HOSTNAME: `isthmus-${pods.indexOf(host)}`,
           RELEASE_NODE: `shop@${host.address}`,
           RELEASE_COOKIE: COOKIES.shop,
           NODE_EXTRA_CA_CERTS: join(at, "authority"),
@@ -294,6 +303,17 @@ zone:
       project("one-bridge", join(folder, `one-bridge-${pod.name}`), { billing: "another-cookie" });
       await logged(bridge, "configuration reloaded");
       await bridge.stop();
+    });
+
+    it("a pool: the pods share one file, become ready, and find each other", async () => {
+      const pool = await Promise.all(pods.slice(0, 2).map((pod) => startPod("pool", pod)));
+      const get = (path: string) =>
+        clusters.run("curl", "-sf", `http://${pods[0]!.address}:4390${path}`).catch(String);
+      await expect
+        .poll(() => get("/status"), { timeout: 60_000, interval: 300 })
+        .toContain("to_billing_isthmus-1@isthmus.bridge.svc");
+      await expect.poll(() => get("/readyz"), { timeout: 60_000, interval: 300 }).toContain('"ready": true');
+      await Promise.all(pool.map((one) => one.stop()));
     });
 
     it("with a standby: the other pod takes over when one is replaced", async () => {

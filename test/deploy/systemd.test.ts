@@ -19,35 +19,38 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-it("is accepted by systemd 252 and 257, with little that it could harm", () => {
-  const later = process.env["ISTHMUS_SYSTEMD"] || join(homedir(), ".cache/isthmus/services/systemd");
-  const analyze = (tree: string, ...args: string[]): string =>
-    execFileSync("chroot", [tree, "systemd-analyze", ...args], {
-      encoding: "utf8",
-      stdio: ["ignore", "pipe", "pipe"],
-    });
-  const release = (tree: string): number => Number(/^systemd (\d+)/.exec(analyze(tree, "--version"))![1]);
-  expect(release("/")).toBeGreaterThanOrEqual(252);
-  expect(release(later)).toBeGreaterThanOrEqual(257);
-  for (const tree of ["/", later]) {
-    const place = mkdtempSync(join(tree, "tmp/isthmus-unit-"));
-    try {
-      const file = join(place, "isthmus.service");
-      // it looks for the programs
-      writeFileSync(file, unit.replaceAll(/^(Exec\w+=)\S+/gm, "$1/usr/bin/systemd-analyze"));
-      if (tree === later) {
-        mkdirSync(`${file}.d`);
-        writeFileSync(join(`${file}.d`, "growing-pauses.conf"), read("growing-pauses.conf"));
+it.each(["isthmus.service", "isthmus@.service"])(
+  "%s is accepted by systemd 252 and 257, and is well confined",
+  (name) => {
+    const later = process.env["ISTHMUS_SYSTEMD"] || join(homedir(), ".cache/isthmus/services/systemd");
+    const analyze = (tree: string, ...args: string[]): string =>
+      execFileSync("chroot", [tree, "systemd-analyze", ...args], {
+        encoding: "utf8",
+        stdio: ["ignore", "pipe", "pipe"],
+      });
+    const release = (tree: string): number => Number(/^systemd (\d+)/.exec(analyze(tree, "--version"))![1]);
+    expect(release("/")).toBeGreaterThanOrEqual(252);
+    expect(release(later)).toBeGreaterThanOrEqual(257);
+    for (const tree of ["/", later]) {
+      const place = mkdtempSync(join(tree, "tmp/isthmus-unit-"));
+      try {
+        const file = join(place, name.replace("@", "@4391"));
+        // it looks for the programs
+        writeFileSync(file, read(name).replaceAll(/^(Exec\w+=)\S+/gm, "$1/usr/bin/systemd-analyze"));
+        if (tree === later) {
+          mkdirSync(`${file}.d`);
+          writeFileSync(join(`${file}.d`, "growing-pauses.conf"), read("growing-pauses.conf"));
+        }
+        const inside = file.slice(tree.length - (tree === "/" ? 1 : 0));
+        expect(analyze(tree, "verify", "--man=no", inside)).toBe("");
+        // in tenths, of 100
+        expect(analyze(tree, "security", "--offline=true", "--threshold=20", inside)).toContain("OK");
+      } finally {
+        rmSync(place, { recursive: true });
       }
-      const inside = file.slice(tree.length - (tree === "/" ? 1 : 0));
-      expect(analyze(tree, "verify", "--man=no", inside)).toBe("");
-      // in tenths, of 100
-      expect(analyze(tree, "security", "--offline=true", "--threshold=20", inside)).toContain("OK");
-    } finally {
-      rmSync(place, { recursive: true });
     }
-  }
-});
+  },
+);
 
 it("runs by the commands of its page; a changed cookie is read, and a credential of systemd", async () => {
   const page = /```sh\n(.*?)```/s.exec(read("README.md"))![1]!;
@@ -96,5 +99,11 @@ exec setpriv --reuid=${user} --regid=${user} --clear-groups ${start} --log-forma
     setpriv --reuid=${user} --regid=${user} --clear-groups isthmus check /etc/isthmus/other.yaml`);
   expect(checked).toMatch(/^440\n/);
   expect(checked).toContain("to_billing@10.0.0.5");
+
+  const [install] = /^install .*pool\.yaml$/m.exec(read("README.md"))!;
+  const instance = inside(
+    `${install}\nINSTANCE=4391 setpriv --reuid=${user} isthmus check /etc/isthmus/pool.yaml`,
+  );
+  expect(instance).toContain("to_billing_4391@10.0.0.5");
   expect(await bridge.stop()).toEqual({ code: 0, signal: null });
 });

@@ -1,4 +1,4 @@
-# What every bridge has. A StatefulSet never runs two pods of one name: two bridges with the same node names would push each other out.
+# The base of all overlays. A StatefulSet never runs two pods with one name, which matters because two bridges cannot share node names.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: isthmus }
@@ -11,14 +11,14 @@ spec:
       annotations: { prometheus.io/scrape: "true", prometheus.io/port: "4390" }
     spec:
       automountServiceAccountToken: false
-      # more than shutdown.drain_seconds
+      # must be longer than shutdown.drain_seconds
       terminationGracePeriodSeconds: 30
       securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: isthmus
           image: isthmus
           ports: [{ name: admin, containerPort: 4390 }]
-          # not readiness: a restart brings no cluster back
+          # not /readyz, because a restart does not bring an unreachable cluster back
           livenessProbe: { httpGet: { path: /livez, port: admin }, periodSeconds: 10, timeoutSeconds: 5 }
           readinessProbe: { httpGet: { path: /readyz, port: admin }, periodSeconds: 5 }
           resources: { requests: { cpu: 100m, memory: 128Mi }, limits: { memory: 512Mi } }
@@ -35,17 +35,17 @@ spec:
               - configMap: { name: isthmus }
               - secret: { name: isthmus }
 ---
-# For monitoring. Not called `isthmus`: the name of the bridge's node would resolve, and nodes would wait for a connection that is not allowed.
+# For monitoring. If it were called `isthmus`, the bridge's node name would resolve, and nodes would hang on a blocked connection.
 apiVersion: v1
 kind: Service
 metadata: { name: isthmus-admin }
 spec:
   clusterIP: None
-  # a bridge that is not ready has most to tell
+  # the metrics of an unready bridge matter most
   publishNotReadyAddresses: true
   ports: [{ name: admin, port: 4390 }]
 ---
-# In: only monitoring. Out: name servers, and the pods of the namespaces with the label `isthmus: linked`.
+# Admits only monitoring. The bridge may reach DNS and the pods in namespaces with the label `isthmus: linked`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: isthmus }

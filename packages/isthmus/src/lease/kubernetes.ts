@@ -4,7 +4,7 @@ import { isthmusError } from "../errors.ts";
 import { KeptLease, type Lease, type LeaseOptions, leaseTtl } from "./lease.ts";
 import { type RecordApi, RecordStore } from "./record-store.ts";
 
-/** Options of {@link kubernetesLease}. Defaults are those of every container in Kubernetes. */
+/** How to reach the Kubernetes API. The defaults work inside any pod. */
 export interface KubernetesLeaseOptions extends LeaseOptions {
   /** Name of the Lease object: lower-case letters, digits, `-` and `.`, such as "isthmus-berlin". */
   readonly name: string;
@@ -16,7 +16,7 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
   readonly token?: string;
   /** A file with the token, read for every request. */
   readonly tokenFile?: string;
-  /** Authorities to trust, PEM. */
+  /** The CA certificates to trust, in PEM format. */
   readonly ca?: string | Buffer;
   /** The folder of the service account. @default "/var/run/secrets/kubernetes.io/serviceaccount" */
   readonly serviceAccountPath?: string;
@@ -33,7 +33,7 @@ const SERVICE = {
 /**
  * A lease that is a `Lease` object of Kubernetes (`coordination.k8s.io/v1`), used as by client-go's leader election: the
  * holder writes its name, and others wait until it is not renewed for `leaseDurationSeconds`. They measure that from the
- * last renewal that they saw, so clocks may differ. Of two writes at once the API refuses one, by `resourceVersion`.
+ * last renewal that they saw, so clocks may differ. The API uses `resourceVersion` to refuse one of two concurrent writes.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function kubernetesLease(options: KubernetesLeaseOptions): Lease {
@@ -51,16 +51,16 @@ function access(options: KubernetesLeaseOptions, ttlMs: number): ApiAccess {
   const label = /^[a-z0-9](?:[-a-z0-9]{0,61}[a-z0-9])?$/;
   const invalid = (message: string): IsthmusError => isthmusError("LEASE_OPTIONS_INVALID", message);
   if (name.length > 253 || !name.split(".").every((part) => label.test(part)))
-    throw invalid(`"${name}" is no name of a Lease. Use lower-case letters, digits, "-" and ".".`);
+    throw invalid(`"${name}" is not a valid name for a Lease. Use lower-case letters, digits, "-" and ".".`);
   if (namespace !== undefined && !label.test(namespace))
-    throw invalid(`"${namespace}" is no name of a namespace. Use lower-case letters, digits and "-".`);
+    throw invalid(`"${namespace}" is not a valid namespace. Use lower-case letters, digits and "-".`);
   const given = url !== undefined && URL.canParse(url) ? new URL(url) : undefined;
   if (url !== undefined && !(given && /^https?:\/\/[^/?#@]+\/?$/.test(url)))
     throw invalid("The address of the Kubernetes API is invalid. Write https://host:port.");
   if (given?.protocol === "http:" && (token ?? tokenFile) !== undefined)
     throw invalid("The token would be sent without encryption. Write https:// in the address of the API.");
   if (token !== undefined && tokenFile !== undefined)
-    throw invalid("The lease has a token and a file with a token. Remove one of them.");
+    throw invalid("The lease has both a token and a token file. Remove one of them.");
   try {
     // the clock aborts a request before this timeout
     return kubernetesApi({ namespace, url, token, tokenFile, ca, serviceAccountPath, timeoutMs: ttlMs });

@@ -1,0 +1,216 @@
+// The programs that bench/pool.mjs disturbs: two BEAM nodes, bridges as processes of their own, and a network with a delay.
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { connect, createServer } from "node:net";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { folder, HOST, start } from "./measure.mjs";
+
+const path = (name) => fileURLToPath(new URL(`../${name}`, import.meta.url));
+execFileSync("erlc", ["-o", folder, path("deploy/pool/isthmus_pool.erl"), path("test/pool/pool_load.erl")]);
+
+const children = new Set();
+process.once("exit", () => {
+  for (const end of children) end();
+});
+
+/** Starts a program. `end` sends it a signal and waits until it has exited. */
+function run(command, args, { lastSignal = "SIGKILL", ...options } = {}) {
+  const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], ...options });
+  const program = { pid: child.pid, output: "", signal: (signal) => child.kill(signal) };
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (program.output += text));
+  const kill = () => child.kill(lastSignal);
+  children.add(kill);
+  const exited = once(child, "exit").then(() => children.delete(kill));
+  program.end = (signal = lastSignal) => child.kill(signal) && exited;
+  return program;
+}
+
+export async function until(what, isTrue) {
+  for (const end = Date.now() + 120_000; !(await isTrue()); await sleep(50))
+    if (Date.now() > end) throw new Error(`Waited in vain until ${what}.`);
+}
+
+async function freePort() {
+  const server = createServer().listen(0, HOST);
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return port;
+}
+
+/** A TCP proxy that adds a round-trip time. While a connection's `until` is in the future, it holds back all its bytes. */
+async function delayed(port, rttMs) {
+  const connections = new Set();
+  const server = createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
+    const far = connect({ port, host: HOST, noDelay: true, allowHalfOpen: true });
+    const connection = { until: 0 };
+    connections.add(connection);
+    for (const [from, to] of [
+      [near, far],
+      [far, near],
+    ]) {
+      let last = Promise.resolve();
+      const later = (act) => {
+        const due = performance.now() + rttMs / 2;
+        last = last.then(async () => {
+          const ms = Math.max(due, connection.until) - performance.now();
+          if (ms > 0) await sleep(ms);
+          act();
+        });
+      };
+      from.on("data", (bytes) => later(() => to.write(bytes)));
+      for (const event of ["end", "error"]) from.on(event, () => later(() => to.end()));
+      from.on("close", () => connections.delete(connection));
+    }
+  }).listen(0, HOST);
+  await once(server, "listening");
+  return { port: server.address().port, connections, close: () => server.close() };
+}
+
+let scenes = 0;
+
+async function startNode(id, rttMs) {
+  const [name, port] = [`${id}${scenes}@${HOST}`, await freePort()];
+  const kernel = {
+    inet_dist_use_interface: "{127,0,0,1}",
+    inet_dist_listen_min: port,
+    inet_dist_listen_max: port,
+  };
+  const beam = await start(0, "= ", "erl", [
+    ...["-noshell", "-name", name, "-setcookie", `cookie_${id}`, "-start_epmd", "false", "+sbwt", "none"],
+    ...Object.entries(kernel).flatMap(([key, value]) => ["-kernel", key, String(value)]),
+    ...["-pa", folder, "-s", "pool_load", "console"],
+  ]);
+  const wire = rttMs === undefined ? undefined : await delayed(port, rttMs);
+  const cluster = (suffix) => ({
+    node: `bridge${suffix}@${HOST}`,
+    cookie: `cookie_${id}`,
+    listen: { host: HOST },
+    epmd: { register: false },
+    discovery: { hosts: [name], ports: { [name]: wire?.port ?? port } },
+  });
+  return { name, wire, cluster, pid: beam.pid, stop: beam.stop, ask: (text) => beam.ask(`${text}.`) };
+}
+
+/** A real PostgreSQL server. It refuses to run as root. */
+async function startPostgres() {
+  const programs = `/usr/lib/postgresql/${Math.max(...readdirSync("/usr/lib/postgresql"))}/bin`;
+  const id = (flag) => Number(execFileSync("id", [flag, "postgres"]));
+  const user = process.getuid() === 0 ? { uid: id("-u"), gid: id("-g") } : {};
+  const cwd = join(folder, `postgres${scenes}`);
+  mkdirSync(cwd);
+  execFileSync("chmod", ["a+rwx", cwd]);
+  execFileSync("chmod", ["a+x", folder]);
+  execFileSync(`${programs}/initdb`, ["-D", "data", "-A", "trust", "-U", "isthmus", "--no-sync"], {
+    cwd,
+    ...user,
+  });
+  const port = await freePort();
+  let server;
+  const postgres = {
+    database: { host: HOST, port, user: "isthmus", database: "postgres" },
+    async start() {
+      const args = ["-D", "data", "-h", HOST, "-p", String(port), "-k", ""];
+      server = run(`${programs}/postgres`, args, { cwd, ...user, lastSignal: "SIGINT" });
+      await until("PostgreSQL runs", () => server.output.includes("ready to accept"));
+    },
+    stop: () => server.end(),
+  };
+  await postgres.start();
+  return postgres;
+}
+
+/** A bridge that can be started again after it has ended. */
+async function bridgeOf(name, configuration) {
+  const [file, port] = [join(folder, `${name}.yaml`), await freePort()];
+  writeFileSync(file, JSON.stringify({ ...configuration, admin: { listen: { port } } }), { mode: 0o600 });
+  const isReady = () =>
+    fetch(`http://${HOST}:${port}/readyz`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  const bridge = {
+    async start() {
+      bridge.program = run(process.execPath, [path("packages/isthmus/bin/isthmus.js"), "run", file]);
+      await until(`${name} is ready`, isReady).catch((error) => {
+        throw new Error(`${error.message}\n${bridge.program.output}`);
+      });
+    },
+  };
+  return bridge;
+}
+
+/**
+ * Starts the callers' node `shop`, the server's node `billing`, and `size` bridges between them.
+ * @param rttMs between a bridge and each node, and on a trunk; undefined for a direct connection
+ * @param sites whether each node has its own pool, with trunks between them
+ * @param ttlSeconds makes the bridges share a lease in PostgreSQL instead of forming a pool
+ */
+export async function startScene({ size = 3, rttMs, sites = false, ttlSeconds }) {
+  scenes++;
+  const [shop, billing] = await Promise.all([startNode("shop", rttMs), startNode("billing", rttMs)]);
+  await shop.ask("pg:start(pg)");
+  await billing.ask("pool_load:serve(), pool_load:subscribe()");
+  const postgres = ttlSeconds && (await startPostgres());
+  const lease = postgres && {
+    lease: "postgres",
+    name: "bench",
+    ttl_seconds: ttlSeconds,
+    database: postgres.database,
+  };
+  const exported = (at) => ({
+    ...(lease ? { high_availability: lease } : { pool: {} }),
+    routes: [{ name: "orders" }, { function: "pool_load:work/1" }].map((what) => ({
+      from: "shop",
+      to: "billing",
+      ...what,
+      ...at,
+    })),
+    groups: [{ from: "shop", to: "billing", groups: ["news"], mode: "fan_out" }],
+  });
+  const here = exported({ nodes: [billing.name] });
+  const [near, far, wires] = [[], [], [shop.wire, billing.wire]];
+  for (let i = 0; i < size; i++) {
+    const suffix = lease ? "" : i;
+    const clusters = { shop: shop.cluster(suffix), billing: billing.cluster(suffix) };
+    if (!sites) {
+      near.push(await bridgeOf(`bridge${i}`, { ...here, clusters }));
+      continue;
+    }
+    const [port, secret] = [await freePort(), "the secret of both sites"];
+    const wire = await delayed(port, rttMs ?? 0);
+    wires.push(wire);
+    const north = { site: "north", sites: { south: { secret, connect: `ws://${HOST}:${wire.port}/trunk` } } };
+    const south = { site: "south", listen: { host: HOST, port }, sites: { north: { secret } } };
+    near.push(
+      await bridgeOf(`north${i}`, {
+        ...exported({}),
+        trunk: north,
+        clusters: { ...clusters, billing: { site: "south" } },
+      }),
+    );
+    far.push(
+      await bridgeOf(`south${i}`, {
+        ...here,
+        trunk: south,
+        clusters: { ...clusters, shop: { site: "north" } },
+      }),
+    );
+  }
+  const bridges = [...near, ...far];
+  await Promise.all(bridges.map((bridge) => bridge.start()));
+  const listed = (count) =>
+    until(`${count} bridges are listed`, async () => (await shop.ask("pool_load:bridges()")) === `${count}`);
+  if (!lease) await listed(size);
+  await until("the group is exported", async () => (await shop.ask("length(pg:get_members(news))")) === "1");
+  async function stop() {
+    await Promise.all(bridges.map(({ program }) => program.end()));
+    for (const wire of wires) wire?.close();
+    for (const node of [shop, billing]) node.stop();
+    await postgres?.stop();
+  }
+  return { shop, billing, bridges, postgres, listed, stop };
+}

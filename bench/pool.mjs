@@ -1,0 +1,222 @@
+// What callers see while the bridges of a pool are upgraded, crash or freeze, what a pool costs, and the same for a lease in a real
+// PostgreSQL. Build first. The nodes run on the `erl` in PATH.
+//
+//   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--write]
+//
+// --write replaces the measured rows in docs/high-availability.md.
+// --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone hides races.
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { cpuOf, HOST } from "./measure.mjs";
+import { startScene, until } from "./pool-scene.mjs";
+import { digits, disturbance, table, writeTable } from "./table.mjs";
+
+const { values } = parseArgs({
+  options: { only: { type: "string" }, rtt: { type: "string", default: "20" }, write: { type: "boolean" } },
+});
+const rttMs = Number(values.rtt);
+
+/** Runs `event` under load. It may return the time at which it disturbed a bridge. */
+async function underLoad({ shop }, kind, rate, event) {
+  await shop.ask(`pool_load:start(${kind}, ${rate})`);
+  await sleep(500);
+  const at = await event();
+  await sleep(500);
+  const [, sent, failed, lastAt, reasons] = /\[(\d+),(\d+),(\d+),\[(.*)\]\]/.exec(
+    await shop.ask("pool_load:stop()"),
+  );
+  return { sent: Number(sent), failed: Number(failed), lateMs: Math.max(0, lastAt - at), reasons };
+}
+
+const calls = (rate, event) => async (scene) => {
+  const { sent, failed, lateMs, reasons } = await underLoad(scene, "both", rate, () => event(scene));
+  const late = lateMs > 0 ? `, the last began after ${lateMs} ms` : "";
+  return `${failed} of ${sent} failed${failed > 0 ? ` (${reasons})${late}` : ""}`;
+};
+
+const broadcasts = (rate, event) => async (scene) => {
+  const { sent } = await underLoad(scene, "broadcast", rate, () => event(scene));
+  await sleep(500);
+  const [lost, twice] = JSON.parse(await scene.billing.ask(`pool_load:received(${sent})`));
+  return `${lost} of ${sent} lost, ${twice} duplicated`;
+};
+
+let slowestStopMs = 0;
+
+async function stop({ program }) {
+  const since = performance.now();
+  await program.end("SIGTERM");
+  slowestStopMs = Math.max(slowestStopMs, performance.now() - since);
+}
+
+async function upgrade({ bridges, listed }) {
+  for (const bridge of bridges) {
+    await stop(bridge);
+    await bridge.start();
+    await listed(3);
+  }
+}
+
+async function scaleDown({ bridges }) {
+  await Promise.all(bridges.slice(1).map(stop));
+}
+
+/** Sends a signal to the bridge that holds the seat, and waits until it is out of the list. */
+const disturb =
+  (signal) =>
+  async ({ shop, bridges, listed }) => {
+    const [, holder] = /bridge(\d+)/.exec(await shop.ask("node(hd(pg:get_members(news)))"));
+    const at = Date.now();
+    bridges[holder].program.signal(signal);
+    await listed(2);
+    outAfterMs = Date.now() - at;
+    return at;
+  };
+let outAfterMs;
+
+const evictions = (event) => async (scene) => {
+  const { failed, sent } = await underLoad(scene, "name", 100, () => event(scene));
+  const evicted = scene.bridges.filter(({ program }) =>
+    program.output.includes("pool bridge evicted"),
+  ).length;
+  return `${evicted} evicted, ${failed} of ${sent} failed`;
+};
+
+/** One bridge gets far more calls than it can forward. */
+async function overload({ shop }) {
+  const flood = `[spawn(fun Loop() -> catch gen_server:call({orders, 'bridge0@${HOST}'}, lists:seq(1, 500)), Loop() end) || _ <- lists:seq(1, 3000)]`;
+  await shop.ask(`Callers = ${flood}, timer:sleep(4000), [exit(Pid, kill) || Pid <- Callers], ok`);
+}
+
+/** TCP doubles its retransmission delay, so after a cut of 3 s the connections resume up to 3 s apart. */
+async function cutOff({ shop }) {
+  for (const [i, connection] of [...shop.wire.connections].entries())
+    connection.until = performance.now() + 3000 + i * 1400;
+  await sleep(7500);
+}
+
+async function share({ shop }) {
+  const counts = JSON.parse(await shop.ask("pool_load:spread(30000)"));
+  return counts.map((count) => `${(count / 300).toFixed(1)} %`).join(", ");
+}
+
+/** Runs `measure` with pools of two sizes, on direct connections. */
+const bySize = (sizes, measure) => async () => {
+  const results = [];
+  for (const size of sizes) {
+    const scene = await startScene({ size });
+    results.push(`${size}: ${await measure(scene, size)}`);
+    await scene.stop();
+  }
+  return results.join("; ");
+};
+
+async function cpuPerCall(scene, size) {
+  const pids = scene.bridges.map(({ program }) => program.pid);
+  await underLoad(scene, "name", 1000 * size, () => sleep(4000));
+  const before = cpuOf(pids);
+  const { sent } = await underLoad(scene, "name", 1000 * size, () => sleep(4000));
+  return `${digits((cpuOf(pids) - before) / sent)} µs`;
+}
+
+async function idleCost({ shop }) {
+  await sleep(1000);
+  const before = cpuOf([shop.pid]);
+  await sleep(5000);
+  return `${digits((cpuOf([shop.pid]) - before) / 50_000)} % of a core`;
+}
+
+/** With a lease the callers use one fixed node name, and 100 calls a second. */
+const leased = (event) => async (scene) => {
+  const call = `gen_server:call({orders, 'bridge@${HOST}'}, N, 5000)`;
+  await scene.shop.ask("persistent_term:put(failed, counters:new(1, []))");
+  const count = "counters:add(persistent_term:get(failed), 1, 1)";
+  const kind = `fun(N) -> spawn(fun() -> try ${call} catch _:_ -> ${count} end end) end`;
+  const { sent } = await underLoad(scene, kind, 100, async () => {
+    await event(scene);
+    await until("calls succeed", async () => (await scene.shop.ask(`N = 1, catch ${call}`)) === "1");
+  });
+  return `${await scene.shop.ask("counters:get(persistent_term:get(failed), 1)")} of ${sent} failed`;
+};
+
+const endActive =
+  (signal) =>
+  ({ bridges }) =>
+    bridges.find(({ program }) => program.output.includes("became active")).program.end(signal);
+
+const postgresDown =
+  (ms) =>
+  async ({ postgres }) => {
+    await postgres.stop();
+    await sleep(ms);
+    await postgres.start();
+    // long enough for the holder to lose the lease, if it is going to
+    await sleep(2500);
+  };
+
+const LEASE = { size: 2, ttlSeconds: 3, rttMs: undefined };
+/** Title, measurement, and options of the scene; `null` if the measurement starts its own. */
+const ROWS = {
+  upgrade: ["rolling upgrade, 100 calls a second", calls(100, upgrade)],
+  "upgrade-2000": ["rolling upgrade, 2,000 calls a second", calls(2000, upgrade)],
+  "scale-down": ["from three bridges to one, 100 calls a second", calls(100, scaleDown)],
+  "scale-down-2000": ["from three bridges to one, 2,000 calls a second", calls(2000, scaleDown)],
+  sites: ["rolling upgrade of two sites, 100 calls a second", calls(100, upgrade), { sites: true }],
+  "sites-2000": ["rolling upgrade of two sites, 2,000 calls a second", calls(2000, upgrade), { sites: true }],
+  crash: ["one of three crashes, 100 calls a second", calls(100, disturb("SIGKILL"))],
+  frozen: ["one of three freezes, 100 calls a second", calls(100, disturb("SIGSTOP"))],
+  broadcasts: ["rolling upgrade, 2,000 broadcasts a second", broadcasts(2000, upgrade)],
+  "broadcasts-sites": [
+    "rolling upgrade of two sites, 2,000 broadcasts a second",
+    broadcasts(2000, upgrade),
+    { sites: true },
+  ],
+  "broadcasts-crash": ["one of three crashes, 100 broadcasts a second", broadcasts(100, disturb("SIGKILL"))],
+  overload: ["one bridge is overloaded for 4 s", evictions(overload), { rttMs: undefined }],
+  cut: ["the callers are cut off from all bridges for 3 s", evictions(cutOff)],
+  share: ["share of 30,000 callers for each bridge", share],
+  cpu: ["CPU per call at 1,000 calls a second and bridge, by pool size", bySize([1, 3], cpuPerCall), null],
+  idle: ["CPU of an idle node, by pool size", bySize([3, 10], idleCost), null],
+  "lease-stop": ["lease: the active bridge is stopped", leased(endActive("SIGTERM")), LEASE],
+  "lease-crash": ["lease: the active bridge crashes", leased(endActive("SIGKILL")), LEASE],
+  "lease-restart": ["lease: PostgreSQL restarts", leased(postgresDown(0)), LEASE],
+  "lease-down": ["lease: PostgreSQL is down for 10 s", leased(postgresDown(10_000)), LEASE],
+};
+
+const ids = values.only?.split(",") ?? Object.keys(ROWS);
+const unknown = ids.find((id) => !Object.hasOwn(ROWS, id));
+if (unknown !== undefined) {
+  console.error(`There is no row ${unknown}. Choose from ${Object.keys(ROWS).join(", ")}.`);
+  process.exit(1);
+}
+const lines = [];
+for (const id of ids) {
+  const [title, measure, options] = ROWS[id];
+  [slowestStopMs, outAfterMs] = [0, undefined];
+  const scene = options === null ? undefined : await startScene({ rttMs, ...options });
+  const results = [await measure(scene)];
+  if (slowestStopMs > 0) results.push(`a stop took at most ${digits(slowestStopMs / 1000)} s`);
+  if (outAfterMs !== undefined) results.push(`out of the list after ${digits(outAfterMs / 1000)} s`);
+  await scene?.stop();
+  lines.push([title, results.join("; ")]);
+  console.error(`${id}: ${lines.at(-1)[1]}`);
+}
+console.log(`${table(["event", "result"], lines)}\n\n${rttMs} ms of round trip; ${disturbance()}`);
+if (values.write) {
+  const page = new URL("../docs/high-availability.md", import.meta.url);
+  const rows = readFileSync(page, "utf8").matchAll(/^\| (.*?) +\| (.*?) +\|$/gm);
+  const results = new Map([...Array.from(rows, (row) => row.slice(1)), ...lines]);
+  for (const kind of ["pool", "lease"]) {
+    const titles = Object.values(ROWS).map(([title]) => title);
+    const shown = titles.filter(
+      (title) => results.has(title) && title.startsWith("lease") === (kind === "lease"),
+    );
+    const text = table(
+      ["event", "result"],
+      shown.map((title) => [title, results.get(title)]),
+    );
+    writeTable(page, `<!-- bench/pool.mjs: ${kind} -->`, text);
+  }
+}
+process.exit();

@@ -1,0 +1,25 @@
+pool: {}
+clusters:
+  shop:
+    # HOSTNAME is the name of the pod. The host does not have to resolve, because the bridge connects to the nodes.
+    node: "to_billing_${HOSTNAME}@isthmus.bridge.svc"
+    listen: { host: 127.0.0.1 }
+    epmd: { register: false }
+    cookie: { file: shop, check_permissions: false }
+    discovery:
+      strategy: dns-poll
+      config: { query: shop-nodes.shop.svc.cluster.local, node_basename: shop }
+  billing:
+    node: "to_shop_${HOSTNAME}@isthmus.bridge.svc"
+    listen: { host: 127.0.0.1 }
+    epmd: { register: false }
+    cookie: { file: billing, check_permissions: false }
+    discovery:
+      strategy: dns-poll
+      config: { query: billing-nodes.billing.svc.cluster.local, node_basename: billing }
+routes:
+  - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
+admin:
+  listen: { host: 0.0.0.0 }
+  hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
+watch_config: true
