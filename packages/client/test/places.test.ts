@@ -219,7 +219,7 @@ it("the keys of a map have one type, or the error says so", () => {
   expect(() => sent(Object.assign(mixed, { c: 1 }))).toThrow("c: The keys of this map are integer and text");
   const roles = received({ ada: atom("admin"), bob: atom("guest") });
   expect(() => sent(Object.assign(roles, { eve: "guest" }))).toThrow(
-    'eve: All other values of this map are atoms. Write atom("guest")',
+    "eve: All other values of this map are atoms. Write atom(text) for an atom",
   );
 });
 
