@@ -102,7 +102,7 @@ exec setpriv --reuid=${user} --regid=${user} --clear-groups ${start} --log-forma
 
   const [install] = /^install .*pool\.yaml$/m.exec(read("README.md"))!;
   const instance = inside(
-    `${install}\nINSTANCE=4391 setpriv --reuid=${user} isthmus check /etc/isthmus/pool.yaml`,
+    `cd ${root}\n${install}\nINSTANCE=4391 setpriv --reuid=${user} --regid=${user} --clear-groups isthmus check /etc/isthmus/pool.yaml`,
   );
   expect(instance).toContain("to_billing_4391@10.0.0.5");
   expect(await bridge.stop()).toEqual({ code: 0, signal: null });
