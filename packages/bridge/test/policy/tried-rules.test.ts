@@ -73,7 +73,7 @@ describe("a rule with mode: log", () => {
       { action: "deny", mode: "log", groups: ["*"] },
       { action: "allow", groups: ["*"] },
     ]);
-    expect(compiled.rpc("shop", "m:f/1", "shop1@h", OPERATIONS.indexOf("call"))).toBeUndefined();
+    expect(compiled.functionExport("shop", "m:f/1", "shop1@h", OPERATIONS.indexOf("call"))).toBeUndefined();
     expect(compiled.group("shop", "billing", "room", "b@h")).toMatchObject({
       allows: true,
       rule: "policy[2]",
