@@ -25,9 +25,9 @@ import type { StateFile } from "./state-file.ts";
 export interface NodeStatus {
   readonly node: string;
   readonly hidden: boolean;
-  /** Bytes that wait until the node reads them. */
+  /** The send backlog, in bytes. */
   readonly waitingBytes: number;
-  /** Whether more than 1 MiB waits. */
+  /** Whether the backlog exceeds 1 MiB. */
   readonly slow: boolean;
   /** Whether it has stopped answering; see `silentAfterMs`. */
   readonly silent: boolean;
@@ -45,7 +45,7 @@ export interface ClusterStatus {
   /** Signals from this cluster that were forwarded, and those whose receiver or its node was gone. */
   readonly forwarded: number;
   readonly undeliverable: number;
-  /** The used part of each limit, and how many signals were denied because of a limit, by error code. */
+  /** The used fraction of each limit, and how many signals were denied because of a limit, by error code. */
   readonly limits: LimitUsage;
   readonly overLimit: Readonly<Record<string, number>>;
   /** Discovery, and the nodes that it found. */
@@ -57,8 +57,9 @@ export interface BridgeStatus {
   readonly clusters: readonly ClusterStatus[];
   /** The trunks to other sites. */
   readonly sites: readonly TrunkStatus[];
+  /** The routes to names. `targets` also has those to functions. */
   readonly routes: readonly RouteOptions[];
-  /** Where the names of these routes are registered; without those that match a pattern. */
+  /** Where the names of these routes are registered. Patterns are left out. */
   readonly names: readonly RouteNameStatus[];
   /** Every route and every function of an `rpc` rule, with the state and the calls of each of its nodes. */
   readonly targets: readonly TargetStatus[];
@@ -77,9 +78,9 @@ export interface BridgeStatus {
   readonly wouldBeDenied: number;
   /** Denied signals by cluster, exported name and reason. */
   readonly deniedBy: readonly DenialCount[];
-  /** The last kinds of denied signals since the policy was loaded, the newest first. */
+  /** The recent distinct denials since the policy was loaded, newest first. */
   readonly denials: readonly AdvisedDenial[];
-  /** What has crossed, by exported name. */
+  /** The forwarded traffic, by exported name or function. */
   readonly traffic: readonly TrafficStatus[];
   /** The upper bounds of `durations` in `traffic`, in milliseconds. */
   readonly durationBounds: readonly number[];
@@ -97,7 +98,7 @@ export interface BridgeParts {
   readonly context: RouterContext;
   /** The bridge's nodes, by cluster. */
   readonly members: ReadonlyMap<string, Member>;
-  /** Also of removed clusters. */
+  /** Includes the routers of clusters that a reload has removed. */
   readonly routers: ReadonlyMap<string, Router>;
   readonly sites: Sites | undefined;
   readonly groups: GroupFederation;

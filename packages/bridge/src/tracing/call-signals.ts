@@ -1,4 +1,4 @@
-// What the signals of a call say about it.
+// Reads what tracing and metrics need from the signals of a call: its reference, its receiver and its outcome.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, atom, ImproperList, Pid, Reference, TermReader, Tuple } from "@isthmus/etf";
@@ -16,7 +16,7 @@ const SYSTEM = atom("system");
 const ALIAS = atom("alias");
 const ERPC = atom("erpc");
 const EXECUTE_CALL = atom("execute_call");
-/** After the headers of a tuple and of a list. */
+/** The offset that follows a tuple header and a list header. */
 const INNER_LIST_AT = 2 + 5;
 const HEAD = { maxElements: 16, maxDepth: 4 };
 /** Exit reasons that say why there was no answer. All others belong to the application, and no span shows them. */
@@ -24,14 +24,14 @@ const REASONS: readonly string[] = ["noproc", "noconnection", "system_limit", "r
 const EXCEPTIONS: readonly string[] = ["error", "throw", "exit"];
 const reader = new TermReader(HEAD);
 
-/** Whether a signal may be a request, without a look at its body: with full trust the operation is not known. */
+/** Whether a signal could be a request, judged without reading its body. With full trust, the operation is not known. */
 export function mayBeRequest({ operation, to }: Delivery): boolean {
   if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
     return false;
   return !(to instanceof Reference);
 }
 
-/** The reference by which the answer to a call of `gen` or `erpc` comes; undefined for any other signal. */
+/** The reference that the answer to a `gen` or `erpc` call will carry; undefined for any other signal. */
 export function requestReference({ source, signal }: Delivery): Reference | undefined {
   if (!belongsTo<Pid>(source, signal.from)) return undefined;
   const isErpc = signal.module === ERPC && signal.function === EXECUTE_CALL && signal.arity === 4;
@@ -49,7 +49,7 @@ function tagOf(signal: Signal): Reference | undefined {
   });
 }
 
-/** Whether a message is `{[alias|Ref], Answer}` or that of `multi_call`, which only `gen:reply` sends. */
+/** Whether a message is `{[alias|Ref], Answer}` or its `multi_call` variant. Only `gen:reply` sends these. */
 export function isGenAnswer(signal: Signal): boolean {
   const tag = answerTag(signal);
   const first = tag?.elements[0];
@@ -74,7 +74,7 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
   // the receiver of a via name is a pid by now
   const to = route?.name ?? delivery.to;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
-  // of a function at another site, or a name there, only its bridge knows the node
+  // for a name or function at another site, only that site's bridge knows the node
   const toNode = to instanceof Pid ? (resolved?.to.nodeOf(to) ?? node) : node;
   return {
     from: cluster.id,
@@ -87,7 +87,7 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
   };
 }
 
-/** The function of a request that is forwarded. With full trust no rule has read it. */
+/** The function of a forwarded request. With full trust, the policy has not read it, so it is read here. */
 export function functionOf({ signal, body, mfa }: Delivery): string | undefined {
   if (mfa !== undefined || signal.kind !== SIGNAL.SPAWN_REQUEST) return mfa;
   return spawnedCall(body.out, ERPC, EXECUTE_CALL, signal.arity)?.mfa;
@@ -114,7 +114,7 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
   return outcome ?? "exit";
 }
 
-/** What cannot be read is the application's own matter: it must not deny a signal. */
+/** Tracing must never cause a signal to be denied, so a term that cannot be read is ignored. */
 export function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read();

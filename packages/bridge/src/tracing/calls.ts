@@ -1,8 +1,8 @@
-// The seam between the router and tracing.
+// Connects the router to tracing.
 //
 // The router asks `token` for the token of each message and spawn request that it forwards, and reports how calls fail and how
-// monitors end. A call is remembered only if it is sampled or its caller has a token, by the reference that its answer has. For all
-// other signals each method ends after a few comparisons.
+// monitors end. A call is remembered, under the reference that its answer will carry, only if it is sampled or its caller has a
+// token. For all other signals, each method returns after a few comparisons.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, type TokenSource } from "@isthmus/core/channel";
@@ -29,7 +29,7 @@ import type { Outcome, Span } from "./span.ts";
 import { copyToken, KeptToken, type Label, labelToken, readLabel } from "./token.ts";
 import type { Sender, Tracer } from "./tracer.ts";
 
-/** A call without an answer yet. */
+/** A call in flight. */
 interface OpenCall {
   /** The caller's cluster, the caller, and the reference there. */
   readonly cluster: Cluster;
@@ -45,8 +45,8 @@ interface OpenCall {
 }
 
 /**
- * A bridge that samples says so to the next one with this label, on an unsampled call when it has sent no label for
- * {@link SAY_MS}. A label on every call would cost more than sampling does; without any, both bridges would sample.
+ * Tells the next bridge that this one does the sampling, so that they do not both sample. It is put on an unsampled call when no
+ * label has been sent for {@link SAY_MS}, because a label on every call would cost more than the sampling itself.
  */
 const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
 const SAY_MS = 1000;
@@ -54,18 +54,18 @@ const HEARD_MS = 5000;
 const UNMONITORED_MS = 30_000;
 const SLOTS = 4096;
 
-/** Follows calls to their ends: for their spans, and to give callers their tokens back. */
+/** Follows calls until they end, to record their spans and to give callers their tokens back. */
 export class Calls implements CallObserver {
   readonly #context: () => RouterContext;
   readonly #tracer: Tracer;
   readonly #open = new Map<Cluster, Map<string, OpenCall>>();
   #size = 0;
-  /** Numbers of open calls by a few bits of their references and callers: most answers need no key and no lookup. */
+  /** Counts open calls by a few bits of their references and callers, so that most answers need no map lookup. */
   readonly #slots = new Uint32Array(SLOTS);
   /** When the last label was sent to another bridge, and when one came from it. */
   readonly #said = new WeakMap<Connection, number>();
   readonly #heard = new WeakMap<Connection, number>();
-  /** The last monitor of a missing process: its DOWN may come before the request. */
+  /** The last monitor of a missing process, because its DOWN may arrive before the request does. */
   #missing: Reference | undefined;
 
   constructor(context: () => RouterContext, tracer: Tracer) {
@@ -132,8 +132,8 @@ export class Calls implements CallObserver {
     if (!hasToken && !isDrawn && !isDue) return undefined;
     const ref = requestReference(delivery);
     const found = readLabel(signal);
-    const isWord = found?.spanId === SAMPLED_HERE.spanId;
-    const copy = isWord ? undefined : copyToken(context, delivery, target);
+    const isNotice = found?.spanId === SAMPLED_HERE.spanId;
+    const copy = isNotice ? undefined : copyToken(context, delivery, target);
     if (ref === undefined || !this.#hasRoom(delivery.cluster, ref)) return copy;
     const label = isOn ? this.#counted(delivery, found) : undefined;
     const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
@@ -141,12 +141,12 @@ export class Calls implements CallObserver {
     const mayLabel = isOn && (copy === undefined || found !== undefined) && target.signals.traceLabels;
     const server = signal.kind === SIGNAL.SEND ? (delivery.to as Atom | Pid) : undefined;
     const span = isSampled ? this.#start(delivery, label, functionOf(delivery), server) : undefined;
-    const token = isWord ? undefined : KeptToken.of(signal);
+    const token = isNotice ? undefined : KeptToken.of(signal);
     if (span !== undefined || token !== undefined)
       this.#add(delivery, { ref, span, token, hasCrossed: copy !== undefined && !mayLabel });
     if (!mayLabel) return copy;
     if (!(trace || toBridge)) return undefined;
-    const next = span ?? (label?.isDeliberate && !isWord ? label : isDue ? SAMPLED_HERE : undefined);
+    const next = span ?? (label?.isDeliberate && !isNotice ? label : isDue ? SAMPLED_HERE : undefined);
     if (next !== undefined && toBridge) this.#said.set(target, context.clock.now());
     return next && labelToken(delivery, next, isSampled);
   }

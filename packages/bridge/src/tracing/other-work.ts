@@ -3,17 +3,17 @@ import { type Atom, Pid } from "@isthmus/etf";
 /** A receiver of sampled calls that have not ended. */
 export interface Receiver {
   readonly key: Atom | number;
-  /** Messages that it got since the first of them. */
+  /** The number of messages that it has received since the first of these calls. */
   messages: number;
   calls: number;
 }
 
-/** A process is forgotten when at least so many others have answered after it. */
+/** A process is forgotten when at least this many others have answered after it. */
 const MAX_ANSWERERS = 65_536;
 
 /**
- * What the bridge knows of the other work of a server, from all messages, sampled or not. It keeps no object for any of them, and
- * takes different processes for one rather than one for different ones.
+ * Tracks whether a server has had other work, based on all messages, sampled or not. It allocates nothing per message. A hash
+ * collision can make two processes look like one, but one process never looks like two.
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
@@ -55,7 +55,7 @@ function keyOf(to: Atom | Pid): Atom | number {
   return to instanceof Pid ? to.id : to;
 }
 
-/** A small integer, which needs no memory. Nodes have the same ids, so their creations are mixed in. */
+/** A small integer, which needs no allocation. Different nodes use the same ids, so the creation is mixed in. */
 function numberOf({ id, serial, creation }: Pid): number {
   return (id ^ (serial << 15) ^ Math.imul(creation, 0x9e3779b1)) & 0x3fffffff;
 }

@@ -22,7 +22,7 @@ export interface SlowCall {
 const MINUTE_MS = 60_000;
 const MINUTES = 5;
 const MAX_CALLS = 10;
-/** Of one call. */
+/** The maximum number of parts that are kept for one call. */
 export const MAX_PARTS = 24;
 
 /** The slowest calls of the last five minutes. */

@@ -1,5 +1,5 @@
 // The `seq_trace` token of a signal is `{Flags, Label, Serial, From, PreviousSerial}`. A process takes over the token of each message
-// that it receives, and sends it with all that it sends next. Our label is `{isthmus, Traceparent}`.
+// that it receives, and attaches it to everything that it sends next. Our label is `{isthmus, Traceparent}`.
 
 import type { Connection } from "@isthmus/core";
 import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
@@ -29,14 +29,14 @@ export const FIRST_SERIAL = 1;
 /** A longer token is not kept for the answer, and is not ours. */
 const MAX_TOKEN_BYTES = 1024;
 const ISTHMUS = atom("isthmus");
-/** Of W3C Trace Context: later versions may have more fields, and no id is 0. */
+/** The W3C `traceparent` format. Later versions may add fields, and an id is never all zeros. */
 const TRACEPARENT =
   /^(?!ff|00.{53}.)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(?:-|$)/;
 
 const reader = new TermReader({ maxElements: MAX_TOKEN_BYTES });
 const unchanged = CopiedTerm.unchanged();
 
-/** The label of a signal; undefined without a token, and for that of an application. */
+/** The label of a signal; undefined without a token, and for an application's own token. */
 export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signal): Label | undefined {
   if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
   return unlessMalformed(() => {
@@ -78,7 +78,7 @@ export function copyToken(
   const { source, signal, direction, trace } = delivery;
   if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels)) return undefined;
   const decodes = chargeNames(context, direction, source, target);
-  // the options of a spawn use the copy of the direction
+  // the direction's copier is also used for the options of a spawn
   const copy = signal.optionsEnd > 0 ? new CopiedTerm(direction.translator) : direction.token;
   return copy.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
 }
@@ -96,7 +96,7 @@ export class KeptToken implements BodySource {
     const { tokenStart, tokenEnd } = signal;
     if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
     const copy = unlessMalformed(() => unchanged.copyInFull(signal, tokenStart, tokenEnd, ANY_TARGET));
-    // atoms of the cache are written out now
+    // this replaces references to the atom cache, which may change before the answer comes
     const bytes = copy && bytesOf(copy);
     return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
   }

@@ -20,13 +20,13 @@ export interface TapOptions {
   /** The cluster of the callers, and the cluster that has the processes. */
   readonly from: string;
   readonly to: string;
-  /** The exported name. @default all */
+  /** The exported name or function, or `(rpc)` for all functions. @default all */
   readonly name?: string;
-  /** Whether `term` has the content of messages, or only its form: `{place, integer, binary(5)}`. @default false */
+  /** Whether `term` has the content of messages, or only its shape: `{place, integer, binary(5)}`. @default false */
   readonly content?: boolean;
   /** @default "erlang" */
   readonly syntax?: "erlang" | "elixir";
-  /** Gets each message. @returns false when it takes no more; the next messages are then left out */
+  /** Receives each message. @returns false if it could not take the message, which is then counted as left out */
   readonly listener: (message: TappedMessage) => boolean;
 }
 
@@ -44,7 +44,7 @@ export interface TappedMessage {
   readonly bytes: number;
   /** For the answer to a call, or the exit of a process that has not answered (`DOWN`): milliseconds since the request. */
   readonly ms?: number | undefined;
-  /** The request or the answer, without the envelope of `gen_server`; missing when it is too long. */
+  /** The request or the answer, without the envelope of `gen_server`; missing if it is too large. */
   readonly term?: string;
   /** Number of messages that were left out before this one. */
   readonly leftOut: number;
@@ -53,13 +53,13 @@ export interface TappedMessage {
 /** A signal on its way. */
 type Tapped = Pick<Delivery, "source" | "signal" | "node" | "operation" | "to">;
 
-/** Messages that one tap reports at most in {@link WINDOW_MS}. Decoding more would slow the traffic. */
+/** The maximum number of messages that one tap reports in {@link WINDOW_MS}. Decoding more would slow the traffic. */
 const MAX_MESSAGES = 20;
 const WINDOW_MS = 100;
-/** Longer messages are not decoded. */
+/** Larger messages are not decoded. */
 const MAX_BYTES = 8 * 1024;
 const MAX_TEXT = 500;
-/** Elements and levels of a form. */
+/** How many elements and levels the shape of a message shows. */
 const MAX_ELEMENTS = 8;
 const MAX_DEPTH = 3;
 
@@ -69,7 +69,7 @@ const ERPC = atom("erpc");
 const RETURN = atom("return");
 const terms = new TermReader({ maxElements: MAX_BYTES, maxInflatedBytes: MAX_BYTES });
 
-/** Reports messages to those who look at them. */
+/** Reports forwarded messages to the running taps. */
 export class Taps {
   readonly #taps = new Set<{ readonly options: TapOptions; leftOut: number; since: number; seen: number }>();
 
@@ -77,7 +77,7 @@ export class Taps {
     return this.#taps.size;
   }
 
-  /** @returns stops the tap */
+  /** @returns a function that stops the tap */
   add(options: TapOptions): () => void {
     const tap = { options, leftOut: 0, since: 0, seen: 0 };
     this.#taps.add(tap);

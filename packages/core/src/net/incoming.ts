@@ -8,7 +8,7 @@ import { gaveWay } from "./connection-errors.ts";
 import { polls, stayAwake } from "./polling.ts";
 import { Turns } from "./turns.ts";
 
-/** What a connection receives: bytes become signals, unless it is paused. */
+/** The receiving side of a connection. It turns bytes into signals, unless the connection is paused. */
 export class Incoming {
   /** Changes whenever bytes arrive. Counted here because TLS and trunks bypass `Connection.receive`. */
   chunks = 0;
@@ -21,10 +21,10 @@ export class Incoming {
   /** Signals of the current chunk, and whether it has a tick. */
   #signals = 0;
   #ticked = false;
-  /** The current chunk if others use its memory next, and a copy for the receivers of its signals. */
+  /** The current chunk if its memory will be reused, and a copy that the receivers of its signals can keep. */
   #shared: Buffer | undefined;
   #copy: Buffer | undefined;
-  /** Bytes of an incomplete frame that count in the room that connections share. */
+  /** The bytes of an incomplete frame that count against the memory limit that connections share. */
   #held = 0;
 
   /** @param flags the flags that both sides announced */
@@ -71,7 +71,7 @@ export class Incoming {
   /** Receives bytes that are valid during the call only. @returns whether the socket may read on */
   receiveShared(bytes: Buffer): boolean {
     const { stream } = this.#parts;
-    // behind those that wait already
+    // these bytes must queue behind the ones that are already waiting
     if (this.#pauses > 0 || stream.readableLength > 0) return stream.push(Buffer.from(bytes));
     this.#shared = bytes;
     this.#receive(bytes);
@@ -82,7 +82,7 @@ export class Incoming {
 
   /** @param atOnce whether signals that have arrived wait, too */
   pause(atOnce = true): void {
-    // also when it was paused before, and signals that have arrived did not have to wait
+    // an earlier pause may have let buffered signals through, so this applies even if we are already paused
     if (atOnce) this.#splitter.paused = true;
     if (this.#pauses++ === 0) this.#parts.stream.pause();
   }
@@ -129,7 +129,7 @@ export class Incoming {
     this.#turns.end(length);
     if (this.#polls) stayAwake();
     const { gatherMs = 0 } = limits;
-    // without a signal it is a part of a long message
+    // a chunk without a complete signal is part of a large message
     if (gatherMs === 0 || this.#signals === 0 || !oneWay.received(length)) return;
     if (connection.closeReason !== undefined) return;
     this.pause();
@@ -153,11 +153,11 @@ export class Incoming {
 
   #emit(signal: Signal | undefined): void {
     const { connection, sink } = this.#parts;
-    // its atoms may have closed the connection
+    // reading the signal's atoms may have exceeded a limit and closed the connection
     if (signal !== undefined && connection.closeReason === undefined) sink.signal(connection, signal);
   }
 
-  /** Counts a long incomplete frame as `FragmentRoom` counts fragments, and waits while that is busy. */
+  /** Counts a large incomplete frame against the `FragmentRoom`, and pauses while that is busy. */
   #hold(): void {
     const { connection } = this.#parts;
     const { room } = connection;

@@ -29,7 +29,7 @@ const LINKED = 1;
 const MONITORED = 2;
 const optionsReader = new TermReader({ maxElements: 1024 });
 
-/** Dependencies of {@link ForwardedRpc}. */
+/** The other parts of the same router. */
 export interface ForwardedRpcParts {
   readonly cluster: Cluster;
   readonly context: RouterContext;
@@ -37,7 +37,7 @@ export interface ForwardedRpcParts {
   readonly links: ClusterLinks;
   readonly failed: FailedSignals;
   readonly routes: Routes;
-  /** Lets our own node answer a request: it has no such function. */
+  /** Hands a request to our own node, which answers that the function is undefined. */
   readonly answer: (delivery: Delivery) => void;
 }
 
@@ -50,7 +50,7 @@ export class ForwardedRpc {
   }
 
   /**
-   * Finds a cluster whose functions the sender may run. {@link ForwardedRpc.choose} may choose another, by the function.
+   * Finds a cluster whose functions the sender may run. {@link ForwardedRpc.choose} may pick another one once the function is known.
    * @returns false when there is none
    */
   resolve(delivery: Delivery): boolean {
@@ -85,7 +85,7 @@ export class ForwardedRpc {
     return false;
   }
 
-  /** Whether a rule allows the function. The request must be copied for its node. */
+  /** Whether a rule allows the function. The request must already have been copied for its node. */
   authorize(delivery: Delivery): boolean {
     const { context, failed } = this.#parts;
     const { source, mirrored, body, direction } = delivery;
@@ -149,18 +149,18 @@ export class ForwardedRpc {
     this.#forget(request);
     const { source: requester, watcher: caller, ref, watcherThere, refThere, direction } = request;
     const started = signal.result;
-    // a link that the caller did not ask for could end it
+    // a link that the caller did not ask for could kill it
     const flags = signal.flags & request.relations;
     const isLinked = (flags & LINKED) !== 0;
     const isMonitored = (flags & MONITORED) !== 0;
-    // without a monitor no answer comes
+    // without a monitor, no result will follow
     if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
       this.#ended(
         request,
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
     if (requester.closeReason !== undefined) {
-      // the caller's node is lost: the new process ends as if this had happened after the reply
+      // the caller's node has disconnected, so treat the new process as if that had happened just after the reply
       if (!belongsTo<Pid>(source, started)) return true;
       if (isMonitored) source.signals.demonitor(watcherThere, started, refThere);
       if (isLinked) source.signals.exit(watcherThere, started, NOCONNECTION);
@@ -275,7 +275,7 @@ export class ForwardedRpc {
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);
-    // the caller monitors `rex` of the bridge; the bridge monitors that of the node
+    // the caller monitors the bridge's `rex`, so the bridge monitors the real one
     this.#parts.monitors.monitor(delivery, target, callerMonitor(signal, OPERATION.CALL));
     const token = this.#parts.context.calls.token(delivery, target);
     target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);

@@ -31,7 +31,7 @@ export interface NameMonitor {
 }
 
 /** The parts of a cluster and of the routers' shared state that are needed here. */
-interface Cluster {
+interface NameHost {
   readonly creation: number;
   readonly node: HiddenNode;
   readonly health: {
@@ -64,7 +64,7 @@ interface AtNode {
 export class RegisteredName {
   /** Whether any node has answered yet. */
   isKnown = false;
-  readonly #cluster: Cluster;
+  readonly #cluster: NameHost;
   readonly #name: Atom;
   readonly #via: ViaName | undefined;
   readonly #context: Context;
@@ -80,7 +80,7 @@ export class RegisteredName {
 
   /** @param charge charges the caller who made up the name, and throws if the node must not learn another atom */
   constructor(
-    { cluster, name, via }: { cluster: Cluster; name: Atom; via?: ViaName | undefined },
+    { cluster, name, via }: { cluster: NameHost; name: Atom; via?: ViaName | undefined },
     context: Context,
     charge?: (connection: Connection) => void,
   ) {

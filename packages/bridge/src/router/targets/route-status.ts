@@ -21,6 +21,7 @@ export interface RouteNameStatus {
  * `ready` name. `starting` and `stopping` come from `init:get_status/0`.
  */
 export type NodeState = (typeof NODE_STATES)[number];
+/** Every {@link NodeState}, for example to report a count of 0 for those that no node has. */
 export const NODE_STATES = [
   "up",
   "silent",
