@@ -172,6 +172,11 @@ describe("gce", () => {
     });
   });
 
+  it("says that its token file is empty", async () => {
+    const run = await start({ token_file: "/dev/null" });
+    await expect.poll(() => run.failure()?.message).toMatch(/is empty/);
+  });
+
   it.each([
     { items: { "zones/b": { instances: [vm(1)] } }, unreachables: ["zones/a"] },
     { items: { "zones/b": { instances: [vm(1)] }, "zones/a": { warning: { code: "UNREACHABLE" } } } },

@@ -203,10 +203,10 @@ function fromModule(path: string, given: Options): Strategy {
 }
 
 function poller(
-  { pollingInterval: intervalMs, timeout: timeoutMs, path }: Options,
+  { pollingInterval: intervalMs, timeout: timeoutMs, path, file }: Options,
   discover: ReadNames,
 ): Strategy {
-  return pollingStrategy({ intervalMs, timeoutMs, wanted: path, discover });
+  return pollingStrategy({ intervalMs, timeoutMs, wanted: path ?? file, discover });
 }
 
 function invalid(name: string, message: string): Error {

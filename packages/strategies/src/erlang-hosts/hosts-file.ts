@@ -75,8 +75,8 @@ class Scanner {
     for (; this.#at < this.#text.length; this.#at++) {
       const c = this.#text[this.#at]!;
       if (c === "%") {
-        const end = this.#text.indexOf("\n", this.#at);
-        this.#at = end < 0 ? this.#text.length - 1 : end;
+        // A lone CR also ends the comment. Otherwise one comment would hide every host in a file with such line endings.
+        while (/[^\r\n]/.test(this.#text[this.#at + 1] ?? "")) this.#at++;
       } else if (!SPACE.test(c)) return;
     }
   }

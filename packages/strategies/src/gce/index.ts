@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { defineStrategy } from "../define-strategy.ts";
-import { optionInvalid } from "../errors.ts";
+import { optionInvalid, strategiesError } from "../errors.ts";
 import { httpJson, httpText, urlAt } from "../http/http-client.ts";
 import { eachPage, notFrom } from "../http/pages.ts";
 import { type Instance, instancesStrategy } from "../instances.ts";
@@ -120,7 +120,14 @@ function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSign
 
 /** The metadata server keeps the token, and renews it in time. */
 async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
-  if (options.tokenFile !== undefined) return (await requiredFile(options.tokenFile)).trim();
+  if (options.tokenFile !== undefined) {
+    const written = (await requiredFile(options.tokenFile)).trim();
+    if (written !== "") return written;
+    throw strategiesError(
+      "DISCOVERY_FAILED",
+      `The file ${options.tokenFile} is empty. Write an access token to it.`,
+    );
+  }
   const answer = await httpJson(metadata(options, "instance/service-accounts/default/token", signal));
   const token = asText(asObject(answer)["access_token"]);
   if (token === undefined) throw notFrom("the metadata server", "metadata_endpoint");

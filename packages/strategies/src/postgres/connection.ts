@@ -44,6 +44,7 @@ interface PgNotification {
   readonly payload?: string | undefined;
 }
 
+/** The database to connect to, and the channel to listen on. */
 export interface PostgresConnectionOptions {
   /** Configuration of the npm package `pg`, which reads the rest from `PGHOST` and its like. */
   readonly database: object;

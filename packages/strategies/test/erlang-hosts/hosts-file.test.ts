@@ -80,3 +80,7 @@ describe("a .hosts.erlang", () => {
     );
   });
 });
+
+it("ends a comment at any kind of line ending", () => {
+  expect(parseHostsFile("% one\rdb1. % two\r\ndb2. % three\ndb3. %", "hosts")).toEqual(["db1", "db2", "db3"]);
+});
