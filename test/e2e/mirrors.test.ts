@@ -260,7 +260,7 @@ describe("mirrors", () => {
     expect(
       await near(`M = erlang:monitor(process, {once_200, ${bridge}}), gen_server:call({once_200, ${bridge}}, x),
         receive {'DOWN', M, process, Whom, Why} -> {Whom, Why} after 5000 -> nothing end`),
-    ).toBe(`{{once_200,${B1}},normal}`);
+    ).toBe(`{{once_200,${bridge}},normal}`);
   });
 
   it("monitors and links under the bridge's name are notified although the mirror was never used", async () => {

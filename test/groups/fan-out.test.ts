@@ -199,13 +199,12 @@ describe("a group with one process for all members", () => {
     await b.eval("Many = [isthmus_probe:collect() || _ <- lists:seq(1, 40)], pg:join(pg, room, Many)");
     await expect.poll(() => bridge.status().groups, SOON).toMatchObject([{ members: 40 }]);
     await expect.poll(() => size(a, "room"), SOON).toBe(1);
-    const router = bridge.router("a");
-    const forward = router.forwardToMember.bind(router);
+    const connection = bridge.node("b").connection(atom(b.node))!;
+    const send = connection.signals.send.bind(connection.signals);
     let most = 0;
-    vi.spyOn(router, "forwardToMember").mockImplementation((message, member) => {
-      const isForwarded = forward(message, member);
-      most = Math.max(most, bridge.node("b").connection(atom(b.node))?.backlog ?? 0);
-      return isForwarded;
+    vi.spyOn(connection.signals, "send").mockImplementation((...signal) => {
+      send(...signal);
+      most = Math.max(most, connection.backlog);
     });
     await a.eval(
       "[Room] = pg:get_members(pg, room), Room ! first, Room ! {long, binary:copy(<<1>>, 1000000)}, Room ! last",

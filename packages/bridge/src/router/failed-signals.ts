@@ -84,7 +84,8 @@ export class FailedSignals {
       delivery.source.fail(error);
       return;
     }
-    this.log(delivery, error.message, error.code);
+    // The decoder's advice names its own options, which a bridge does not have.
+    this.log(delivery, error.message.replace(/ Raise max[A-Z][^.]*\./, ""), error.code);
     if (error.code.endsWith("_LIMIT")) this.#overLimit(delivery, error.code);
     else this.answer(delivery, NOPROC);
   }

@@ -270,6 +270,7 @@ export class Beam {
       if (process === undefined) connection.send([OP.PAYLOAD_MONITOR_P_EXIT, to, from, ref], NOPROC);
       else process.watchers.set(referenceKey(ref), { connection, pid: from, ref, as: to });
     } else if (kind === SIGNAL.DEMONITOR) process?.watchers.delete(referenceKey(ref));
+    else if (kind === SIGNAL.EXIT2 && process !== undefined) process.behaviour.exit?.(from, body);
     else if (kind !== SIGNAL.LINK && to.creation !== this.creation)
       return "a signal for an earlier incarnation";
     else this.#link(connection, signal, process, body);

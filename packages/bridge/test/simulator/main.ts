@@ -5,6 +5,7 @@ import { DEFAULT_CONNECTION_LIMITS } from "@isthmus/core";
 import { SIZES } from "@isthmus/core/internal";
 import { check } from "./checker.ts";
 import type { Violation } from "./history.ts";
+import { PoolWorld } from "./pool-world.ts";
 import { seedRandom } from "./random.ts";
 import { simulateTime } from "./time.ts";
 import { World } from "./world.ts";
@@ -13,7 +14,7 @@ import { World } from "./world.ts";
 const TRACE_LINES = 40;
 
 const { values, positionals } = parseArgs({
-  options: { trace: { type: "boolean" }, digest: { type: "boolean" } },
+  options: { trace: { type: "boolean" }, digest: { type: "boolean" }, pool: { type: "boolean" } },
   allowPositionals: true,
 });
 const [first, last = first] = positionals.map(Number);
@@ -25,7 +26,7 @@ if (!values.trace) Error.stackTraceLimit = 0;
 Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, writeBytes: 300 });
 Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
 
-let world: World;
+let world: World | PoolWorld;
 const crashed = (error: Error) => world.history.violate("no crash", error.stack);
 process.on("uncaughtException", crashed).on("unhandledRejection", crashed);
 // A run that ends before its summary has failed.
@@ -46,9 +47,9 @@ const seedsByRule = new Map<string, number[]>();
 let [failed, signals] = [0, 0];
 for (let seed = first; seed <= last; seed++) {
   seedRandom(seed);
-  world = new World();
+  world = values.pool ? new PoolWorld() : new World();
   await world.run().catch(crashed);
-  const judged = check(world);
+  const judged = world instanceof PoolWorld ? [] : check(world);
   const left = judged.length + world.history.violations.length === 0 ? await world.leftovers() : 0;
   if (left > 0) world.history.violate("no leak", `the bridge still remembers ${left} relations`);
   await world.stop().catch(crashed);

@@ -1,5 +1,6 @@
 // The parts of OTP that a bridge talks to on each node: `pg` scopes, and the functions that it calls with `erpc`.
 import { atom, equals, type Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
+import { pidKey } from "@isthmus/etf/raw";
 import type { Beam, BeamProcess } from "./beam.ts";
 
 /** A `pg` scope. It speaks only with the bridge, because the model nodes of a cluster are not connected to each other. */
@@ -16,7 +17,7 @@ export class Scope {
   /** The members on other nodes. */
   members(group: Term): Pid[] {
     const all = [...this.#peers.values()].flatMap(({ members }) => members);
-    return all.filter((member) => member.group === group).map(({ pid }) => pid);
+    return all.filter((member) => equals(member.group, group)).map(({ pid }) => pid);
   }
 
   join(group: Term, pid: Pid): void {
@@ -29,12 +30,12 @@ export class Scope {
     const isCast = message.elements[0] === atom("$gen_cast");
     const [kind, pid, first, second] = (isCast ? message.elements[1] : message).elements;
     const self = this.#process.pid;
-    const isKnown = this.#peers.has(pid.node.text);
+    const isKnown = this.#peers.has(pidKey(pid));
     if (!isKnown && (kind.text === "discover" || kind.text === "sync")) {
-      this.#peers.set(pid.node.text, { pid, members: [] });
-      this.#process.monitor(pid, () => this.#peers.delete(pid.node.text));
+      this.#peers.set(pidKey(pid), { pid, members: [] });
+      this.#process.monitor(pid, () => this.#peers.delete(pidKey(pid)));
     }
-    const peer = this.#peers.get(pid.node.text);
+    const peer = this.#peers.get(pidKey(pid));
     const listed = (group: Term, pids: Pid | Pid[]) => [pids].flat().map((one) => ({ group, pid: one }));
     if (kind.text === "discover") {
       const groups = [...new Set(this.#local.map(({ group }) => group))];
@@ -47,8 +48,12 @@ export class Scope {
     else if (kind.text === "join") peer.members.push(...listed(first, second));
     else if (kind.text === "leave")
       for (const left of [first].flat()) {
-        const at = peer.members.findIndex((one) => equals(one.pid, left) && second.includes(one.group));
-        if (at >= 0) peer.members.splice(at, 1);
+        const at = peer.members.findIndex(
+          (one) => equals(one.pid, left) && second.some((group) => equals(group, one.group)),
+        );
+        if (at < 0)
+          throw new Error("A member has left that the scope does not have, which crashes OTP's pg.");
+        peer.members.splice(at, 1);
       }
   }
 }

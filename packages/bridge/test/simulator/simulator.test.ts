@@ -31,6 +31,11 @@ it.concurrent.each(batches)(
   },
 );
 
+it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => {
+  const output = await simulate(1, Math.ceil(histories / 40), "--pool");
+  expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
+});
+
 it("a seed gives the same history alone as after others", async () => {
   const digests = (output: string) =>
     output.split("\n").filter((line) => /^(1[0-9]|20) [0-9a-f]{64}$/.test(line));
