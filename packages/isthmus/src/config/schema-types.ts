@@ -18,7 +18,7 @@ import * as v from "valibot";
 import { keysAt } from "./shapes.ts";
 
 export type { Shape } from "./shapes.ts";
-export { about, flag, textOf as text };
+export { about, flag };
 
 /** Whether a value is a YAML map. */
 export function isRecord(value: unknown): value is Record<string, unknown> {

@@ -42,8 +42,14 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   const path = reader.path(name);
   const old = resolve(name);
   reader.dependsOn(path);
-  if (isAbsolute(name) || old === path || !existsSync(old)) return path;
+  if (isAbsolute(name) || old === path) return path;
   const rule = "Relative paths start from the configuration's folder.";
+  if (!existsSync(old)) {
+    // another program may be about to write it to the working directory
+    if (!reader.withoutSecrets && !existsSync(path))
+      reader.warn(at, `means ${path}, which does not exist. ${rule}`);
+    return path;
+  }
   if (existsSync(path)) {
     reader.warn(
       at,

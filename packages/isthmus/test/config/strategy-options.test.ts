@@ -30,9 +30,15 @@ it.each([
 ])("paths of %s start from the configuration's folder: %s", async (strategy, given, config) => {
   expect(await read(strategy, given)).toMatchObject({
     config,
-    warnings: [],
     files: [join(folder, "isthmus.yaml")],
   });
+});
+
+it("a relative path gets a warning only while its file is missing", async () => {
+  const warningsOf = async () => (await read("custom", "{ file: later.txt }")).warnings;
+  expect(await warningsOf()).toMatchObject([{ message: expect.stringContaining("which does not exist") }]);
+  writeFileSync(join(folder, "later.txt"), "");
+  expect(await warningsOf()).toEqual([]);
 });
 
 it("a path that exists only in the working directory keeps working, with a warning", async () => {
