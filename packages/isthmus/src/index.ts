@@ -2,8 +2,9 @@
  * Parts of the `isthmus` CLI for use as a library: configuration files, `isthmus form`, and leases for high availability.
  * @module isthmus
  */
-export { type BridgeConfig, loadConfig, parseConfig } from "./config/config.ts";
+
 export type { ConfigProblem } from "./config/problem.ts";
+export { type BridgeConfig, loadConfig, parseConfig } from "./config/public.ts";
 export { ISTHMUS_ERROR_CODES, type IsthmusErrorCode } from "./errors.ts";
 export { type FormConfig, loadFormConfig } from "./form/config.ts";
 export { Formation, type FormationOptions, type FormationStatus, startFormation } from "./form/formation.ts";
