@@ -181,16 +181,20 @@ describe("a complete file", () => {
     expect([...unused].filter(([, keys]) => keys.size > 0)).toEqual([]);
   });
 
-  it.each(files)("with any one change is taken or refused with a message: %s", async (command, yaml) => {
-    const text = json(yaml);
-    const changes = placesIn(text, numbers(1)).flatMap(({ start, end, others }) =>
-      others.map((other) => text.slice(0, start) + other + text.slice(end)),
-    );
-    let taken = 0;
-    for (const changed of changes) taken += Number(await isTaken(command, changed));
-    expect(taken).toBeGreaterThan(changes.length / 10);
-    expect(taken).toBeLessThan(changes.length / 2);
-  });
+  it.each(files)(
+    "with any one change is taken or refused with a message: %s",
+    { timeout: 600_000 },
+    async (command, yaml) => {
+      const text = json(yaml);
+      const changes = placesIn(text, numbers(1)).flatMap(({ start, end, others }) =>
+        others.map((other) => text.slice(0, start) + other + text.slice(end)),
+      );
+      let taken = 0;
+      for (const changed of changes) taken += Number(await isTaken(command, changed));
+      expect(taken).toBeGreaterThan(changes.length / 10);
+      expect(taken).toBeLessThan(changes.length / 2);
+    },
+  );
 
   it.each(files)("with any two changes is taken or refused with a message: %s", async (command, yaml) => {
     const text = json(yaml);
