@@ -90,7 +90,9 @@ eachArena(KINDS, (arena) => {
       Whereis = gen_server:call(${ORDERS}, {whereis, sink}),
       isthmus_probe:run(Watcher, fun() -> [monitor(process, Pid) || Pid <- [Raw | lists:duplicate(20, Whereis)]], ok end)`);
     const [, watcher, , seen] = elements(
-      (await peer.take((frame) => frame[4] === 97 && frame[5] === 19)).subarray(2),
+      (
+        await peer.take((frame) => frame[4] === 97 && frame[5] === 19 && !frame.includes("isthmus_barrier"))
+      ).subarray(2),
     );
     for (let by = 1; by <= 500; by++)
       peer.send(tuple(int(28), me, watcher!, counted(seen!, by)), atom("forged"));

@@ -58,9 +58,7 @@ export class Translator implements IdentifierTranslator {
       this.#find(identifier);
     const proxied = this.#proxied;
     if (proxied === undefined) {
-      const exported = this.#exported as RemoteNode<ClusterNames>;
-      if (exported.settling !== undefined && exported.isMirrored !== true) this.unsettled = exported.settling;
-      to.map.toProxy(identifier, exported);
+      this.#toProxy(identifier, this.#exported as RemoteNode<ClusterNames>);
       return;
     }
     const { high, low } = identifier;
@@ -71,7 +69,12 @@ export class Translator implements IdentifierTranslator {
       identifier.low = low;
       to.map.toProxy(identifier, this.export(from, from.self, 0));
     } else if (proxied.cluster !== to)
-      to.map.toProxy(identifier, this.export(proxied.cluster, proxied.node, proxied.creation));
+      this.#toProxy(identifier, this.export(proxied.cluster, proxied.node, proxied.creation));
+  }
+
+  #toProxy(identifier: RawIdentifier, remote: RemoteNode<ClusterNames>): void {
+    if (remote.settling !== undefined && remote.isMirrored !== true) this.unsettled = remote.settling;
+    this.#to.map.toProxy(identifier, remote);
   }
 
   /** How the second cluster knows a process of the first. @throws IsthmusError `IDENTITY_LIMIT` */

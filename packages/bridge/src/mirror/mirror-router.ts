@@ -43,11 +43,13 @@ export class MirrorRouter implements SignalRouter {
   /** Two nodes that are mirrored to each other have a connection in each cluster. When one is lost, the other is closed. */
   down(connection: Connection): void {
     this.#cluster.down(connection);
-    if (this.confirmed.has(connection.peer)) return;
-    this.#cluster.mirrorLost(connection, this.#mirrored, this.#creation);
+    if (!this.confirmed.has(connection.peer))
+      this.#cluster.mirrorLost(connection, this.#mirrored, this.#creation);
     const { cluster, node } = this.#mirrored;
     const back = egressOf(this.#cluster.direction(cluster), connection, undefined);
-    if (back !== cluster.node) back.disconnect(node.text);
+    // The node may have restarted while its mirror was stopping.
+    if (back !== cluster.node && back.connection(node)?.peerCreation === this.#creation)
+      back.disconnect(node.text);
   }
 
   writable(connection: Connection): void {

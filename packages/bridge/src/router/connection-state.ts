@@ -86,6 +86,8 @@ export interface ClusterLink {
   isMutual: boolean;
   monitor: ClusterMonitor | undefined;
   hasEnded: boolean;
+  /** See {@link ClusterMonitor.awaitsReply}. */
+  awaitsReply?: boolean;
 }
 
 /** A monitor between two clusters. */
@@ -106,6 +108,8 @@ export interface ClusterMonitor {
   readonly route?: Destination | undefined;
   /** Set for a monitor that the bridge made for a link. The watcher does not know its reference. */
   readonly link?: ClusterLink;
+  /** Set while the reply to its spawn request is still waiting. A BEAM would close the connection if the monitor ended before. */
+  awaitsReply?: boolean;
   /** The key of `refThere`. `ClusterMonitors.add` sets it; undefined when the monitor has ended. */
   key?: string | undefined;
 }

@@ -6,7 +6,9 @@ import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
+import type { ClusterLink } from "./connection-state.ts";
 import type { CopiedTerm } from "./copied-term.ts";
+import type { Confirmation } from "./flow/egress.ts";
 import type { SignalQueue } from "./flow/signal-queue.ts";
 import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
@@ -41,6 +43,8 @@ export class Delivery {
   // set by copy
   /** The connection with `node`; undefined while there is none. */
   target: Connection | undefined;
+  /** Set while earlier signals on another connection may be unread. */
+  confirmation: Confirmation | undefined;
   /** The copied body. */
   body!: CopiedTerm;
   /** The unfinished copy of a large body. */
@@ -62,8 +66,8 @@ export class Delivery {
   since: number | undefined;
   /** Its number among the waiting signals of its cluster; 0 if it has not waited. */
   queued = 0;
-  /** The exit of a process whose link still waits for the other node. */
-  exit: Signal | undefined;
+  /** Set for a link whose process has exited in the meantime. It gets the record once the link is made. */
+  onLinked: ((link: ClusterLink) => void) | undefined;
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;

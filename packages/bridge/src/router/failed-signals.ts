@@ -53,7 +53,8 @@ export class FailedSignals {
     const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
     const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
     if (answered) this.#monitors.failAnswered(source, answered, reason === NOPROC ? REFUSED : reason);
-    else if (ref !== undefined) this.#monitors.fail(source, signal, ref, reason);
+    else if (ref !== undefined)
+      this.#monitors.fail(source, signal, ref, reason, (write) => this.#inOrder(delivery, reason, write));
   }
 
   /**
@@ -122,8 +123,9 @@ export class FailedSignals {
     this.answer(delivery, reason);
   }
 
-  /** Answers a monitor, link or spawn request. The answer follows what the receiver has already sent to this sender. */
-  #answerRelation({ source, signal, resolved, node, to: receiver }: Delivery, reason: Reason): void {
+  /** Answers a monitor, link or spawn request. */
+  #answerRelation(delivery: Delivery, reason: Reason): void {
+    const { source, signal } = delivery;
     const { kind, from, to } = signal;
     // A BEAM closes the connection when it gets an exit for an earlier incarnation.
     if (!(from instanceof Pid) || source.closeReason !== undefined || !source.hasCreation(from.creation))
@@ -135,15 +137,21 @@ export class FailedSignals {
     const ref = kind === SIGNAL.MONITOR && !(to instanceof Reference) ? referenceIn(signal) : undefined;
     if (ref === undefined && !(kind === SIGNAL.LINK && to instanceof Pid)) return;
     if (ref !== undefined && reason === NOPROC) this.#context.states.get(source)?.missing.add(ref);
-    const write = (): void => {
+    this.#inOrder(delivery, reason, () => {
       if (ref === undefined) source.signals.exit(to as Pid, from, reason);
       else source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0);
-    };
+    });
+  }
+
+  /** Writes an answer after what the receiver has already sent to this sender. */
+  #inOrder({ source, resolved, node, to }: Delivery, reason: Reason, write: () => void): void {
     const direction = resolved?.to.direction(resolved.from);
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
-    if (direction === undefined || other === undefined || !(receiver instanceof Pid)) write();
-    else notify(this.#context, { direction, source: other, sender: receiver, target: source }, write);
+    // A process that does not exist has sent nothing. Answers are not limited in number, so they wait only while there is room.
+    const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
+    if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) write();
+    else notify(this.#context, { direction, source: other, sender: to, target: source }, write);
   }
 }

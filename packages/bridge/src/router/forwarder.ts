@@ -52,22 +52,22 @@ export class Forwarder {
       return;
     }
     const progress = queue?.delays(delivery.signal.from) === true ? false : this.advance(delivery);
-    if (progress !== true && this.admits(delivery, progress)) this.#enqueue(delivery.keep(), progress);
+    if (progress !== true && !this.dropIfFull(delivery, progress)) this.#enqueue(delivery.keep(), progress);
   }
 
   /**
-   * Checks that there is room for a signal that has to wait, and drops it otherwise. After a queue has dropped one signal it drops
-   * all until it moves again, so that the receiver gets an unbroken beginning of what was sent.
+   * Drops and answers a signal that has to wait, if there is no room for it. After a queue has dropped one signal, it has room for
+   * no other until it moves again, so that the receiver gets an unbroken beginning of what was sent.
+   * @returns whether it was dropped
    */
-  admits(delivery: Delivery, progress: Progress): boolean {
+  dropIfFull(delivery: Delivery, progress: Progress): boolean {
     const { source, signal, cluster, queue, receiverNode } = delivery;
-    if (queue?.isStalled !== true && !stalls(progress)) {
-      if (queue !== undefined) queue.gaps = undefined;
-      return true;
-    }
     const { waitingRoom } = cluster;
-    if (queue?.gaps === undefined && waitingRoom.hasRoom(source, signal.size + TASK_BYTES)) return true;
-    if (queue !== undefined) queue.gaps ??= new Set();
+    const isStalled = queue?.isStalled === true || stalls(progress);
+    const isFull =
+      isStalled && (queue?.isDropping === true || !waitingRoom.hasRoom(source, signal.size + TASK_BYTES));
+    if (queue !== undefined) queue.isDropping = isFull;
+    if (!isFull) return false;
     const limit = this.#context.limits.maxWaitingBytes;
     const error = bridgeError(
       "WAITING_LIMIT",
@@ -75,7 +75,7 @@ export class Forwarder {
       { context: { node: source.peer.text, waiting: waitingRoom.bytes, limit } },
     );
     this.#parts.failed.denyAfter(error, delivery);
-    return false;
+    return true;
   }
 
   /** Takes a signal as far as it can go now. It can be called again until the result is true. */
@@ -111,7 +111,7 @@ export class Forwarder {
     bound?.hold(signal.from as Pid, referenceIn(signal));
     const step = (): Progress => {
       const isRemoved = key !== undefined && waiting?.get(key) !== delivery;
-      // A monitor that is forwarded binds its caller by itself.
+      // The binding passes to the record of the monitor, which may be made in this step.
       bound?.release(signal.from as Pid, referenceIn(signal));
       const result = isRemoved || this.advance(delivery);
       if (result !== true) bound?.hold(signal.from as Pid, referenceIn(signal));
@@ -137,13 +137,14 @@ export class Forwarder {
       // A message may leave from any of our nodes, so the bridge's own node sends it if the mirror cannot connect.
       if (signal.kind === SIGNAL.SEND) target = direction.to.node.connection(node);
     }
-    if (target === delivery.target && target !== undefined) return true;
-    delivery.target = target;
-    delivery.partial = undefined;
     if (target === undefined) this.#parts.failed.unreachable(delivery);
-    else if (direction.to.mirrors.size > 0)
-      return confirmEarlier(this.#context, hopOf(delivery, target)) ?? true;
-    return true;
+    else if (target !== delivery.target) {
+      delivery.partial = undefined;
+      delivery.confirmation =
+        direction.to.mirrors.size > 0 ? confirmEarlier(this.#context, hopOf(delivery, target)) : undefined;
+    }
+    delivery.target = target;
+    return (target && delivery.confirmation?.()) ?? true;
   }
 
   async #dial({ direction, source, receiverNode: node }: Delivery, egress: HiddenNode): Promise<void> {
@@ -160,7 +161,11 @@ export class Forwarder {
     const { policy } = direction;
     if (delivery.isRpc) return this.#parts.rpc.authorize(delivery);
     const isMessage = signal.kind === SIGNAL.SEND;
-    if (isMessage && to instanceof Atom && this.#context.states.get(source)?.missing.includes(signal)) {
+    if (
+      isMessage &&
+      !(to instanceof Reference) &&
+      this.#context.states.get(source)?.missing.includes(signal)
+    ) {
       delivery.operation = OPERATION.CALL;
       this.#context.calls.failed(delivery, "noproc");
       return false;
@@ -221,7 +226,7 @@ export class Forwarder {
     }
     if (!isOwn || kind === SIGNAL.SEND || direction.translator.pid(from).node.text === target.localName)
       return true;
-    // The sender's node has lost its mirror, and keeps its name.
+    // With full trust a pid keeps its node's name when the mirror has stopped, and then no connection can carry its links.
     this.#parts.failed.answer(delivery, NOCONNECTION);
     return false;
   }

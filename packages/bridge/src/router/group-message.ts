@@ -43,7 +43,7 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
     }
     const step = sendToMembers(context, forwarder, delivery, members);
     const progress = isTurnOver() || delivery.queue?.delays(signal.from) === true ? false : startNow(step);
-    if (progress === true || !forwarder.admits(delivery, progress)) continue;
+    if (progress === true || forwarder.dropIfFull(delivery, progress)) continue;
     kept ??= signal.detach();
     delivery.signal = kept;
     forwarder.startWaiting(delivery);

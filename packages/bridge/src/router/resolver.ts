@@ -48,7 +48,7 @@ export class Resolver {
     const cluster = this.#cluster;
     const { source, signal, mirrored } = delivery;
     const { to } = signal;
-    // of another bridge: the answer says that our own node has read everything before
+    // A barrier of another bridge. Our own node answers it, which says that we have read everything before it.
     if (to === BARRIER) return "ours";
     if (to instanceof Atom)
       return mirrored === undefined ? this.#name(delivery, to) : this.#mirrored(delivery, to, mirrored);

@@ -199,6 +199,7 @@ describe("new atoms are bounded", () => {
 it("the exit of a process whose link waits for a node is kept, but no long reason", async () => {
   await using two = await startTwoClusters({
     policy: [{ action: "allow", pid: true, operations: ["exit"] }],
+    limits: { maxWaitingBytes: 50_000 },
   });
   const { clusters } = two;
   const peer = await clusters.raw("shop", "raw1");

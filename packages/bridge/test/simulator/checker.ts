@@ -2,6 +2,7 @@
 import { Pid, Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { Actor, History, Relation, Sent, Violation } from "./history.ts";
+import { bridgeName, clusterOf } from "./topology.ts";
 import { isOverdue, type World } from "./world.ts";
 
 export function check(world: World): Violation[] {
@@ -48,7 +49,8 @@ function* order({ sent }: History) {
 }
 
 /** When a node is lost, `noconnection` for one of its processes comes after all that the process had sent before. */
-function* downIsLast({ sent, relations, faults }: History) {
+function* downIsLast({ sent, relations, faults }: History, { topology }: World) {
+  if (faults.some(({ kind }) => kind === "mirrors")) return;
   for (const { owner, target, end, step } of relations) {
     if (target === undefined || end?.how !== "noconnection") continue;
     // If anything else has failed, that may be what the DOWN reports.
@@ -59,7 +61,9 @@ function* downIsLast({ sent, relations, faults }: History) {
       continue;
     for (const { id, from, arrivals, connection } of sent) {
       const late = from === target && arrivals.find((one) => one.by === owner && one.step > end.step);
-      const isSameName = connection.peer === peerOf(owner, target, sent);
+      const isSameName =
+        connection.peer ===
+        (topology.mirrorOf(owner.process.node.name) ?? bridgeName(clusterOf(target.process.node.name)));
       if (late && isSameName && step < causes[0].step)
         yield violation(
           "DOWN is last",
@@ -70,15 +74,6 @@ function* downIsLast({ sent, relations, faults }: History) {
         );
     }
   }
-}
-
-/** The node name through which `target` reaches `owner`, if there is only one. */
-function peerOf(owner: Actor, target: Actor, sent: Sent[]): string | undefined {
-  const mine = sent.filter(
-    ({ from, arrivals }) => from === target && arrivals.some(({ by }) => by === owner),
-  );
-  const names = new Set(mine.map(({ connection }) => connection.peer));
-  return names.size === 1 ? [...names][0] : undefined;
 }
 
 function* noprocNotExecuted({ relations, renamed, faults }: History) {

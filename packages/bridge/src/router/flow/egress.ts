@@ -5,7 +5,12 @@ import { Pid } from "@isthmus/etf";
 import type { RemoteNode } from "../../identity/creation-map.ts";
 import type { Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
+import { atMost } from "./at-most.ts";
+import type { FlowControl } from "./flow-control.ts";
 import type { Sender, Wait } from "./signal-queue.ts";
+
+/** How often a task that waits for a confirmation checks that the node is still reading. */
+const LOOK_MS = 50;
 
 /** How the receiving cluster knows the sender's node. Undefined when none of its processes has crossed yet. */
 export function senderEntry(
@@ -37,28 +42,41 @@ export interface Hop {
   readonly target: Connection;
 }
 
+/** Returns what a task must wait for, until its sender's earlier signals have been confirmed. */
+export type Confirmation = () => Wait | undefined;
+
 /**
- * Checks that the signal cannot overtake earlier ones on another connection to the same node (see `unconfirmed.ts`). A task that
- * has waited for the result must not ask again, or other processes could keep it waiting forever.
+ * Makes sure that the signal cannot overtake earlier ones on another connection to the same node (see `unconfirmed.ts`). A task
+ * asks only once, or other processes could keep it waiting forever.
+ * @returns undefined when there is nothing to wait for
  */
-export function confirmEarlier({ states }: RouterContext, hop: Hop): Wait | undefined {
+export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;
   const own = direction.to.node.connection(target.peer);
-  let answers: Promise<void>[] | undefined;
+  let asked: { readonly answer: Promise<void>; readonly flowControl: FlowControl }[] | undefined;
   for (const mirror of mirrorsOf(hop)) {
     const connection = mirror.connection(target.peer);
     const unconfirmed = connection && states.get(connection)?.unconfirmed;
     const other = connection === target ? own : connection;
-    const barriers = other && states.get(other)?.barriers;
-    if (unconfirmed === undefined || other === undefined || barriers === undefined) continue;
-    const answer = (other === own ? unconfirmed.onBridge : unconfirmed.onMirror).confirm(
-      sender,
-      other,
-      barriers,
-    );
-    if (answer !== undefined) answers = [...(answers ?? []), answer];
+    const state = other && states.get(other);
+    if (unconfirmed === undefined || other === undefined || state === undefined) continue;
+    const senders = other === own ? unconfirmed.onBridge : unconfirmed.onMirror;
+    const answer = senders.confirm(sender, other, state.barriers);
+    if (answer !== undefined) asked = [...(asked ?? []), { answer, flowControl: state.flowControl }];
   }
-  return answers && { reason: "confirmation", until: Promise.all(answers) };
+  if (asked === undefined) return undefined;
+  let isConfirmed = false;
+  const answers = Promise.all(asked.map(({ answer }) => answer)).then(() => {
+    isConfirmed = true;
+  });
+  return () => {
+    if (isConfirmed) return undefined;
+    // The barrier may be behind a backlog. While the node is reading that, its senders are paused and lose nothing.
+    const isDraining = asked.some(({ flowControl }) => flowControl.isDraining);
+    return isDraining
+      ? { reason: "room", until: atMost(clock, LOOK_MS, answers) }
+      : { reason: "node", until: answers };
+  };
 }
 
 /** Records that the signal has been written. */

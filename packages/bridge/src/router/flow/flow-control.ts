@@ -94,6 +94,11 @@ export class FlowControl {
     return backlog > NODE.readBytes && backlog + size > MAX_BACKLOG_BYTES && this.#isReading();
   }
 
+  /** Whether data is waiting for the node, and the node is reading it. */
+  get isDraining(): boolean {
+    return this.#connection.backlog > 0 && this.#isReading();
+  }
+
   /** The connection is no longer blocked, or it is lost. */
   writable(): void {
     this.#idle = 0;

@@ -4,7 +4,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
-import { confirmEarlier, type Hop, markWritten } from "./egress.ts";
+import { type Confirmation, confirmEarlier, type Hop, markWritten } from "./egress.ts";
 import type { Progress, Task } from "./signal-queue.ts";
 
 /** How many relations of a lost connection are ended in one step. */
@@ -28,24 +28,28 @@ export function notify(
   bytes = 0,
 ): boolean {
   const { direction, source, sender, target } = hop;
-  let isConfirmed = false;
+  let confirmation: Confirmation | undefined;
+  let hasAsked = false;
   const step = (): Progress => {
     if (target.closeReason !== undefined) return true;
     const settling = direction.from.settling ?? direction.translator.settling(source, sender);
     if (settling !== undefined) return { reason: "connection", until: settling };
     const hasMirrors = direction.to.mirrors.size > 0;
-    const earlier = hasMirrors && !isConfirmed ? confirmEarlier(context, hop) : undefined;
-    isConfirmed = true;
-    const progress = earlier ?? write() ?? true;
+    if (hasMirrors && !hasAsked) confirmation = confirmEarlier(context, hop);
+    hasAsked = true;
+    const progress = confirmation?.() ?? write() ?? true;
     if (progress === true && hasMirrors) markWritten(context, hop);
     return progress;
   };
   return direction.queues.post(target.peer, { source, sender, bytes, step });
 }
 
-/** Waits a moment for a node that is reading, but has a backlog. */
-export function waitForRoom({ clock }: RouterContext): Progress {
-  return { reason: "room", until: new Promise<void>((resolve) => clock.after(ROOM_POLL_MS, resolve)) };
+/** Waits a moment for a node that has a backlog. */
+export function waitForRoom({ clock }: RouterContext, isReading = true): Progress {
+  return {
+    reason: isReading ? "room" : "node",
+    until: new Promise<void>((resolve) => clock.after(ROOM_POLL_MS, resolve)),
+  };
 }
 
 /**
@@ -74,7 +78,8 @@ export function endAll<T>(
       sender: undefined,
       bytes: 0,
       step: () => {
-        if (target.blocked) return waitForRoom(context);
+        if (target.blocked)
+          return waitForRoom(context, context.states.get(target)?.flowControl.isDraining === true);
         const next = start + RELATIONS_PER_STEP;
         for (const relation of left.slice(start, next)) end(relation);
         if (next < left.length) direction.queues.post(target.peer, slice(next));

@@ -24,6 +24,7 @@ import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/c
 import { SIZES } from "@isthmus/core/internal";
 import { type Atom, Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
+import { BARRIER } from "./barriers.ts";
 import type { WaitingRoom } from "./waiting-room.ts";
 
 /** A connection is paused while more than this waits in queues that are making progress. */
@@ -35,7 +36,8 @@ const NODE = 0;
 
 /** Why a task cannot continue yet. `until` never rejects. */
 export interface Wait {
-  readonly reason: "connection" | "confirmation" | "room";
+  /** `room` is for a node that is reading. `node` is for one that has to read or answer first, and may never do so. */
+  readonly reason: "connection" | "node" | "room";
   readonly until: Promise<unknown>;
 }
 
@@ -43,8 +45,10 @@ export interface Wait {
 export type Progress = boolean | Wait;
 
 /**
- * Whose order a task must keep. A name stands for the unknown process that had it and has exited, so the task follows all earlier
- * ones. Undefined stands for any process of the node, so later tasks also wait for it.
+ * Whose order a task must keep:
+ * - A pid: the task follows the earlier ones of that process.
+ * - A name, in a DOWN: we do not know which process had it, so the task follows all earlier ones.
+ * - Undefined: it may be any process, so the task follows all earlier ones, and all later ones follow it.
  */
 export type Sender = Signal["from"];
 
@@ -80,14 +84,18 @@ const queuedBytes = new WeakMap<Connection, number>();
 
 /** The signals that wait on their way from one node to another. It exists only while there are any. */
 export class SignalQueue {
-  /** Set by the first message that was dropped for lack of room, and holds the pairs of processes that have been notified. */
-  gaps: Set<string> | undefined;
+  /** Set when a signal was dropped for lack of room, until the queue moves again. */
+  isDropping = false;
+  /** The pairs of processes for which the report of a dropped message is waiting here. */
+  readonly gaps = new Set<string>();
   /** The connection that the newest task came from. */
   lastSource: Connection | undefined;
   readonly #limits: QueueLimits;
   readonly #onEmpty: () => void;
   readonly #lanes = new SenderQueues<Entry>(({ wait }) => wait === undefined);
   readonly #paused = new Set<Connection>();
+  /** How many tasks of each connection count for backpressure. */
+  readonly #counted = new Map<Connection, number>();
   /** The entry whose step is running, and the one that runs next. */
   #running: Entry | undefined;
   #next: Entry | undefined;
@@ -118,7 +126,7 @@ export class SignalQueue {
     this.lastSource = task.source;
     const release = this.#count(task, this.isStalled || stalls(wait));
     const entry: Entry = { tasks: [task], wait: undefined, busyBytes: 0, release };
-    // Everything that waits for a connection leaves in the order in which it came, as it does on a BEAM.
+    // A task that waits for a connection holds up all senders. They then leave in the order in which they came, as on a BEAM.
     this.#lanes.add(entry, NODE, laneOf(wait?.reason === "connection" ? undefined : task.sender));
     if (wait === undefined) this.#schedule();
     else this.#await(entry, wait);
@@ -140,7 +148,13 @@ export class SignalQueue {
       this.#paused.add(source);
       source.pause();
     }
-    return () => queuedBytes.set(source, (queuedBytes.get(source) ?? 0) - size);
+    this.#counted.set(source, (this.#counted.get(source) ?? 0) + 1);
+    return () => {
+      queuedBytes.set(source, (queuedBytes.get(source) ?? 0) - size);
+      const left = (this.#counted.get(source) ?? 0) - 1;
+      if (left > 0) this.#counted.set(source, left);
+      else if (this.#counted.delete(source) && this.#paused.delete(source)) source.resume();
+    };
   }
 
   #await(entry: Entry, wait: Wait): void {
@@ -186,7 +200,6 @@ export class SignalQueue {
     this.#next = entry.tasks.length > 0 ? entry : this.#lanes.shift();
     if (!this.#lanes.isEmpty) return false;
     this.#onEmpty();
-    this.#resume();
     return true;
   }
 
@@ -218,6 +231,12 @@ export class SignalQueues {
   /** The queue between two nodes, if anything is waiting. */
   find(from: Atom, to: Atom): SignalQueue | undefined {
     return this.#queues.size === 0 ? undefined : this.#queues.get(from)?.get(to);
+  }
+
+  /** Whether a signal of this size would have to wait in a stalled queue that has no room for it. */
+  isFull(source: Connection, to: Atom, size: number): boolean {
+    const isStalled = this.find(source.peer, to)?.isStalled === true;
+    return isStalled && !this.#limits.waitingRoom.hasRoom(source, size + TASK_BYTES);
   }
 
   /** See {@link SignalQueue.append}. */
@@ -256,7 +275,7 @@ export class SignalQueues {
     const nodes = [...(this.#queues.get(source.peer)?.keys() ?? [])];
     const marker = (reached: () => void): Task => ({
       source,
-      sender: undefined,
+      sender: BARRIER,
       bytes: 0,
       step: () => {
         reached();

@@ -9,6 +9,8 @@ const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
 /** Log events may have long reports. */
 const MAX_LOG_ELEMENTS = 2 ** 14;
+/** Reused, because this reads every request of a node whose calls have lately ended with `noproc`. */
+const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
 
 /**
  * The monitor of the caller, for a request or a reply that is not delivered: its reference is in the message. Undefined when the
@@ -16,7 +18,7 @@ const MAX_LOG_ELEMENTS = 2 ** 14;
  */
 export function callerMonitor(signal: Signal, operation: number): Reference | undefined {
   if (operation === OPERATION.REPLY && signal.to instanceof Reference) return signal.to;
-  return readTuple(signal, { maxElements: 16, maxDepth: 4 }, (reader, size) => {
+  return readTuple(signal, headReader, (reader, size) => {
     if (operation === OPERATION.REPLY) return size === 2 ? referenceOf(reader.term()) : undefined;
     // {'$gen_call', {Pid, Tag}, Request}, {io_request, Pid, Reference, Request}
     if (size < 3) return undefined;
@@ -41,12 +43,12 @@ export function leaderOfLog(signal: Signal): Pid | undefined {
 /** Reads a message that is a tuple, after its header; undefined for any other. */
 export function readTuple<T>(
   { bytes, bodyStart, bodyEnd, atomRefs }: Signal,
-  limits: ConstructorParameters<typeof TermReader>[0],
+  limits: ConstructorParameters<typeof TermReader>[0] | TermReader,
   read: (reader: TermReader, size: number) => T | undefined,
 ): T | undefined {
   // most other messages: to fail at them would take longer
   if (bytes[bodyStart] !== TAG.TUPLE || bodyEnd <= bodyStart) return undefined;
-  const reader = new TermReader(limits);
+  const reader = limits instanceof TermReader ? limits : new TermReader(limits);
   reader.reset(bytes, bodyStart, bodyEnd, atomRefs);
   try {
     return read(reader, reader.tupleHeader());

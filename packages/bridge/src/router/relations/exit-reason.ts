@@ -8,11 +8,14 @@ import { type Copying, copyBody } from "../flow/copy-body.ts";
 import type { Hop } from "../flow/egress.ts";
 import { notify } from "../flow/notices.ts";
 import type { Progress } from "../flow/signal-queue.ts";
-import { REFUSED } from "../reasons.ts";
+import { REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
+
+/** A reason of this size may always wait, because the number of links and monitors is limited. */
+export const SMALL_REASON_BYTES = 1024;
 
 /**
  * Forwards a DOWN or an exit. When its turn has come, `send` gets a copy of the reason, or `refused` if the reason is denied or
- * malformed.
+ * malformed, or `system_limit` if there is no room for it to wait.
  */
 export function forwardReason(
   context: RouterContext,
@@ -20,7 +23,11 @@ export function forwardReason(
   signal: Signal,
   send: (reason: BodySource, token: TokenSource) => void,
 ): void {
-  const { direction, source } = hop;
+  const { direction, source, target } = hop;
+  if (signal.size > SMALL_REASON_BYTES && direction.queues.isFull(source, target.peer, signal.size)) {
+    notify(context, hop, () => send(SYSTEM_LIMIT, undefined));
+    return;
+  }
   const copying = { direction, source, signal, body: direction.body, partial: undefined };
   const write = (): Progress => {
     const reason = copyReason(context, copying, hop);

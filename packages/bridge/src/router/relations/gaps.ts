@@ -4,10 +4,9 @@
 //
 // The bridge does not know which pid is behind a name or an alias, so it ends every relation that may be between the two.
 
-import type { Connection } from "@isthmus/core";
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { pidKey, referenceNumbers } from "@isthmus/etf/raw";
-import type { Direction } from "../cluster.ts";
+import type { Cluster } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
 import type { RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
@@ -37,19 +36,21 @@ export class Gaps {
   report(delivery: Delivery, reason: Reason): void {
     const { source, signal, resolved: direction, node } = delivery;
     if (direction === undefined || node === undefined) return;
-    let sender = signal.from instanceof Pid ? signal.from : undefined;
-    let receiver = this.#receiverOf(delivery);
-    // A stalled queue that has dropped one message drops all later ones, so each pair needs to be told only once.
-    const told = direction.queues.find(source.peer, node)?.gaps;
-    if (told !== undefined) {
-      if (told.size >= MAX_PAIRS) [sender, receiver] = [undefined, undefined];
-      const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
-      if (told.has(pair)) return;
-      told.add(pair);
-    }
+    // This keeps a flood to a node that is down cheap.
+    if (this.#statesOf(direction.to, node).length === 0) return;
+    const pending = direction.queues.find(source.peer, node)?.gaps;
+    const isWide = pending !== undefined && pending.size >= MAX_PAIRS;
+    const sender = !isWide && signal.from instanceof Pid ? signal.from : undefined;
+    const receiver = isWide ? undefined : this.#receiverOf(delivery);
+    const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
+    // A queue that is dropping accepts no message or monitor in between, so one waiting report is enough for each pair.
+    if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
+    pending?.add(pair);
     const step = (): boolean => {
-      for (const state of this.#statesOf(direction, source))
-        this.#end(state, node, { sender, receiver }, reason);
+      pending?.delete(pair);
+      // If the node has restarted since, its new processes have lost nothing.
+      for (const state of this.#statesOf(direction.from, source.peer, source.peerCreation))
+        this.#end(state, node, [sender, receiver], reason);
       return true;
     };
     direction.queues.post(node, { source, sender, bytes: 0, step });
@@ -63,20 +64,22 @@ export class Gaps {
     return signal.to instanceof Reference ? watched?.get(referenceNumbers(signal.to))?.watcher : undefined;
   }
 
-  /** The sender's node may be connected to mirrors as well as to the bridge's own node. */
-  #statesOf({ from }: Direction, source: Connection): ConnectionState[] {
-    const connections = [from.node, ...from.mirrors.values()].map((own) => own.connection(source.peer));
-    // If the node has restarted since, its new processes have lost nothing.
-    return connections.flatMap(
-      (one) => (one?.peerCreation === source.peerCreation && this.#context.states.get(one)) || [],
-    );
+  /** A node may be connected to mirrors as well as to the bridge's own node. */
+  #statesOf(cluster: Cluster, node: Atom, creation?: number): ConnectionState[] {
+    return [cluster.node, ...cluster.mirrors.values()].flatMap((own) => {
+      const connection = own.connection(node);
+      if (connection === undefined || connection.peerCreation !== (creation ?? connection.peerCreation))
+        return [];
+      return this.#context.states.get(connection) ?? [];
+    });
   }
 
-  #end(state: ConnectionState, node: Atom, { sender, receiver }: Record<string, End>, reason: Reason): void {
+  #end(state: ConnectionState, node: Atom, [sender, receiver]: readonly [End, End], reason: Reason): void {
     for (const monitor of state.watching.values())
       if (monitor.target.peer === node && mayBe(monitor.watcher, sender) && mayBe(monitor.to, receiver))
         this.#monitors.end(monitor, reason);
     for (const monitor of state.watched.values()) {
+      if (monitor.awaitsReply === true) continue;
       // With neither process known, this would fail every call between the two nodes.
       const isKnown = monitor.to instanceof Pid || receiver instanceof Pid || sender === undefined;
       if (
@@ -90,7 +93,12 @@ export class Gaps {
     for (const link of state.links.values()) {
       const isFirst = this.#context.states.get(link.first.connection) === state;
       const [here, there] = isFirst ? [link.first, link.second] : [link.second, link.first];
-      if (there.connection.peer === node && mayBe(here.own, sender) && mayBe(there.own, receiver))
+      if (
+        link.awaitsReply !== true &&
+        there.connection.peer === node &&
+        mayBe(here.own, sender) &&
+        mayBe(there.own, receiver)
+      )
         this.#links.break(link, reason);
     }
   }
@@ -100,10 +108,9 @@ export class Gaps {
 function mayBe(one: Pid | Atom, other: End): boolean {
   if (one instanceof Pid && other instanceof Pid)
     return one.id === other.id && one.serial === other.serial && one.creation === other.creation;
+  if (!(one instanceof Atom && other instanceof Atom)) return true;
   // A name on a node of another site has that node appended.
-  return (
-    !(one instanceof Atom && other instanceof Atom) || one.text.split("@")[0] === other.text.split("@")[0]
-  );
+  return one === other || (one.text[other.text.length] === "@" && one.text.startsWith(other.text));
 }
 
 function keyOf(end: End): string {

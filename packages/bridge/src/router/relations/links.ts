@@ -9,14 +9,12 @@ import type { Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
 import { endAll, notify } from "../flow/notices.ts";
 import { NOCONNECTION, type Reason } from "../reasons.ts";
-import { forwardReason } from "./exit-reason.ts";
+import { forwardReason, SMALL_REASON_BYTES } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 
 /** The third word of references for monitors of links. No proxy and no other reference of our node has it. */
 const LINK_WORD = 0x6c696e6b;
 const WORD_0 = 2 ** 18;
-/** Maximum length of an exit reason that waits with its link for a node. */
-const MAX_WAITING_BYTES = 1024;
 
 /**
  * Links between clusters. A process that links to one of another cluster gets its exit signal, but its own exit does not end the
@@ -64,21 +62,15 @@ export class ClusterLinks {
     this.#endAfterWaiting(link, delivery);
   }
 
-  /** The process has exited, or its node has disconnected, while its link was waiting. Its other signals are delivered first. */
-  #endAfterWaiting(link: ClusterLink, { cluster, source, exit }: Delivery): void {
-    if (exit === undefined && source.closeReason === undefined) return;
-    const hop = hopTo(link, link.first.cluster === cluster ? link.second : link.first);
+  /** A link that has waited may already be over. Its end follows the other signals of its process. */
+  #endAfterWaiting(link: ClusterLink, { source, signal, direction, receiverNode, onLinked }: Delivery): void {
+    onLinked?.(link);
+    if (source.closeReason === undefined) return;
     const step = (): boolean => {
-      if (exit === undefined) this.#lose(link);
-      else if (!link.hasEnded) this.#exit(link, source, exit);
+      this.#lose(link);
       return true;
     };
-    hop.direction.queues.append(hop.target.peer, {
-      source,
-      sender: hop.sender,
-      bytes: exit?.size ?? 0,
-      step,
-    });
+    direction.queues.append(receiverNode, { source, sender: signal.from, bytes: 0, step });
   }
 
   /** Records a link, in place of an earlier one of the same processes. */
@@ -125,13 +117,26 @@ export class ClusterLinks {
     const link = state?.links.get(key);
     if (link !== undefined) this.#exit(link, source, signal);
     const waiting = state?.waiting.get(key);
-    if (waiting !== undefined) {
-      // A larger reason is cut off, and becomes `refused`.
-      if (waiting.queue?.isStalled === true)
-        signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + MAX_WAITING_BYTES);
-      waiting.exit = signal.detach();
-    }
+    if (waiting !== undefined && waiting.onLinked === undefined) this.#exitAfter(waiting, signal);
     return link !== undefined || waiting !== undefined;
+  }
+
+  /** Queues the exit of a process behind its link, which is still waiting. */
+  #exitAfter(waiting: Delivery, signal: Signal): void {
+    const { source, direction, receiverNode } = waiting;
+    // A reason that there is no room for is cut off, and so becomes `refused`.
+    if (direction.queues.isFull(source, receiverNode, signal.size))
+      signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + SMALL_REASON_BYTES);
+    const exit = signal.detach();
+    let made: ClusterLink | undefined;
+    waiting.onLinked = (link) => {
+      made = link;
+    };
+    const step = (): boolean => {
+      if (made?.hasEnded === false) this.#exit(made, source, exit);
+      return true;
+    };
+    direction.queues.append(receiverNode, { source, sender: exit.from, bytes: exit.size, step });
   }
 
   /** Handles DOWN of the process that the bridge monitors for a link. */

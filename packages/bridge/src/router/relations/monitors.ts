@@ -94,8 +94,18 @@ export class ClusterMonitors {
     );
   }
 
-  /** Sends DOWN to a caller on the node of `source` whose request was not delivered. `ref` is its monitor. */
-  fail(source: Connection, request: Signal, ref: Reference, reason: Reason): void {
+  /**
+   * Sends DOWN to a caller on the node of `source` whose request was not delivered.
+   * @param ref the caller's monitor
+   * @param inOrder delays the DOWN of a monitor that is not recorded, until earlier signals have been sent
+   */
+  fail(
+    source: Connection,
+    request: Signal,
+    ref: Reference,
+    reason: Reason,
+    inOrder = (write: () => void): void => write(),
+  ): void {
     const state = this.#context.states.get(source);
     const key = referenceNumbers(ref);
     const monitor = state?.watching.get(key);
@@ -104,7 +114,7 @@ export class ClusterMonitors {
     state?.waiting.delete(key);
     if (monitor !== undefined) this.end(monitor, reason);
     else if (belongsTo<Pid>(source, from) && belongsTo(source, ref) && source.closeReason === undefined)
-      source.signals.down(to as Pid | Atom, from, ref, reason, 0);
+      inOrder(() => source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0));
   }
 
   /** Sends DOWN to a caller whose reply, from the node of `target`, was not delivered. */

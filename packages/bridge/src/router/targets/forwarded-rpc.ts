@@ -191,26 +191,31 @@ export class ForwardedRpc {
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
-    const sender = belongsTo<Pid>(source, started) ? started : signal.to;
-    const hop = {
-      direction: cluster.direction(direction.from),
-      source,
-      sender: sender as Pid,
-      target: requester,
-    };
+    const relations: { awaitsReply?: boolean }[] = [];
+    if (result instanceof Pid && isMonitored) {
+      const monitor = { ...request, address: result, target: source, to: started as Pid, awaitsReply: true };
+      monitors.add(monitor);
+      relations.push(monitor);
+    }
+    if (result instanceof Pid && isLinked) {
+      const first = { cluster: direction.from, connection: requester, own: caller, other: result };
+      const link = links.add(
+        first,
+        { cluster, connection: source, own: started as Pid, other: watcherThere },
+        true,
+      );
+      link.awaitsReply = true;
+      relations.push(link);
+    }
+    // The reply is the first signal of the new process. A failure has no process, so the caller's proxy gives it a lane.
+    const sender = belongsTo<Pid>(source, started) ? started : watcherThere;
+    const hop = { direction: cluster.direction(direction.from), source, sender, target: requester };
     const kept = signal.tokenEnd > 0 ? signal.detach() : undefined;
     notify(context, hop, () => {
       const token = kept && trustedToken(context, hop, kept);
       requester.signals.spawnReply(ref, caller, result instanceof Pid ? flags : 0, result, token);
+      for (const relation of relations) relation.awaitsReply = false;
     });
-    if (!(result instanceof Pid)) return true;
-    if (isMonitored) monitors.add({ ...request, address: result, target: source, to: started as Pid });
-    if (isLinked)
-      links.add(
-        { cluster: direction.from, connection: requester, own: caller, other: result },
-        { cluster, connection: source, own: started as Pid, other: watcherThere },
-        true,
-      );
     return true;
   }
 
