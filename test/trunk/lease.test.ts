@@ -97,17 +97,18 @@ describe("a lease in PostgreSQL, two contenders", () => {
     expect(await hold()).toBe(warnings.length === 0 ? "what the next one needs" : undefined);
   });
 
-  it("a short restart: the holder stays active, even if the standby gets the lock first", async () => {
+  it("a dropped lock: the holder stays active, even if the standby gets the lock first", async () => {
     const pair = await start(9_000);
     const holders = async () =>
-      (await server.query("SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND granted")).length;
+      server.query("SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND granted");
     await pair.first.acquire();
     const stop = new AbortController();
     const waiting = pair.second.acquire(stop.signal).catch(() => "stopped");
+    const before = await holders();
+    // the server drops the lock with the session, as it does in a restart
     pair.ways[0].down = true;
-    await server.stop();
-    await server.start();
-    await expect.poll(holders, { interval: 20, timeout: 4_000 }).toBe(1);
+    await expect.poll(holders, { interval: 20, timeout: 4_000 }).not.toEqual(before);
+    await expect.poll(holders, { interval: 20, timeout: 4_000 }).toHaveLength(1);
     pair.ways[0].down = false;
     await expect
       .poll(() => pair.first.renew().then(() => "renewed", String), { timeout: 4_000 })

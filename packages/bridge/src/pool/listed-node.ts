@@ -73,10 +73,10 @@ export class ListedNode {
     return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
   }
 
-  /** Calls a function of OTP on the node. Without a timeout it waits until the node answers or disconnects. */
-  call(module: string, name: string, args: readonly Term[], timeoutMs = Infinity): Promise<Term> {
+  /** Calls a function of OTP on the node. It waits until the node answers or disconnects. */
+  call(module: string, name: string, args: readonly Term[]): Promise<Term> {
     if (!this.isOpen) return Promise.reject(new Error(`${this.name.text} is not connected`));
-    return this.#context.node.processes.erpc.call(this.name, module, name, args, { timeoutMs });
+    return this.#context.node.processes.erpc.call(this.name, module, name, args, { timeoutMs: Infinity });
   }
 
   round(): void {

@@ -112,19 +112,19 @@ export class Pool {
     this.#isStopping = true;
     this.#update();
     if (this.#name === undefined) return;
-    const startedAt = clock.now();
+    const deadline = clock.now() + ms;
     let isSettled = false;
     void Promise.all(this.#routers.map((router) => router.settled())).then(() => (isSettled = true));
     let addressed = -1;
-    let busyAt = startedAt;
-    while (clock.now() < startedAt + ms && this.#lists.size > 0) {
-      const now = clock.now();
-      const isPatient = now < startedAt + PATIENCE_MS;
+    let busyAt = 0;
+    // Time is counted in polls. After a stall the clock would report a quiet period, although calls are waiting in the sockets.
+    for (let waited = 0; clock.now() < deadline && this.#lists.size > 0; waited += POLL_MS) {
+      const isPatient = waited < PATIENCE_MS;
       const total = this.#routers.reduce((sum, { routes }) => sum + routes.addressed, 0);
-      if (total !== addressed || (isPatient && (!isSettled || this.#isUsedBySite()))) busyAt = now;
+      if (total !== addressed || (isPatient && (!isSettled || this.#isUsedBySite()))) busyAt = waited;
       addressed = total;
       const isSeated = this.#clusters().some(({ seats }) => [...seats].some(({ isInUse }) => isInUse));
-      if (now >= busyAt + QUIET_MS && !(isPatient && isSeated)) return;
+      if (waited >= busyAt + QUIET_MS && !(isPatient && isSeated)) return;
       await pause(clock, POLL_MS);
     }
   }

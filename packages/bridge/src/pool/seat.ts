@@ -18,6 +18,8 @@ const SUCCESSOR_MS = 1000;
 const LOOK_MS = 50;
 /** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
 const SWAP_MS = 500;
+/** By this time a predecessor has certainly withdrawn its members itself. */
+const PREDECESSOR_MS = 5000;
 /** The bridges that lost the race for a seat need a moment to monitor it again, or they would miss the next hand-over. */
 const MIN_HOLD_MS = 200;
 /** Keeps a node that ends every sleeper or fails every claim from causing a busy loop. */
@@ -45,7 +47,7 @@ export class Seat {
   #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
   /** It is started before the seat is free, which saves a round trip when the holder crashes. */
   #sleeper: Promise<Pid> | undefined;
-  /** The scope process of the last bridge that handed the seat over, and the time by which it withdraws its members itself. */
+  /** The scope process of the last bridge that handed the seat over, and how long it is worth replacing. */
   #predecessor: { readonly pid: Pid; readonly until: number } | undefined;
   #heldSince = 0;
   #claims = 0;
@@ -95,7 +97,7 @@ export class Seat {
     const onDown = ({ reason }: { readonly reason: Term }): void => {
       const [tag, pid] = reason instanceof Tuple ? reason.elements : [];
       if (tag === HANDOVER && pid instanceof Pid)
-        this.#predecessor = { pid, until: clock.now() + SUCCESSOR_MS + SWAP_MS };
+        this.#predecessor = { pid, until: clock.now() + PREDECESSOR_MS };
       this.#state = "free";
       this.update();
     };
@@ -148,7 +150,8 @@ export class Seat {
       if (sleeper === undefined || !this.#isOpen) return;
       process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
       await this.#successor(sleeper).catch(() => undefined);
-      await pause(clock, SWAP_MS);
+      // in steps, so that a stall of this process does not use up the time
+      for (let waited = 0; waited < SWAP_MS; waited += LOOK_MS) await pause(clock, LOOK_MS);
     } finally {
       this.#withdraw();
     }
@@ -157,9 +160,9 @@ export class Seat {
   /** Resolves when another bridge has the seat, or none is likely to take it. */
   async #successor(sleeper: Pid): Promise<void> {
     const { name, clock } = this.#context;
-    const deadline = clock.now() + SUCCESSOR_MS;
-    while (clock.now() < deadline && [...this.#node.bridges.values()].some((other) => !other.isStopping)) {
-      const holder = await this.#node.call("erlang", "whereis", [name], Math.ceil(deadline - clock.now()));
+    const hasRival = (): boolean => [...this.#node.bridges.values()].some((other) => !other.isStopping);
+    for (let waited = 0; waited < SUCCESSOR_MS && hasRival(); waited += LOOK_MS) {
+      const holder = await this.#node.call("erlang", "whereis", [name]);
       if (holder instanceof Pid && (holder.id !== sleeper.id || holder.serial !== sleeper.serial)) return;
       await pause(clock, LOOK_MS);
     }
