@@ -10,7 +10,15 @@ const files = execFileSync("git", ["ls-files", "*.md", "*.yaml"], { cwd: root, e
   .split("\n")
   .filter((path) => /^(README|docs|deploy|examples|packages\/[^/]+\/(README|docs))/.test(path));
 
-const env = { POD_IP: "10.0.0.5", NODE_HOST: "web1", SHOP_EPMD_PORT: "4369", BILLING_EPMD_PORT: "4370" };
+const env = {
+  POD_IP: "10.0.0.5",
+  NODE_HOST: "web1",
+  INSTANCE: "9101",
+  HOSTNAME: "one",
+  BRIDGE: "one",
+  SHOP_EPMD_PORT: "4369",
+  BILLING_EPMD_PORT: "4370",
+};
 
 /** The configurations of `isthmus run` in a file: the file, blocks of a page, or texts of a ConfigMap. */
 function configurationsIn(path: string): string[] {
