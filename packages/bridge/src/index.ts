@@ -12,6 +12,7 @@ export type { MirrorStatus } from "./mirror/mirror-entry.ts";
 export { nodeProblem } from "./plan/check-options.ts";
 export { withImplied } from "./plan/implied-entries.ts";
 export {
+  type AnyBridgeOptions,
   type AnyRouteOptions,
   type Balance,
   type BridgeLimits,

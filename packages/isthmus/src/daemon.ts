@@ -1,8 +1,8 @@
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
+  type AnyBridgeOptions,
   type Bridge,
-  type BridgeOptions,
   DEFAULT_SILENT_AFTER_MS,
   startBridge,
   type TakeoverOptions,
@@ -83,7 +83,7 @@ function bridgeOptions(config: BridgeConfig) {
   // a reload keeps the old value of a missing option, so a key that was removed from the file needs its default here
   const { tracing, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
   return { ...all, tracing, pool, silentAfterMs } satisfies {
-    readonly [Key in keyof BridgeOptions]: BridgeOptions[Key] | undefined;
+    readonly [Key in keyof AnyBridgeOptions]: AnyBridgeOptions[Key] | undefined;
   };
 }
 

@@ -1,4 +1,4 @@
-import type { ReloadOptions } from "../plan/options.ts";
+import type { AnyBridgeOptions } from "../plan/options.ts";
 
 /**
  * The nodes of a cluster that a bridge dials without discovery: those in `hosts`, and the literal nodes of routes, mirrors and
@@ -8,7 +8,7 @@ import type { ReloadOptions } from "../plan/options.ts";
 export function dialledNodes(
   cluster: string,
   listed: readonly string[],
-  { routes, mirrors = [], policy = [] }: Pick<ReloadOptions, "routes" | "mirrors" | "policy">,
+  { routes, mirrors = [], policy = [] }: Pick<AnyBridgeOptions, "routes" | "mirrors" | "policy">,
 ): string[] {
   const entries = [...routes, ...mirrors, ...policy].filter(({ to }) => [to].flat().includes(cluster));
   const nodes = [...listed, ...entries.flatMap((entry) => entry.nodes ?? [])];

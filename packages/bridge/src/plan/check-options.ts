@@ -15,8 +15,8 @@ import { checkRoutes } from "./check-routes.ts";
 import { joinedClusters, joinedWith, linkName } from "./joined-clusters.ts";
 import { functionPattern } from "./mfa.ts";
 import {
+  type AnyBridgeOptions,
   type AnyRouteOptions,
-  type BridgeOptions,
   type GroupOptions,
   isRemote,
   type MirrorOptions,
@@ -24,7 +24,7 @@ import {
   type PairOptions,
   type PolicyRule,
 } from "./options.ts";
-import type { CheckedOptions, OptionProblem, Report } from "./problems.ts";
+import type { AnyCheckedOptions, OptionProblem, Report } from "./problems.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
 
@@ -36,14 +36,14 @@ const FOR_MESSAGES = ["fromNodes", "operations", "funs", "records", "maxBytes", 
 const FOR_ALLOW = ["funs", "records", "maxBytes", "rate", "nodes", "balance"] as const;
 
 /** Finds the errors that keep a bridge from starting with these options. */
-export function findErrors(options: CheckedOptions): OptionProblem[] {
+export function findErrors(options: AnyCheckedOptions): OptionProblem[] {
   const problems: OptionProblem[] = [];
   new Checker(options, (path, message) => void problems.push({ path, message, severity: "error" })).run();
   return problems;
 }
 
 /** @throws IsthmusError `BRIDGE_OPTIONS_INVALID` with every error; `context.problems` has the list */
-export function requireValid(options: BridgeOptions): void {
+export function requireValid(options: AnyBridgeOptions): void {
   const problems = findErrors(options);
   if (problems.length === 0) return;
   const texts = problems.map(({ path, message }) => `${pathText(path)} ${message}`);
@@ -65,13 +65,13 @@ export function nodeProblem(node: string, cluster: string, own: string): string 
 type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
 
 class Checker {
-  readonly #options: CheckedOptions;
+  readonly #options: AnyCheckedOptions;
   readonly #report: Report;
   readonly #ids: readonly string[];
   /** The clusters of this site. */
   readonly #own: OwnClusters;
 
-  constructor(options: CheckedOptions, report: Report) {
+  constructor(options: AnyCheckedOptions, report: Report) {
     this.#options = options;
     this.#report = report;
     const clusters = Object.entries(options.clusters);

@@ -279,11 +279,14 @@ export const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
 /** A node is disconnected when it reads nothing for this long while data is queued for it. */
 export const STALL_MS = 10_000;
 
-/** The clusters that {@link startBridge} links, and what may cross between them. */
-export interface BridgeOptions {
+/**
+ * The clusters that {@link startBridge} links, and what may cross between them. By default the type has only routes to names, so that
+ * `name` can be read from every route. Use {@link AnyBridgeOptions} for options with function routes.
+ */
+export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
   /** Exported names and functions. A route also allows the usual signals to what it exports, so it needs no rule. */
-  readonly routes: readonly AnyRouteOptions[];
+  readonly routes: readonly Route[];
   /**
    * A node that has not responded for this many milliseconds gets no new calls while another node can take them. 0 turns this off.
    * @default 1000
@@ -322,6 +325,9 @@ export interface BridgeOptions {
   readonly replacesOthers?: boolean;
 }
 
+/** Options whose routes may export names and functions. */
+export type AnyBridgeOptions = BridgeOptions<AnyRouteOptions>;
+
 /** Shared by a bridge and those that can take over from it. */
 export interface TakeoverOptions {
   /** At least 16 characters, and the same in all of these bridges. Anyone who knows it can forge proxy pids. */
@@ -334,7 +340,10 @@ export interface TakeoverOptions {
  * The changes for {@link Bridge.reload}. `routes`, `mirrors`, `groups` and `policy` are always replaced, so leaving one out removes its
  * entries, and `policyMode` returns to `enforce`. Any other option that is left out keeps its current value.
  */
-export type ReloadOptions = Pick<BridgeOptions, "routes" | "mirrors" | "groups" | "policy" | "policyMode"> & {
+export type ReloadOptions<Route extends AnyRouteOptions = RouteOptions> = Pick<
+  BridgeOptions<Route>,
+  "routes" | "mirrors" | "groups" | "policy" | "policyMode"
+> & {
   readonly [Key in
     | "clusters"
     | "pairs"

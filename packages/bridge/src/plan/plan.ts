@@ -5,8 +5,8 @@
 import { withImplied } from "./implied-entries.ts";
 import { type JoinedClusters, joinedClusters } from "./joined-clusters.ts";
 import {
+  type AnyBridgeOptions,
   type BridgeLimits,
-  type BridgeOptions,
   DEFAULT_BRIDGE_LIMITS,
   DEFAULT_POOL_NAME,
   DEFAULT_SILENT_AFTER_MS,
@@ -18,7 +18,7 @@ import { Rules } from "./rules.ts";
 /** The compiled options of a bridge. */
 export interface Plan {
   /** The options, with the entries that `presence` and full trust imply. */
-  readonly options: BridgeOptions;
+  readonly options: AnyBridgeOptions;
   readonly joined: readonly JoinedClusters[];
   readonly bridges: RemoteBridges;
   readonly limits: BridgeLimits;
@@ -30,7 +30,7 @@ export interface Plan {
 }
 
 /** Compiles options in which `findErrors` has found no error. */
-export function compilePlan(given: BridgeOptions): Plan {
+export function compilePlan(given: AnyBridgeOptions): Plan {
   const { routes, policy = [], mirrors = [], groups = [], pairs = [] } = given;
   // The entries are copied, so that a program which changes its options later does not change what a running bridge allows.
   const options = withImplied({ ...given, ...copyOf({ routes, policy, mirrors, groups, pairs }) });

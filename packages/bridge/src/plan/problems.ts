@@ -1,11 +1,14 @@
 import type { OptionPath } from "@isthmus/wire";
-import type { BridgeOptions } from "./options.ts";
+import type { AnyRouteOptions, BridgeOptions, RouteOptions } from "./options.ts";
 
 /** The options that `checkOptions` examines. */
-export interface CheckedOptions extends BridgeOptions {
+export interface CheckedOptions<Route extends AnyRouteOptions = RouteOptions> extends BridgeOptions<Route> {
   /** Where the program serves its status. It needs a port that the bridge does not use. */
   readonly admin?: { readonly listen: { readonly host?: string; readonly port?: number } };
 }
+
+/** The same, with function routes. */
+export type AnyCheckedOptions = CheckedOptions<AnyRouteOptions>;
 
 /** An error or a warning about the options of a bridge. */
 export interface OptionProblem {

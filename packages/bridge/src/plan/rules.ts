@@ -3,7 +3,7 @@
  * Between two clusters with full trust, a single rule that allows everything replaces them.
  */
 import { OPERATIONS } from "./operations.ts";
-import type { BridgeOptions, PolicyRule } from "./options.ts";
+import type { AnyBridgeOptions, PolicyRule } from "./options.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { type RemoteBridges, ruleId, viaOf } from "./routes.ts";
 import { CompiledRule } from "./rule.ts";
@@ -23,7 +23,7 @@ export interface DirectionRules {
   readonly index: PatternIndex<CompiledRule>;
 }
 
-type Entries = Pick<BridgeOptions, "routes" | "policy" | "groups" | "mirrors" | "pairs">;
+type Entries = Pick<AnyBridgeOptions, "routes" | "policy" | "groups" | "mirrors" | "pairs">;
 
 /** The compiled rules of a bridge. Each direction is indexed when it is first used. */
 export class Rules {

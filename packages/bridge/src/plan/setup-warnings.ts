@@ -3,7 +3,7 @@ import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, type OptionPath } from "@isthmus/wire";
 import { isRemote, type OwnClusterOptions } from "./options.ts";
-import type { CheckedOptions, Report } from "./problems.ts";
+import type { AnyCheckedOptions, Report } from "./problems.ts";
 
 /** OTP generates cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;
@@ -13,7 +13,7 @@ const DEFAULT_EPMD_PORT = 4369;
 type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
 
 /** Reports these warnings for options that have no errors. */
-export function warnAboutSetup(options: CheckedOptions, warn: Report): void {
+export function warnAboutSetup(options: AnyCheckedOptions, warn: Report): void {
   const own = Object.entries(options.clusters).flatMap(([id, one]) =>
     isRemote(one) ? [] : [[id, one] as const],
   );
@@ -55,7 +55,7 @@ function checkCookies(own: OwnClusters, warn: Report): void {
     }
 }
 
-function checkExposure(options: CheckedOptions, own: OwnClusters, warn: Report): void {
+function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Report): void {
   const { groups = [], mirrors = [], pairs = [], policyMode, admin, trunk } = options;
   const checkHosts = (ids: readonly string[], path: OptionPath): void => {
     const open = own.flatMap(([id, one]) => (ids.includes(id) && !isVerified(one) ? [id] : []));
@@ -112,7 +112,7 @@ function checkExposure(options: CheckedOptions, own: OwnClusters, warn: Report):
 }
 
 /** If an epmd runs on this machine, nothing else can listen on its port. */
-function checkPorts({ admin, trunk, mirrors = [] }: CheckedOptions, own: OwnClusters, warn: Report): void {
+function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnClusters, warn: Report): void {
   const epmds = own.flatMap(([, { epmd }]) =>
     epmd !== false && isLoopback(epmd?.host ?? "127.0.0.1") ? [epmd?.port ?? DEFAULT_EPMD_PORT] : [],
   );

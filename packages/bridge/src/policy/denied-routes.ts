@@ -1,7 +1,7 @@
 import { registeredName } from "@isthmus/wire";
 import { exampleFunction, validFunctionPattern } from "../plan/mfa.ts";
 import { OPERATIONS } from "../plan/operations.ts";
-import type { AnyRouteOptions, BridgeOptions } from "../plan/options.ts";
+import type { AnyBridgeOptions, AnyRouteOptions } from "../plan/options.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
 import { viaOf } from "../plan/routes.ts";
 import type { Question } from "./decide.ts";
@@ -20,9 +20,11 @@ export interface RouteDenial {
 }
 
 /** Finds the routes of which the rules deny some kind of message, whichever nodes send and receive it. */
-export function deniedRoutes(config: Explained): ReadonlyMap<AnyRouteOptions, RouteDenial> {
-  const plan = compilePlan(config as BridgeOptions);
-  const denied = new Map<AnyRouteOptions, RouteDenial>();
+export function deniedRoutes<Route extends AnyRouteOptions>(
+  config: Explained<Route>,
+): ReadonlyMap<Route, RouteDenial> {
+  const plan = compilePlan(config as Explained<AnyRouteOptions> as AnyBridgeOptions);
+  const denied = new Map<Route, RouteDenial>();
   for (const route of config.routes) {
     const denial = routeDenial(plan, route);
     if (denial !== undefined) denied.set(route, denial);

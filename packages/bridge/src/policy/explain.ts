@@ -10,13 +10,14 @@ import {
 } from "@isthmus/wire";
 import { OPERATIONS, type Operation } from "../plan/operations.ts";
 import type {
+  AnyBridgeOptions,
   AnyRouteOptions,
-  BridgeOptions,
   GroupOptions,
   MirrorOptions,
   PairOptions,
   PolicyMode,
   PolicyRule,
+  RouteOptions,
 } from "../plan/options.ts";
 import { groupPattern } from "../plan/pattern.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
@@ -28,9 +29,9 @@ import { ANY_NODE, decide, type Passed, type Question } from "./decide.ts";
 import { OPERATION } from "./operation.ts";
 
 /** The part of a configuration that {@link explain} needs. */
-export interface Explained {
+export interface Explained<Route extends AnyRouteOptions = RouteOptions> {
   readonly clusters: Readonly<Record<string, unknown>>;
-  readonly routes: readonly AnyRouteOptions[];
+  readonly routes: readonly Route[];
   readonly mirrors?: readonly MirrorOptions[];
   readonly groups?: readonly GroupOptions[];
   readonly pairs?: readonly PairOptions[];
@@ -64,11 +65,11 @@ const DEFAULTS: Readonly<Record<string, string>> = {
  * `shop -> billing call orders:lookup/1`, `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function,
  * or the name of a group.
  */
-export function explain(config: Explained, text: string): Answer {
+export function explain(config: Explained<AnyRouteOptions>, text: string): Answer {
   const parsed = parseQuestion(text, Object.keys(config.clusters));
   if (typeof parsed === "string") return { problem: parsed };
   const { question, shown } = parsed;
-  const plan = compilePlan(config as BridgeOptions);
+  const plan = compilePlan(config as AnyBridgeOptions);
   const cases = casesOf(plan, question);
   const crossing = cases.filter((one) => crosses(plan, one));
   const heading = `${question.from} -> ${question.to} ${OPERATIONS[question.operation]} ${shown}`;
@@ -165,7 +166,7 @@ function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
 
 /** The lines that the console proposes for the same signal. @param rule undefined when no route exports the name */
 function howToAllow(
-  { clusters, routes }: Pick<Explained, "clusters" | "routes">,
+  { clusters, routes }: Pick<AnyBridgeOptions, "clusters" | "routes">,
   { from, to, subject, target }: Question,
   operation: Operation,
   rule: string | undefined,

@@ -6,7 +6,7 @@ import type { GroupStatus } from "../groups/group-entry.ts";
 import type { GroupFederation } from "../groups/group-federation.ts";
 import type { MirrorStatus } from "../mirror/mirror-entry.ts";
 import type { Mirrors } from "../mirror/mirrors.ts";
-import type { BridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
+import type { AnyBridgeOptions, PolicyMode, RouteOptions } from "../plan/options.ts";
 import { type AdvisedDenial, advise } from "../policy/advise.ts";
 import type { RuleCount } from "../policy/policy.ts";
 import type { PoolStatus } from "../pool/pool.ts";
@@ -94,7 +94,7 @@ export interface BridgeStatus {
 
 /** What {@link bridgeStatus} reads. */
 export interface BridgeParts {
-  readonly options: BridgeOptions;
+  readonly options: AnyBridgeOptions;
   readonly context: RouterContext;
   /** The bridge's nodes, by cluster. */
   readonly members: ReadonlyMap<string, Member>;

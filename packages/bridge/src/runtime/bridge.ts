@@ -17,7 +17,8 @@ import { Mirrors } from "../mirror/mirrors.ts";
 import { requireValid } from "../plan/check-options.ts";
 import type { JoinedClusters } from "../plan/joined-clusters.ts";
 import {
-  type BridgeOptions,
+  type AnyBridgeOptions,
+  type AnyRouteOptions,
   type ClusterOptions,
   DEFAULT_BRIDGE_LIMITS,
   isRemote,
@@ -47,7 +48,7 @@ import { StateFile } from "./state-file.ts";
  * the others are stopped again.
  * @throws IsthmusError `BRIDGE_OPTIONS_INVALID`, `STATE_FILE_FAILED`, and the codes of {@link startNode}
  */
-export async function startBridge(options: BridgeOptions): Promise<Bridge> {
+export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
   requireValid(options);
   const clock = options.clock ?? systemClock;
   const logger = boundedLogger(options.logger ?? silentLogger, clock);
@@ -84,7 +85,7 @@ export class Bridge implements AsyncDisposable {
   #closing = false;
 
   /** Use {@link startBridge}. */
-  constructor(options: BridgeOptions, logger: Logger, clock: Clock) {
+  constructor(options: AnyBridgeOptions, logger: Logger, clock: Clock) {
     this.#plan = compilePlan(options);
     this.#logger = logger;
     this.#clock = clock;
@@ -181,11 +182,11 @@ export class Bridge implements AsyncDisposable {
    * epmd changes. If the reload fails, the previous options apply again. Wait for one reload to finish before you start the next.
    * @throws IsthmusError the codes of {@link startBridge}; `NAME_TAKEN` when a process of this program has the name of a `pg` scope
    */
-  async reload(changes: ReloadOptions): Promise<void> {
+  async reload(changes: ReloadOptions<AnyRouteOptions>): Promise<void> {
     const before = this.#plan;
     const removed = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
     const clusters = changes.clusters ?? before.options.clusters;
-    const options = { ...before.options, ...removed, ...changes, clusters } as BridgeOptions;
+    const options = { ...before.options, ...removed, ...changes, clusters } as AnyBridgeOptions;
     requireValid(options);
     if (this.#closing) return;
     try {

@@ -6,7 +6,7 @@ import { duplexPair } from "node:stream";
 import { type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, HIDDEN_FULL, type LocalSide, runAcceptor, runInitiator } from "@isthmus/dist-handshake";
 import { IsthmusError, type Logger, type LogMethod } from "@isthmus/wire";
-import type { BridgeOptions, OwnClusterOptions } from "../plan/options.ts";
+import type { AnyRouteOptions, BridgeOptions, OwnClusterOptions, RouteOptions } from "../plan/options.ts";
 import { type Bridge, startBridge } from "../runtime/bridge.ts";
 import { BRIDGE_FLAGS } from "../runtime/membership.ts";
 import { RawPeer, type RawPeerOptions } from "./raw-peer.ts";
@@ -14,12 +14,12 @@ import { RawPeer, type RawPeerOptions } from "./raw-peer.ts";
 export { RawPeer, type RawPeerOptions, type RawSignal } from "./raw-peer.ts";
 
 /** Options of {@link startTestClusters}: those of a bridge, with the names of the nodes in place of the clusters. */
-export interface TestClustersOptions
+export interface TestClustersOptions<Route extends AnyRouteOptions = RouteOptions>
   extends Omit<BridgeOptions, "clusters" | "mirrors" | "trunk" | "logger" | "routes"> {
   /** The nodes of each cluster: `{ shop: ["shop1"] }` starts the node `shop1@shop`. */
   readonly clusters: Readonly<Record<string, readonly string[]>>;
   /** @default none */
-  readonly routes?: BridgeOptions["routes"];
+  readonly routes?: readonly Route[];
 }
 
 /** One log line of the bridge. */
@@ -35,7 +35,9 @@ const BRIDGE_NODE = "bridge@isthmus";
 const NO_PORT = false as unknown as NonNullable<OwnClusterOptions["listen"]>;
 
 /** Starts clusters in memory and a bridge between them, and resolves when every node is connected to the bridge. */
-export async function startTestClusters(options: TestClustersOptions): Promise<TestClusters> {
+export async function startTestClusters(
+  options: TestClustersOptions<AnyRouteOptions>,
+): Promise<TestClusters> {
   const clusters = new TestClusters(options);
   try {
     await clusters[START]();
@@ -54,7 +56,7 @@ export class TestClusters implements AsyncDisposable {
   readonly bridgeNode: string = BRIDGE_NODE;
   /** All log lines of the bridge. */
   readonly log: LogRecord[] = [];
-  readonly #options: TestClustersOptions;
+  readonly #options: TestClustersOptions<AnyRouteOptions>;
   readonly #nodes = new Map<string, HiddenNode>();
   readonly #raw = new Set<RawPeer>();
   /** Handshakes in progress, by cluster and nodes: two nodes that dial each other get one connection. */
@@ -63,7 +65,7 @@ export class TestClusters implements AsyncDisposable {
   #bridge: Bridge | undefined;
 
   /** Use {@link startTestClusters}. */
-  constructor(options: TestClustersOptions) {
+  constructor(options: TestClustersOptions<AnyRouteOptions>) {
     this.#options = options;
   }
 

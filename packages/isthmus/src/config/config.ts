@@ -200,7 +200,7 @@ function readList<Item extends object, Options>(
   });
 }
 
-function check(reader: ConfigReader, options: CheckedOptions): void {
+function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): void {
   const given = reader.yaml.value;
   for (const { path, message, severity } of checkOptions(options)) {
     const { place, value } = placeOf(path, given);
