@@ -32,6 +32,9 @@ export class Topology {
       ),
     ]),
   );
+  /** The model nodes answer `global:whereis_name/1` from their local names, so both spellings mean the same processes. */
+  readonly orders = random.pick([{ name: "orders" }, { name: "{global, orders}", as: "orders" }]);
+  readonly ready = random.chance(0.3) ? { ready: "stock" } : {};
   routing = this.chooseRouting();
 
   /** @param before the routing that a reload replaces; most of it stays */
@@ -39,10 +42,24 @@ export class Topology {
     const way = { from: "shop", to: "billing" };
     const choice = (to: string) => ({
       nodes: random.pick([["*"], this.nodes[to], this.nodes[to].toReversed()]),
-      balance: random.pick(["first_up", "round_robin"]),
+      balance: random.pick(["first_up", "round_robin", "least_busy"]),
     });
+    // Either one route for all nodes of billing, or one target for each.
+    const targets = (route: object) =>
+      random.chance(0.6)
+        ? [{ ...way, ...route, ...this.ready, ...choice("billing") }]
+        : this.nodes.billing.map((node) => ({
+            ...way,
+            ...route,
+            ...this.ready,
+            nodes: [node],
+            priority: random.int(0, 1),
+            weight: random.int(0, 3),
+          }));
+    const hasRule = random.chance(0.5);
     const routes = [
-      { ...way, name: "orders", ...choice("billing") },
+      ...targets(this.orders),
+      ...(hasRule ? [] : targets({ function: "jobs:*" })),
       { from: "billing", to: "shop", name: "orders", ...choice("shop") },
       ...random.some([{ ...way, name: "stock", ...choice("billing") }], 0.8),
     ];
@@ -59,7 +76,7 @@ export class Topology {
         ...way,
         names: ["stock"],
       })),
-      { action: "allow", ...way, rpc: ["jobs:run/1"], ...choice("billing") },
+      ...(hasRule ? [{ action: "allow", ...way, rpc: ["jobs:run/1"], ...choice("billing") }] : []),
     ];
     const mirrors = CLUSTERS.map((from) => ({
       from,
@@ -110,8 +127,11 @@ export class Topology {
   #site(own: string) {
     const options = this.#options();
     const far = otherCluster(own);
-    const local = ({ nodes, balance, ...entry }) =>
-      nodes === undefined || [entry.to].flat()[0] === far ? entry : { ...entry, nodes, balance };
+    const local = (entry) => {
+      if ([entry.to].flat()[0] !== far) return entry;
+      const { nodes, balance, ready, as, ...near } = entry;
+      return as === undefined ? near : { ...near, name: as };
+    };
     const site = { secret: "a secret that both sites share", backoff: { firstMs: 20, maxMs: 100 } };
     return {
       ...options,
