@@ -23,14 +23,7 @@ const LAYERS = [
   ["index.ts", "internal.ts"],
 ];
 
-/** Files that are in the folder of one layer and belong to another. */
-const MISPLACED: Record<string, string> = {
-  "runtime/membership.ts": "connections",
-  "runtime/cluster-logger.ts": "connections",
-};
-
-const layerOf = (file: string) =>
-  LAYERS.findIndex((layer) => layer.includes(MISPLACED[file] ?? file.split("/")[0]!));
+const layerOf = (file: string) => LAYERS.findIndex((layer) => layer.includes(file.split("/")[0]!));
 const files = readdirSync(SOURCE, { recursive: true, encoding: "utf8" }).filter((file) =>
   file.endsWith(".ts"),
 );

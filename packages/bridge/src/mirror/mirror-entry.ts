@@ -2,6 +2,7 @@ import { type Connection, type HiddenNode, type NodeEvent, startNode } from "@is
 import { FLAG } from "@isthmus/dist-handshake";
 import { internWeakly } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, isNodeName, type Logger, parseNodeName } from "@isthmus/wire";
+import { BRIDGE_FLAGS, nodeOptions } from "../connections/membership.ts";
 import { bridgeError } from "../errors.ts";
 import {
   type BridgeLimits,
@@ -13,7 +14,6 @@ import {
 import { anyMatches, type Pattern, pattern } from "../plan/pattern.ts";
 import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
-import { BRIDGE_FLAGS, nodeOptions } from "../runtime/membership.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { Announcement } from "./announcement.ts";
 import { hold } from "./hold.ts";

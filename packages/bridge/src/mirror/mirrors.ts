@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "@isthmus/wire";
+import { clusterLogger } from "../connections/cluster-logger.ts";
 import { type BridgeLimits, type ClusterOptions, isRemote, type MirrorOptions } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
-import { clusterLogger } from "../runtime/cluster-logger.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { MirrorEntry, type MirrorStatus } from "./mirror-entry.ts";
 import { MirrorNames } from "./mirror-names.ts";

@@ -2,6 +2,7 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { TopologyStatus } from "@isthmus/strategies";
 import type { TrunkStatus } from "@isthmus/trunk";
 import type { DirectConnection, IsolationWatch } from "../connections/isolation-watch.ts";
+import type { Member } from "../connections/membership.ts";
 import type { GroupStatus } from "../groups/group-entry.ts";
 import type { GroupFederation } from "../groups/group-federation.ts";
 import type { MirrorStatus } from "../mirror/mirror-entry.ts";
@@ -18,7 +19,6 @@ import type { Tracer, TracingStatus } from "../tracing/tracer.ts";
 import type { DenialCount } from "../traffic/denials.ts";
 import { DURATION_BOUNDS, type TrafficStatus } from "../traffic/traffic.ts";
 import { type LimitUsage, limitUsage } from "./limit-usage.ts";
-import type { Member } from "./membership.ts";
 import type { StateFile } from "./state-file.ts";
 
 /** A node that is connected to the bridge. */

@@ -9,8 +9,10 @@ import {
   silentLogger,
   systemClock,
 } from "@isthmus/wire";
+import { clusterLogger } from "../connections/cluster-logger.ts";
 import { dialledNodes } from "../connections/dialled-nodes.ts";
 import { IsolationWatch } from "../connections/isolation-watch.ts";
+import { type Member, startMembership } from "../connections/membership.ts";
 import { bridgeError } from "../errors.ts";
 import { GroupFederation } from "../groups/group-federation.ts";
 import { Mirrors } from "../mirror/mirrors.ts";
@@ -38,9 +40,7 @@ import { AuditLog } from "../traffic/audit.ts";
 import { TrafficMeter } from "../traffic/meter.ts";
 import type { TapOptions } from "../traffic/tap.ts";
 import { type BridgeStatus, bridgeStatus } from "./bridge-status.ts";
-import { clusterLogger } from "./cluster-logger.ts";
 import { keptClusters } from "./kept-clusters.ts";
-import { type Member, startMembership } from "./membership.ts";
 import { StateFile } from "./state-file.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
+import { fixedOptions } from "../connections/membership.ts";
 import { isRemote } from "../plan/options.ts";
 import type { Plan } from "../plan/plan.ts";
-import { fixedOptions } from "./membership.ts";
 
 /** The clusters in which the bridge's node can keep running when one plan replaces another. */
 export function keptClusters(before: Plan, next: Plan): Set<string> {

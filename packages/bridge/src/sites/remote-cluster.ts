@@ -4,9 +4,9 @@ import { type HiddenNode, startNode } from "@isthmus/core";
 import { FLAG, missingMandatory } from "@isthmus/dist-handshake";
 import type { TopologyStatus } from "@isthmus/strategies";
 import { type Clock, IsthmusError, type Logger } from "@isthmus/wire";
+import { BRIDGE_FLAGS, COMMON_OPTIONS, connectionLimits, type Member } from "../connections/membership.ts";
 import type { JoinedClusters } from "../plan/joined-clusters.ts";
 import type { Router } from "../router/router.ts";
-import { BRIDGE_FLAGS, COMMON_OPTIONS, connectionLimits, type Member } from "../runtime/membership.ts";
 import { SiteNodes } from "./site-nodes.ts";
 
 /** The trunk notices when the remote site is gone, and a connection outlives interruptions; so ticks are as rare as possible. */

@@ -6,9 +6,9 @@ import { duplexPair } from "node:stream";
 import { type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, HIDDEN_FULL, type LocalSide, runAcceptor, runInitiator } from "@isthmus/dist-handshake";
 import { IsthmusError, type Logger, type LogMethod } from "@isthmus/wire";
+import { BRIDGE_FLAGS } from "../connections/membership.ts";
 import type { AnyRouteOptions, BridgeOptions, OwnClusterOptions, RouteOptions } from "../plan/options.ts";
 import { type Bridge, startBridge } from "../runtime/bridge.ts";
-import { BRIDGE_FLAGS } from "../runtime/membership.ts";
 import { RawPeer, type RawPeerOptions } from "./raw-peer.ts";
 
 export { RawPeer, type RawPeerOptions, type RawSignal } from "./raw-peer.ts";

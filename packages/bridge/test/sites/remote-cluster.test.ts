@@ -2,9 +2,9 @@ import { FLAG } from "@isthmus/dist-handshake";
 import { silentLogger } from "@isthmus/wire";
 import { afterEach, describe, expect, it } from "vitest";
 import { TwoSites } from "../../../trunk/test/two-sites.ts";
+import { BRIDGE_FLAGS } from "../../src/connections/membership.ts";
 import { joinedClusters } from "../../src/plan/joined-clusters.ts";
 import type { Router } from "../../src/router/router.ts";
-import { BRIDGE_FLAGS } from "../../src/runtime/membership.ts";
 import { type RemoteCluster, startRemoteCluster } from "../../src/sites/remote-cluster.ts";
 
 const own = { node: "bridge@h", cookie: "c" };

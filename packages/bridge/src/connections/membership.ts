@@ -15,11 +15,11 @@ import {
   type TopologyStatus,
 } from "@isthmus/strategies";
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
-import { ClusterMembers } from "../connections/cluster-members.ts";
-import { type EpmdUse, useEmbeddedEpmd } from "../connections/embedded-epmd.ts";
-import { endpointToDial } from "../connections/known-hosts.ts";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
+import { ClusterMembers } from "./cluster-members.ts";
+import { type EpmdUse, useEmbeddedEpmd } from "./embedded-epmd.ts";
+import { endpointToDial } from "./known-hosts.ts";
 
 /** Every capability of a hidden node, plus the flag by which bridges recognize each other. */
 export const BRIDGE_FLAGS: bigint = HIDDEN_FULL | FLAG.BRIDGE;
