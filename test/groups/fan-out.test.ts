@@ -1,9 +1,9 @@
 import type { Bridge, PolicyRule } from "@isthmus/bridge";
-import { SIGNAL } from "@isthmus/core/channel";
 import { atom } from "@isthmus/etf";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { broadcast, Clusters, got, member, SOON, size, startScope } from "./clusters.ts";
+import { countSends } from "./count-sends.ts";
 
 const ROOM = { from: "a", to: "b", groups: ["room"], mode: "fan_out" } as const;
 const ROUTES: readonly [] = [];
@@ -42,12 +42,9 @@ describe("a group with one process for all members", () => {
 
   it("a message crosses once, reaches each member once, and can be answered", async () => {
     await fill();
-    const route = vi.spyOn(bridge.router("a"), "route");
-    const frames = () =>
-      route.mock.calls.filter(([, { kind, to }]) => kind === SIGNAL.SEND && typeof to === "object").length;
+    const frames = countSends(bridge, "a");
     await broadcast(a, "room", "{hello,1}");
     await expect.poll(all, SOON).toEqual(NAMES.map(() => "[{hello,1}]"));
-    expect(route).toHaveBeenCalledTimes(1);
     expect(frames()).toBe(1);
     await broadcast(a, "room", "{from,self()}");
     await expect.poll(async () => (await all()).every((text) => text.includes("{from,")), SOON).toBe(true);

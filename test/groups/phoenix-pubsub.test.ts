@@ -1,11 +1,10 @@
 import { execFileSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { type Bridge, phoenixPubSub } from "@isthmus/bridge";
-import { SIGNAL } from "@isthmus/core/channel";
-import { Pid } from "@isthmus/etf";
-import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeAll, describe, expect, it } from "vitest";
 import type { Beam } from "../support/beam.ts";
 import { Clusters, SOON } from "./clusters.ts";
+import { countSends } from "./count-sends.ts";
 
 const NAME = "'Elixir.Shop.PubSub'";
 const PUBSUB = "'Elixir.Phoenix.PubSub'";
@@ -73,12 +72,10 @@ describe("applications with a Phoenix.PubSub of the same name in two clusters", 
 
   it("every node receives a broadcast once, and it crosses once", async () => {
     await start(1, 1);
-    const sends = vi.spyOn(bridge.router("shop"), "route");
+    const sends = countSends(bridge, "shop");
     await broadcast(shop[0], "{sold,1}");
     await expect.poll(received, SOON).toEqual(Array(4).fill("[{sold,1}]"));
-    expect(
-      sends.mock.calls.filter(([, { kind, to }]) => kind === SIGNAL.SEND && to instanceof Pid).length,
-    ).toBe(1);
+    expect(sends()).toBe(1);
     await broadcast(billing[1], "{paid,1}");
     await expect.poll(received, SOON).toEqual(Array(4).fill("[{sold,1},{paid,1}]"));
   });

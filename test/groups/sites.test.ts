@@ -1,12 +1,11 @@
 import type { Bridge, GroupOptions, TrunkOptions } from "@isthmus/bridge";
-import { SIGNAL } from "@isthmus/core/channel";
-import { Pid } from "@isthmus/etf";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
 import { type CuttingProxy, startCuttingProxy } from "../trunk/cutting-proxy.ts";
 import { broadcast, Clusters, got, member, SOON, size, startScope } from "./clusters.ts";
+import { countSends } from "./count-sends.ts";
 
 const SECRET = "a secret that all the sites have";
 const backoff = { firstMs: 2, maxMs: 100 };
@@ -84,14 +83,13 @@ describe.each(["members", "fan_out"] as const)(
       for (const name of ["one", "two", "three"]) await member(beams["south"]!, name, "room");
       await member(beams["north"]!, "mine", "room");
       await expect.poll(() => sizes("room"), SOON).toEqual(mode === "members" ? [4, 4] : [2, 4]);
-      const route = vi.spyOn(south.router("north"), "route");
+      const sends = countSends(south, "north");
       await broadcast(beams["north"]!, "room", "{hello,self()}");
       const texts = () => Promise.all(["one", "two", "three"].map((name) => got(beams["south"]!, name)));
       await expect
         .poll(async () => (await texts()).every((text) => /^\[\{hello,<[^,]*>\}\]$/.test(text)), SOON)
         .toBe(true);
-      const sends = route.mock.calls.filter(([, { kind, to }]) => kind === SIGNAL.SEND && to instanceof Pid);
-      expect(sends.length).toBe(mode === "members" ? 3 : 1);
+      expect(sends()).toBe(mode === "members" ? 3 : 1);
       // nothing came back
       expect(await got(beams["north"]!, "mine")).toBe("[]");
       await beams["south"]!.eval("[{hello, From}] = isthmus_probe:collected(one), From ! answer");
