@@ -20,7 +20,8 @@ eachOtp("no false alarm", ({ otp }) => {
   beforeAll(async () => {
     const warn = (fields: object, message: string) => void (message === "node silent" && silent.push(fields));
     two = await startTwoClusters({ otpA: otp, otpB: otp, bridge: { logger: { ...silentLogger, warn } } });
-    await two.b.eval(`register(orders, spawn(${SERVER}))`);
+    // at normal priority, the server would never get to stop its busy processes
+    await two.b.eval(`register(orders, spawn_opt(${SERVER}, [{priority, high}]))`);
   }, 120_000);
   afterAll(() => two?.stop());
 
