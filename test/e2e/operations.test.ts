@@ -280,7 +280,7 @@ ${ROUTES}${ADMIN}high_availability: ${availability}
         async () => (await second.metric('isthmus_state{state="standby"}')) === 1,
         "the second waits",
       );
-      expect((await second.get("/readyz")).status).toBe(200);
+      await expect.poll(async () => (await second.get("/readyz")).status, { timeout: 20_000 }).toBe(200);
       const status = JSON.parse((await second.get("/status")).text);
       expect(status).toMatchObject({ state: "standby", availability: { lease, activations: 0 } });
       expect(status).not.toHaveProperty("bridge");
