@@ -16,7 +16,6 @@ import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { Announcement } from "./announcement.ts";
-import { hold } from "./hold.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";
 import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
 
@@ -122,13 +121,20 @@ export class MirrorEntry {
    * or its processes would also appear under the bridge's name.
    */
   precede(connection: Connection): void {
-    const { to, clock } = this.#context;
-    if (connection.peerIsBridge || this.#mirrors.get(connection.peer.text)?.port !== undefined) return;
-    const resume = hold(connection, clock);
-    to.node.whenConnected(connection.peer, async () => {
-      await this.#mirrors.get(connection.peer.text)?.starting;
-      resume();
-    });
+    const { from, to, clock } = this.#context;
+    const { peer, peerCreation, peerIsBridge } = connection;
+    if (peerIsBridge || to.creationOf(peer) === peerCreation) return;
+    try {
+      // Once it is connected, its mirror holds the signals back by itself.
+      const connected = new Promise((resolve) => to.node.whenConnected(peer, resolve));
+      from.map.settle(
+        to.direction(from).translator.export(to, peer, peerCreation),
+        atMost(clock, SETTLE_MS, connected),
+      );
+    } catch (error) {
+      // Its signals meet the same limit, and report it.
+      if (!isIsthmusError(error)) throw error;
+    }
   }
 
   /** Deregisters all mirrors, and starts no new ones. Connections stay. */

@@ -1,9 +1,11 @@
 import type { Connection, SignalRouter } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import type { Atom } from "@isthmus/etf";
+import type { Clock } from "@isthmus/wire";
 import type { MirroredNode } from "../router/cluster.ts";
 import { egressOf } from "../router/flow/egress.ts";
 import type { Router } from "../router/router.ts";
+import { untilRead } from "./retirement.ts";
 
 /** The router of a mirror: forwards all signals to the mirrored node. */
 export class MirrorRouter implements SignalRouter {
@@ -11,6 +13,7 @@ export class MirrorRouter implements SignalRouter {
   readonly confirmed = new Set<Atom>();
   readonly #cluster: Router;
   readonly #creation: number;
+  readonly #clock: Clock;
   readonly #mirrored: MirroredNode;
   readonly #onNode: (connection: Connection) => void;
 
@@ -23,11 +26,13 @@ export class MirrorRouter implements SignalRouter {
     cluster: Router,
     mirrored: MirroredNode,
     creation: number,
+    clock: Clock,
     onNode: (connection: Connection) => void,
   ) {
     this.#cluster = cluster;
     this.#mirrored = mirrored;
     this.#creation = creation;
+    this.#clock = clock;
     this.#onNode = onNode;
   }
 
@@ -40,16 +45,23 @@ export class MirrorRouter implements SignalRouter {
     this.#onNode(connection);
   }
 
-  /** Two nodes that are mirrored to each other have a connection in each cluster. When one is lost, the other is closed. */
+  /**
+   * Two nodes that are mirrored to each other have a connection in each cluster. When one is lost, the other is closed,
+   * after what has already arrived on the first.
+   */
   down(connection: Connection): void {
     this.#cluster.down(connection);
     if (!this.confirmed.has(connection.peer))
       this.#cluster.mirrorLost(connection, this.#mirrored, this.#creation);
     const { cluster, node } = this.#mirrored;
     const back = egressOf(this.#cluster.direction(cluster), connection, undefined);
+    const other = back === cluster.node ? undefined : back.connection(node);
     // The node may have restarted while its mirror was stopping.
-    if (back !== cluster.node && back.connection(node)?.peerCreation === this.#creation)
-      back.disconnect(node.text);
+    if (other?.peerCreation !== this.#creation) return;
+    const drained = this.#cluster.direction(cluster).queues.drained(connection);
+    void untilRead(cluster, other, drained, this.#clock).then(
+      () => back.connection(node) === other && back.disconnect(node.text),
+    );
   }
 
   writable(connection: Connection): void {

@@ -209,7 +209,7 @@ export class Mirror {
       node: connection.peer,
       names: site && new NamesAtNode(site.name),
     };
-    const router = new MirrorRouter(from, mirrored, remote.creation, onNode);
+    const router = new MirrorRouter(from, mirrored, remote.creation, clock, onNode);
     const replaced = new Set<string>();
     const node = await this.#context.startMirrorNode(router, word, replaced);
     if (this.#leaving) {

@@ -7,11 +7,13 @@ import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 import type { RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
+import type { Cluster } from "../router/cluster.ts";
 import { atMost } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 
 /** How long a retirement waits without progress, for example for a frozen node. */
 const PATIENCE_MS = 1500;
+const CONFIRM_ROUNDS = 4;
 
 /** A mirror or announcement that is about to end. */
 export interface Retiring {
@@ -33,7 +35,15 @@ export interface Retiring {
 /** Resolves when the mirror can be closed. */
 export async function retire(retiring: Retiring): Promise<void> {
   const { from, to, connection, remote } = retiring;
-  await whileProgressing(retiring, to.direction(from).queues.drained(connection));
+  // The node's last signals may still be on their way to a mirror in its own cluster.
+  const incoming = [...to.mirrors.values()].flatMap((mirror) => mirror.connection(connection.peer) ?? []);
+  const arrived = incoming
+    .filter((one) => one.peerCreation === connection.peerCreation)
+    .map((one) => to.confirmed(one));
+  await whileProgressing(
+    retiring,
+    Promise.all(arrived).then(() => to.direction(from).queues.drained(connection)),
+  );
   const confirmations = retiring.outgoing().map(async (one) => {
     await from.confirmed(one);
     retiring.onConfirmed?.(one);
@@ -43,6 +53,26 @@ export async function retire(retiring: Retiring): Promise<void> {
   from.map.settle(remote, confirmed);
   retiring.onDrained();
   await confirmed;
+}
+
+/** Resolves when `drained` has, and the peer of a mirror's connection has then read everything, or when that takes too long. */
+export function untilRead(
+  cluster: Cluster,
+  connection: Connection,
+  drained: Promise<void>,
+  clock: Clock,
+): Promise<unknown> {
+  const written = (): number => connection.sent + connection.backlog;
+  const read = async (): Promise<void> => {
+    await drained;
+    // More may be written while a barrier is on its way. A node that never pauses is not waited for.
+    for (let round = 0, before = -1; round < CONFIRM_ROUNDS && written() !== before; round++) {
+      const answer = cluster.confirmed(connection);
+      before = written();
+      await answer;
+    }
+  };
+  return atMost(clock, PATIENCE_MS, read());
 }
 
 async function whileProgressing(

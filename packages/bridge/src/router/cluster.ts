@@ -90,6 +90,11 @@ export class Cluster implements ClusterNames {
     this.isRemote = isRemote;
   }
 
+  /** Resolves when the peer has processed everything that was written to this connection, or the connection is lost. */
+  async confirmed(connection: Connection): Promise<void> {
+    await this.#common.states.get(connection)?.barriers.reached(connection);
+  }
+
   /** The open connections of one of our nodes in this cluster. */
   connectionsOf(own: HiddenNode): Connection[] {
     return own.nodes().flatMap(({ node }) => own.connection(internWeakly(node)) ?? []);

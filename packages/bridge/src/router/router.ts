@@ -117,11 +117,6 @@ export class Router extends Cluster implements SignalRouter {
     await Promise.all(this.connectionsOf(this.node).map((connection) => this.confirmed(connection)));
   }
 
-  /** Resolves when the peer has processed everything that was written to this connection, or the connection is lost. */
-  async confirmed(connection: Connection): Promise<void> {
-    await this.#context.states.get(connection)?.barriers.reached(connection);
-  }
-
   // ---- signals
 
   /** @param mirrored set for a signal that came to a mirror */

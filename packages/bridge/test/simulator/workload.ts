@@ -100,7 +100,7 @@ export class Worker implements Actor {
     this.process.exit();
   }
 
-  spawnedBy: (Relation & { hasReply?: boolean }) | undefined;
+  spawnedBy: (Relation & { firstSignal?: number }) | undefined;
 
   #chooseAddress(): Address {
     if (this.#known.size > 0 && random.chance(0.55)) return random.pick([...this.#known.values()]).pid;
@@ -151,7 +151,12 @@ export class Worker implements Actor {
     const args = [this.process.node.reference(), atom("jobs"), atom("run"), [this.#payload("spawn", to)]];
     relation.request = history.sent.at(-1);
     const onReply = () => {
-      relation.hasReply = true;
+      if (relation.firstSignal !== undefined)
+        history.violate(
+          "spawn reply first",
+          `#${relation.firstSignal} arrived before the spawn reply of its sender`,
+          this,
+        );
       history.note(() => `${this.label} gets the spawn reply for #${relation.request.id}`, this);
     };
     this.process.spawn(node.text, "erpc", "execute_call", args, onReply, (reason) =>
@@ -244,13 +249,7 @@ export class Worker implements Actor {
     const sent = history.sent[id];
     const sender = sent.from as Worker;
     sent.arrivals.push({ by: this, step: history.note(() => `${this.label} receives #${id}`, this, sender) });
-    if (sender.spawnedBy?.owner === this && !sender.spawnedBy.hasReply && sender.spawnedBy.end === undefined)
-      history.violate(
-        "spawn reply first",
-        `#${id} of ${sender.label} arrived before its spawn reply`,
-        this,
-        sender,
-      );
+    if (sender.spawnedBy?.owner === this) sender.spawnedBy.firstSignal ??= id;
     this.#learn(sender, senderPid);
     this.#learn(workers[otherIndex], otherPid);
     return sent;

@@ -36,8 +36,6 @@ export class Gaps {
   report(delivery: Delivery, reason: Reason): void {
     const { source, signal, resolved: direction, node } = delivery;
     if (direction === undefined || node === undefined) return;
-    // This keeps a flood to a node that is down cheap.
-    if (this.#statesOf(direction.to, node).length === 0) return;
     const pending = direction.queues.find(source.peer, node)?.gaps;
     const isWide = pending !== undefined && pending.size >= MAX_PAIRS;
     const sender = !isWide && signal.from instanceof Pid ? signal.from : undefined;
@@ -48,6 +46,8 @@ export class Gaps {
     pending?.add(pair);
     const step = (): boolean => {
       pending?.delete(pair);
+      // This keeps a flood to a node that is down cheap.
+      if (this.#statesOf(direction.to, node).length === 0) return true;
       // If the node has restarted since, its new processes have lost nothing.
       for (const state of this.#statesOf(direction.from, source.peer, source.peerCreation))
         this.#end(state, node, [sender, receiver], reason);
