@@ -9,9 +9,10 @@ import type { Outcome } from "../tracing/span.ts";
 import type { AuditLog } from "../traffic/audit.ts";
 import type { TrafficMeter } from "../traffic/meter.ts";
 import type { Cluster, Direction } from "./cluster.ts";
-import type { ClusterMonitor, ConnectionState } from "./connection-state.ts";
+import type { ConnectionState } from "./connection-state.ts";
 import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
+import type { ClusterMonitor } from "./relations/records.ts";
 
 /** All that routers know of tracing. */
 export interface CallObserver {

@@ -6,10 +6,9 @@ import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
 import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
-import type { ClusterLink } from "./connection-state.ts";
 import type { CopiedTerm } from "./copied-term.ts";
-import type { Confirmation } from "./flow/egress.ts";
-import type { SignalQueue } from "./flow/signal-queue.ts";
+import type { Confirmation, SignalQueue } from "./flow/signal-queue.ts";
+import type { ClusterLink } from "./relations/records.ts";
 import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
 

@@ -11,10 +11,10 @@ import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Timer } from "@isthmus/wire";
 import { OPERATION } from "../policy/operation.ts";
 import type { Cluster } from "../router/cluster.ts";
-import type { ClusterMonitor } from "../router/connection-state.ts";
 import type { CallObserver, RouterContext } from "../router/context.ts";
 import type { Delivery } from "../router/delivery.ts";
 import { callerMonitor } from "../router/relations/caller-monitor.ts";
+import type { ClusterMonitor } from "../router/relations/records.ts";
 import {
   factsOf,
   functionOf,

@@ -7,7 +7,7 @@ import type { Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import { atMost } from "./at-most.ts";
 import type { FlowControl } from "./flow-control.ts";
-import type { Sender, Wait } from "./signal-queue.ts";
+import type { Confirmation, Sender } from "./signal-queue.ts";
 
 /** How often a task that waits for a confirmation checks that the node is still reading. */
 const LOOK_MS = 50;
@@ -41,9 +41,6 @@ export interface Hop {
   readonly sender: Sender;
   readonly target: Connection;
 }
-
-/** Returns what a task must wait for, until its sender's earlier signals have been confirmed. */
-export type Confirmation = () => Wait | undefined;
 
 /**
  * Makes sure that the signal cannot overtake earlier ones on another connection to the same node (see `unconfirmed.ts`). A task

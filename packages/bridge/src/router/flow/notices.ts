@@ -4,8 +4,8 @@
 import type { Connection } from "@isthmus/core";
 import type { Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
-import { type Confirmation, confirmEarlier, type Hop, markWritten } from "./egress.ts";
-import type { Progress, Task } from "./signal-queue.ts";
+import { confirmEarlier, type Hop, markWritten } from "./egress.ts";
+import type { Confirmation, Progress, Task } from "./signal-queue.ts";
 
 /** How many relations of a lost connection are ended in one step. */
 const RELATIONS_PER_STEP = 64;

@@ -82,6 +82,9 @@ interface Entry {
 
 const queuedBytes = new WeakMap<Connection, number>();
 
+/** Returns what a task must wait for, until its sender's earlier signals have been confirmed. */
+export type Confirmation = () => Wait | undefined;
+
 /** The signals that wait on their way from one node to another. It exists only while there are any. */
 export class SignalQueue {
   /** Set when a signal was dropped for lack of room, until the queue moves again. */

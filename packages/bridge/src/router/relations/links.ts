@@ -3,7 +3,7 @@ import type { Signal } from "@isthmus/core/channel";
 import { atom, type Pid, Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
 import type { Direction } from "../cluster.ts";
-import { type ClusterLink, type ConnectionState, type LinkEnd, linkKey } from "../connection-state.ts";
+import { type ConnectionState, linkKey } from "../connection-state.ts";
 import { checkRoom, countRelation, type RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
@@ -11,6 +11,7 @@ import { endAll, notify } from "../flow/notices.ts";
 import { NOCONNECTION, type Reason } from "../reasons.ts";
 import { forwardReason, SMALL_REASON_BYTES } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
+import type { ClusterLink, LinkEnd } from "./records.ts";
 
 /** The third word of references for monitors of links. No proxy and no other reference of our node has it. */
 const LINK_WORD = 0x6c696e6b;

@@ -3,7 +3,7 @@ import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Direction } from "../cluster.ts";
-import type { ClusterMonitor, ConnectionState } from "../connection-state.ts";
+import type { ConnectionState } from "../connection-state.ts";
 import { checkRoom, countRelation, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
@@ -12,6 +12,7 @@ import type { Sender } from "../flow/signal-queue.ts";
 import { NOCONNECTION, type Reason } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
 import { forwardReason } from "./exit-reason.ts";
+import type { ClusterMonitor } from "./records.ts";
 
 /** Monitors between clusters. */
 export class ClusterMonitors {
