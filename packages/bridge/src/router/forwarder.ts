@@ -86,7 +86,7 @@ export class Forwarder {
       if (progress !== true || target === undefined) return progress;
       const copied = copyBody(this.#context, delivery, target);
       if (copied !== true) return copied;
-      if (this.#authorize(delivery)) this.#forward(delivery, target);
+      if (this.#authorize(delivery) && !this.#isAbandoned(delivery)) this.#forward(delivery, target);
     } catch (error) {
       this.#parts.failed.denyAfter(error, delivery);
     }
@@ -161,15 +161,6 @@ export class Forwarder {
     const { policy } = direction;
     if (delivery.isRpc) return this.#parts.rpc.authorize(delivery);
     const isMessage = signal.kind === SIGNAL.SEND;
-    if (
-      isMessage &&
-      !(to instanceof Reference) &&
-      this.#context.states.get(source)?.missing.includes(signal)
-    ) {
-      delivery.operation = OPERATION.CALL;
-      this.#context.calls.failed(delivery, "noproc");
-      return false;
-    }
     delivery.trace = policy.trusted;
     if (policy.trusted) return true;
     // A log event may go wherever its function may print.
@@ -196,6 +187,16 @@ export class Forwarder {
     if (verdict === VERDICT.ALLOWED) return true;
     this.#parts.failed.answer(delivery, isOverLimit(verdict) ? SYSTEM_LIMIT : NOPROC);
     return false;
+  }
+
+  /** Whether this is the request of a call whose caller has already been told `noproc`. */
+  #isAbandoned(delivery: Delivery): boolean {
+    const { source, signal, to, isRpc } = delivery;
+    if (isRpc || signal.kind !== SIGNAL.SEND || to instanceof Reference) return false;
+    if (!this.#context.states.get(source)?.missing.includes(signal)) return false;
+    delivery.operation = OPERATION.CALL;
+    this.#context.calls.failed(delivery, "noproc");
+    return true;
   }
 
   /** Sends an allowed signal. Flow control counts what the receiver gets, which can be much more than what was received. */

@@ -10,7 +10,7 @@ const NO_NODE = {
 export const REASONS = {
   noproc: {
     meaning:
-      "The process does not exist, or the bridge denied the signal. In that case the bridge logs `signal denied`.",
+      "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
     cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the node answers. On that node, `Process.whereis(:orders)` must return a pid.',
   },
   noconnection: NO_NODE,
