@@ -7,7 +7,7 @@ import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 import type { RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
-import type { Cluster } from "../router/cluster.ts";
+import type { BridgedCluster } from "../router/cluster.ts";
 import { atMost } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 
@@ -57,7 +57,7 @@ export async function retire(retiring: Retiring): Promise<void> {
 
 /** Resolves when `drained` has, and the peer of a mirror's connection has then read everything, or when that takes too long. */
 export function untilRead(
-  cluster: Cluster,
+  cluster: BridgedCluster,
   connection: Connection,
   drained: Promise<void>,
   clock: Clock,

@@ -21,7 +21,7 @@ import { NodeHealth } from "./targets/node-health.ts";
 
 const MEET_AGAIN_MS = 100;
 
-/** The part of the common state that a {@link Cluster} needs. */
+/** The part of the common state that a {@link BridgedCluster} needs. */
 interface Common extends HealthContext {
   readonly policy: Policy;
   readonly traffic: { direction(from: string, to: string): UnnamedTraffic };
@@ -29,7 +29,7 @@ interface Common extends HealthContext {
 }
 
 /** A cluster, and what the bridge remembers of it. Its `Router` adds the way of signals. */
-export class Cluster implements ClusterNames {
+export class BridgedCluster implements ClusterNames {
   /** Its name in the configuration. */
   readonly id: string;
   self: Atom;
@@ -60,7 +60,7 @@ export class Cluster implements ClusterNames {
   /** For a cluster of another site: set while that site has yet to announce its nodes. Its signals wait for this. */
   settling: Promise<unknown> | undefined;
   readonly #common: Common;
-  readonly #directions = new Map<Cluster, Direction>();
+  readonly #directions = new Map<BridgedCluster, Direction>();
   #node: HiddenNode | undefined;
   #ioSink: Process | undefined;
 
@@ -80,7 +80,7 @@ export class Cluster implements ClusterNames {
     return this.#node;
   }
 
-  /** The bridge's node there has started. Before, {@link Cluster.node} throws. */
+  /** The bridge's node there has started. Before, {@link BridgedCluster.node} throws. */
   attach(node: HiddenNode, isRemote: boolean): void {
     this.#node = node;
     if (node.name !== this.self.text) {
@@ -120,7 +120,7 @@ export class Cluster implements ClusterNames {
   }
 
   /** Whether a node is connected with one of another cluster past the bridge. At another site only its own bridge asks the nodes. */
-  isDirect(node: Atom | undefined, other: Cluster, peer: Atom | undefined): boolean {
+  isDirect(node: Atom | undefined, other: BridgedCluster, peer: Atom | undefined): boolean {
     if (node === undefined || peer === undefined) return false;
     return (
       this.connected.direct.get(node)?.has(peer) === true ||
@@ -140,7 +140,7 @@ export class Cluster implements ClusterNames {
   }
 
   trusts(other: ClusterNames): boolean {
-    return other !== this && this.#common.policy.direction((other as Cluster).id, this.id).trusted;
+    return other !== this && this.#common.policy.direction((other as BridgedCluster).id, this.id).trusted;
   }
 
   /** The group leader of functions that other clusters run here. */
@@ -150,7 +150,7 @@ export class Cluster implements ClusterNames {
   }
 
   /** The direction from this cluster to another. */
-  direction(to: Cluster): Direction {
+  direction(to: BridgedCluster): Direction {
     let direction = this.#directions.get(to);
     if (direction === undefined) {
       const translator = new Translator(this, to);
@@ -185,8 +185,8 @@ export class Cluster implements ClusterNames {
 
 /** Everything that signals from one cluster to another share. There is one object for each direction. */
 export interface Direction {
-  readonly from: Cluster;
-  readonly to: Cluster;
+  readonly from: BridgedCluster;
+  readonly to: BridgedCluster;
   readonly translator: Translator;
   /** The copied body and trace token of the present signal. A large copy keeps `body`, which is then replaced. */
   body: CopiedTerm;
@@ -201,7 +201,7 @@ export interface Direction {
 export interface MirroredNode {
   /** The name of the mirror. */
   readonly name: Atom;
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly node: Atom;
   /** Set for a node of another site: `node` is its bridge, and these are the names that it knows. */
   readonly names?: { of(name: Atom): Atom } | undefined;

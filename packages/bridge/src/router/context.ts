@@ -8,7 +8,7 @@ import type { Policy } from "../policy/policy.ts";
 import type { Outcome } from "../tracing/span.ts";
 import type { AuditLog } from "../traffic/audit.ts";
 import type { TrafficMeter } from "../traffic/meter.ts";
-import type { Cluster, Direction } from "./cluster.ts";
+import type { BridgedCluster, Direction } from "./cluster.ts";
 import type { ConnectionState } from "./connection-state.ts";
 import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
@@ -32,7 +32,7 @@ export interface RouterContext {
   readonly traffic: TrafficMeter;
   readonly calls: CallObserver;
   policy: Policy;
-  readonly cluster: (id: string) => Cluster;
+  readonly cluster: (id: string) => BridgedCluster;
   readonly states: Map<Connection, ConnectionState>;
   limits: BridgeLimits;
   readonly clock: Clock;
@@ -41,7 +41,7 @@ export interface RouterContext {
 /** Counts a link, monitor or request that a process at `source` makes, or with -1 its end. */
 export function countRelation(
   { states }: RouterContext,
-  cluster: Cluster,
+  cluster: BridgedCluster,
   source: Connection,
   change: 1 | -1,
 ): void {
@@ -54,7 +54,11 @@ export function countRelation(
  * Checks that the node of `source` may have one more link, monitor or request to another cluster.
  * @throws IsthmusError `RELATION_LIMIT`
  */
-export function checkRoom({ states, limits }: RouterContext, cluster: Cluster, source: Connection): void {
+export function checkRoom(
+  { states, limits }: RouterContext,
+  cluster: BridgedCluster,
+  source: Connection,
+): void {
   const { maxRelations: limit } = limits;
   const size = states.get(source)?.size ?? 0;
   // another site limits each of its nodes itself

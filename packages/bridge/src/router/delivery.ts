@@ -5,7 +5,7 @@ import type { Decision } from "../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
-import type { Cluster, Direction, MirroredNode } from "./cluster.ts";
+import type { BridgedCluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
 import type { Confirmation, SignalQueue } from "./flow/signal-queue.ts";
 import type { ClusterLink } from "./relations/records.ts";
@@ -18,7 +18,7 @@ import type { Destination } from "./targets/destination.ts";
  */
 export class Delivery {
   /** The sending cluster. */
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   /** The connection with the sender's node. `signal.to` is the receiver's address in the sender's cluster. */
   source!: Connection;
   signal!: Signal;
@@ -68,7 +68,7 @@ export class Delivery {
   /** Set for a link whose process has exited in the meantime. It gets the record once the link is made. */
   onLinked: ((link: ClusterLink) => void) | undefined;
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: BridgedCluster) {
     this.cluster = cluster;
   }
 

@@ -4,7 +4,7 @@ import { isIsthmusError } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
 import type { Outcome } from "../tracing/span.ts";
-import type { Cluster } from "./cluster.ts";
+import type { BridgedCluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import type { Delivery } from "./delivery.ts";
 import { notify } from "./flow/notices.ts";
@@ -16,12 +16,12 @@ import { referenceIn } from "./required.ts";
 
 /** Signals of one cluster that are not delivered: logs them if they are denied, and answers them so that no sender waits. */
 export class FailedSignals {
-  readonly #cluster: Cluster;
+  readonly #cluster: BridgedCluster;
   readonly #context: RouterContext;
   readonly #monitors: ClusterMonitors;
   readonly #gaps: Gaps;
 
-  constructor(cluster: Cluster, context: RouterContext, monitors: ClusterMonitors, gaps: Gaps) {
+  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors, gaps: Gaps) {
     this.#cluster = cluster;
     this.#context = context;
     this.#monitors = monitors;

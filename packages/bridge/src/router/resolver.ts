@@ -4,7 +4,7 @@ import { Atom, atom, Pid, type Reference } from "@isthmus/etf";
 import { openProxy } from "../identity/translator.ts";
 import { classify } from "../policy/classify.ts";
 import { OPERATION } from "../policy/operation.ts";
-import type { Cluster, MirroredNode } from "./cluster.ts";
+import type { BridgedCluster, MirroredNode } from "./cluster.ts";
 import { ANY_TARGET, CopiedTerm } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
@@ -29,14 +29,14 @@ export type Resolved = "found" | "ours" | "done";
 /** The first step of a signal: finds its receiver. */
 export class Resolver {
   readonly #routes: Routes;
-  readonly #cluster: Cluster;
+  readonly #cluster: BridgedCluster;
   readonly #rpc: ForwardedRpc;
   readonly #failed: FailedSignals;
   /** The copy of a message without a route, for the log. */
   readonly #unrouted = CopiedTerm.unchanged();
 
   /** @param cluster the sending cluster */
-  constructor(cluster: Cluster, routes: Routes, rpc: ForwardedRpc, failed: FailedSignals) {
+  constructor(cluster: BridgedCluster, routes: Routes, rpc: ForwardedRpc, failed: FailedSignals) {
     this.#cluster = cluster;
     this.#routes = routes;
     this.#rpc = rpc;
@@ -70,7 +70,7 @@ export class Resolver {
       failed.deny(delivery, "a forged or outdated process identifier");
       return "done";
     }
-    delivery.direction = cluster.direction(remote!.cluster as Cluster);
+    delivery.direction = cluster.direction(remote!.cluster as BridgedCluster);
     delivery.to = own;
     delivery.node = own.node;
     const there = delivery.direction.to;
@@ -121,7 +121,7 @@ export class Resolver {
     return logged ?? this.#found(delivery, cluster, name, node);
   }
 
-  #found(delivery: Delivery, cluster: Cluster, name: Atom, node: Atom | undefined): Resolved {
+  #found(delivery: Delivery, cluster: BridgedCluster, name: Atom, node: Atom | undefined): Resolved {
     delivery.direction = this.#cluster.direction(cluster);
     delivery.to = name;
     delivery.node = node;

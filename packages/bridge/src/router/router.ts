@@ -41,7 +41,7 @@ import { Atom, Pid } from "@isthmus/etf";
 import type { CreationMap } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
 import { AnnouncedNodes } from "./announced-nodes.ts";
-import { Cluster, type MirroredNode } from "./cluster.ts";
+import { BridgedCluster, type MirroredNode } from "./cluster.ts";
 import { ConnectionState } from "./connection-state.ts";
 import type { RouterContext } from "./context.ts";
 import { Delivery, OPERATIONS_OF } from "./delivery.ts";
@@ -61,7 +61,7 @@ import type { RouteNameStatus } from "./targets/route-status.ts";
 import { Routes } from "./targets/routes.ts";
 
 /** Forwards signals of one cluster to others. The top of this file explains how. */
-export class Router extends Cluster implements SignalRouter {
+export class Router extends BridgedCluster implements SignalRouter {
   /** Whether nodes may connect: not before every cluster has its node, because their first signal may be for any. */
   isOpen = false;
   /** Atoms that names of groups and mirrors of other clusters have brought to the nodes of this one. */

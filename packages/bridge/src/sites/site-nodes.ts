@@ -22,7 +22,7 @@ export class SiteNodes {
   /** The nodes of ours whose names are announced: their creations, and what withdraws them. */
   readonly #named = new Map<Atom, readonly [number, () => void]>();
 
-  /** @param nodeNames see `Cluster.nodeNames` */
+  /** @param nodeNames see `BridgedCluster.nodeNames` */
   constructor(node: HiddenNode, nodeNames: Map<number, Atom>, logger: Logger, clock: Clock) {
     this.#scope = startPg(node, { scope: SCOPE, ...LIMITS, logger, clock });
     this.#self = atom(node.name);

@@ -10,7 +10,7 @@ import { type Atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Timer } from "@isthmus/wire";
 import { OPERATION } from "../policy/operation.ts";
-import type { Cluster } from "../router/cluster.ts";
+import type { BridgedCluster } from "../router/cluster.ts";
 import type { CallObserver, RouterContext } from "../router/context.ts";
 import type { Delivery } from "../router/delivery.ts";
 import { callerMonitor } from "../router/relations/caller-monitor.ts";
@@ -32,7 +32,7 @@ import type { Sender, Tracer } from "./tracer.ts";
 /** A call in flight. */
 interface OpenCall {
   /** The caller's cluster, the caller, and the reference there. */
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly caller: Pid;
   readonly ref: Reference;
   readonly isSpawn: boolean;
@@ -58,7 +58,7 @@ const SLOTS = 4096;
 export class Calls implements CallObserver {
   readonly #context: () => RouterContext;
   readonly #tracer: Tracer;
-  readonly #open = new Map<Cluster, Map<string, OpenCall>>();
+  readonly #open = new Map<BridgedCluster, Map<string, OpenCall>>();
   #size = 0;
   /** Counts open calls by a few bits of their references and callers, so that most answers need no map lookup. */
   readonly #slots = new Uint32Array(SLOTS);
@@ -197,7 +197,7 @@ export class Calls implements CallObserver {
     return copy !== undefined && call.token?.isContinuedBy(copy) ? copy : call.token;
   }
 
-  #hasRoom(cluster: Cluster, ref: Reference): boolean {
+  #hasRoom(cluster: BridgedCluster, ref: Reference): boolean {
     const size = this.#open.get(cluster)?.size ?? 0;
     return size < this.#context().limits.maxRelations && this.#find(cluster, ref) === undefined;
   }
@@ -215,7 +215,7 @@ export class Calls implements CallObserver {
     else call.timer = clock.after(UNMONITORED_MS, () => this.#end(call, "unanswered"));
   }
 
-  #find(cluster: Cluster, ref: Reference): OpenCall | undefined {
+  #find(cluster: BridgedCluster, ref: Reference): OpenCall | undefined {
     if (this.#size === 0 || this.#slots[ref.words[0]! % SLOTS] === 0) return undefined;
     return this.#open.get(cluster)?.get(referenceNumbers(ref));
   }

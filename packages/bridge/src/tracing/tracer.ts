@@ -16,7 +16,7 @@ import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
 import type { Clock, Logger } from "@isthmus/wire";
 import { DEFAULT_SAMPLE, type TracingOptions } from "../plan/tracing-options.ts";
-import type { Cluster } from "../router/cluster.ts";
+import type { BridgedCluster } from "../router/cluster.ts";
 import { OtherWork, type Receiver } from "./other-work.ts";
 import { type ExportStatus, OtlpExporter } from "./otlp.ts";
 import { MAX_PARTS, type SlowCall, Slowest } from "./slowest.ts";
@@ -33,7 +33,7 @@ export interface TracingStatus extends ExportStatus {
 
 /** A process with its cluster. The pid alone is not enough, because two clusters can have equal pids. */
 export interface Sender {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly pid: Pid;
 }
 

@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import type { Cluster } from "../../src/router/cluster.ts";
+import type { BridgedCluster } from "../../src/router/cluster.ts";
 import { checkRoom, type RouterContext } from "../../src/router/context.ts";
 
 it("a node may always have some links and monitors, however many the others of its cluster have", () => {
@@ -11,7 +11,7 @@ it("a node may always have some links and monitors, however many the others of i
     () =>
       checkRoom(
         { states: new Map([[source, { size }]]), limits: { maxRelations: 4096 } } as unknown as RouterContext,
-        { id: "shop", isRemote, load: { relations } } as unknown as Cluster,
+        { id: "shop", isRemote, load: { relations } } as unknown as BridgedCluster,
         source,
       );
   const tooMany = expect.objectContaining({ code: "RELATION_LIMIT" });

@@ -9,8 +9,7 @@ const NO_NODE = {
 /** What Erlang programs see when a call through a bridge fails. */
 export const REASONS = {
   noproc: {
-    meaning:
-      "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
+    meaning: "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
     cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the node answers. On that node, `Process.whereis(:orders)` must return a pid.',
   },
   noconnection: NO_NODE,

@@ -6,7 +6,7 @@
 
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { pidKey, referenceNumbers } from "@isthmus/etf/raw";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
 import type { RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
@@ -65,7 +65,7 @@ export class Gaps {
   }
 
   /** A node may be connected to mirrors as well as to the bridge's own node. */
-  #statesOf(cluster: Cluster, node: Atom, creation?: number): ConnectionState[] {
+  #statesOf(cluster: BridgedCluster, node: Atom, creation?: number): ConnectionState[] {
     return [cluster.node, ...cluster.mirrors.values()].flatMap((own) => {
       const connection = own.connection(node);
       if (connection === undefined || connection.peerCreation !== (creation ?? connection.peerCreation))

@@ -2,12 +2,12 @@
 
 import type { Connection } from "@isthmus/core";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
-import type { Cluster, Direction } from "../cluster.ts";
+import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { Destination } from "../targets/destination.ts";
 
 /** One of two linked processes, with its connection. */
 export interface LinkEnd {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly connection: Connection;
   /** The process, and the proxy of the other one on its node. */
   readonly own: Pid;

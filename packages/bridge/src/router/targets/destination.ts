@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
 import type { Traffic } from "../../traffic/traffic.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import type { Bindings } from "./bindings.ts";
 
 /** What a destination needs from the route that chose it. */
@@ -15,7 +15,7 @@ export interface DestinationOwner {
 
 /** What a destination needs from its target. */
 export interface DestinationTarget {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly as: Atom;
   readonly name: Atom;
   /** The same for two targets that stand for the same name, also across a reload. */
@@ -29,7 +29,7 @@ export interface DestinationTarget {
 /** The result of routing a name or function: one target on one node. Destinations are cached, so routing allocates nothing. */
 export class Destination {
   readonly target: DestinationTarget;
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   /** The name that the caller used. */
   readonly as: Atom;
   /** The name that the rules judge. */

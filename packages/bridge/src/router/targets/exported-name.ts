@@ -2,7 +2,7 @@ import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { type Atom, atom, type Pid, type Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import { readTuple } from "../relations/caller-monitor.ts";
 import type { Bindings } from "./bindings.ts";
 import { chooseTarget } from "./choose-target.ts";
@@ -15,7 +15,7 @@ const GEN_CAST = atom("$gen_cast");
 /** What an exported name needs from the table that it belongs to. */
 export interface NameTable {
   /** The cluster of the callers. */
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   /** Whether a reload has replaced the table. */
   readonly isReplaced: boolean;
   /** Whether the policy's denials take effect, as opposed to `policy_mode: log`. */

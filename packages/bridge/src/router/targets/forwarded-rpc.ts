@@ -7,7 +7,7 @@ import { isOverLimit, VERDICT } from "../../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../../policy/operation.ts";
 import { outcomeOf } from "../../tracing/call-signals.ts";
 import type { Outcome } from "../../tracing/span.ts";
-import type { Cluster, Direction } from "../cluster.ts";
+import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
 import { chargeNames, checkRoom, countRelation, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
@@ -32,7 +32,7 @@ const optionsReader = new TermReader({ maxElements: 1024 });
 
 /** The other parts of the same router. */
 export interface ForwardedRpcParts {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly context: RouterContext;
   readonly monitors: ClusterMonitors;
   readonly links: ClusterLinks;

@@ -8,7 +8,7 @@ import type { Timer } from "@isthmus/wire";
 import { nameByPattern } from "../../plan/pattern.ts";
 import type { FunctionExport, NameExport, Target as PlannedTarget } from "../../plan/routes.ts";
 import type { ViaName } from "../../plan/via-name.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import { Bindings } from "./bindings.ts";
 import { seedOf } from "./choose-target.ts";
@@ -40,14 +40,14 @@ interface Tracked {
 }
 
 export interface RouteTableParts {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly context: RouterContext;
   readonly current: () => RouteTable;
   readonly fire: NameTable["fire"];
 }
 
 export class RouteTable implements NameTable {
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly names = new Map<Atom, ExportedName>();
   readonly patterns: ExportedPattern[] = [];
   readonly functions = new Map<FunctionExport, readonly Target[]>();
@@ -198,7 +198,7 @@ export class RouteTable implements NameTable {
 
   #track(
     identity: readonly string[],
-    wanted: { cluster: Cluster; choice: NodeChoice; name: Atom; via?: ViaName | undefined },
+    wanted: { cluster: BridgedCluster; choice: NodeChoice; name: Atom; via?: ViaName | undefined },
     rechecks: boolean,
     known: ReadonlyMap<string, Tracked>,
   ): RegisteredName {

@@ -13,7 +13,7 @@ import { SIGNAL } from "@isthmus/core/channel";
 import type { Atom, Pid } from "@isthmus/etf";
 import { writtenName } from "@isthmus/wire";
 import type { FunctionCall } from "../../policy/classify.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
 import { NOCONNECTION } from "../reasons.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
@@ -32,13 +32,13 @@ const REPEAT_MS = 30_000;
 export class Routes {
   /** The number of signals that were addressed to an exported name or function. */
   addressed = 0;
-  readonly #cluster: Cluster;
+  readonly #cluster: BridgedCluster;
   readonly #context: RouterContext;
   readonly #parts: RouteTableParts;
   readonly #loggedAt = new WeakMap<object, number>();
   #table: RouteTable | undefined;
 
-  constructor(cluster: Cluster, context: RouterContext, monitors: ClusterMonitors) {
+  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors) {
     this.#cluster = cluster;
     this.#context = context;
     this.#parts = {

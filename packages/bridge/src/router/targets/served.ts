@@ -4,7 +4,7 @@ import { atom, type Term, tuple } from "@isthmus/etf";
 import type { Plan } from "../../plan/plan.ts";
 import { OPERATION } from "../../policy/operation.ts";
 import { deniedEverywhere } from "../../policy/outcomes.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import { RANK, type Target } from "./target.ts";
 
 const USES = [OPERATION.CALL, OPERATION.CAST, OPERATION.INFO, OPERATION.SPAWN];
@@ -17,7 +17,7 @@ export interface Served {
   readonly silent: boolean;
 }
 
-export function served(plan: Plan, cluster: Cluster, targets: readonly Target[]): Served[] {
+export function served(plan: Plan, cluster: BridgedCluster, targets: readonly Target[]): Served[] {
   const found = new Map<string, Served>();
   for (const target of targets) {
     const { kind, planned, as } = target.parts;

@@ -5,7 +5,7 @@ import { type Atom, atom, encode, type Term, tuple } from "@isthmus/etf";
 import type { Target as PlannedTarget } from "../../plan/routes.ts";
 import type { ViaName } from "../../plan/via-name.ts";
 import type { Traffic } from "../../traffic/traffic.ts";
-import type { Cluster } from "../cluster.ts";
+import type { BridgedCluster } from "../cluster.ts";
 import { Destination, type DestinationOwner } from "./destination.ts";
 import type { NodeChoice, NodeRanking } from "./node-choice.ts";
 import type { RegisteredName } from "./registered-name.ts";
@@ -24,7 +24,7 @@ export type Allows = (target: Target, node: Atom) => boolean;
 
 export interface TargetParts {
   readonly planned: PlannedTarget;
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly choice: NodeChoice;
   readonly calls: Traffic;
   readonly kind: "name" | "pattern" | "function";
@@ -42,7 +42,7 @@ export interface TargetParts {
 
 export class Target implements NodeRanking {
   readonly parts: TargetParts;
-  readonly cluster: Cluster;
+  readonly cluster: BridgedCluster;
   readonly as: Atom;
   readonly name: Atom;
   readonly identity: string;
