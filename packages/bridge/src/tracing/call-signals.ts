@@ -16,15 +16,21 @@ const SYSTEM = atom("system");
 const ALIAS = atom("alias");
 const ERPC = atom("erpc");
 const EXECUTE_CALL = atom("execute_call");
-/** The offset that follows a tuple header and a list header. */
+/** The offset just after a tuple header (2 bytes) and a list header (5 bytes). */
 const INNER_LIST_AT = 2 + 5;
 const HEAD = { maxElements: 16, maxDepth: 4 };
-/** Exit reasons that say why there was no answer. All others belong to the application, and no span shows them. */
+/**
+ * Exit reasons that explain why a call got no answer. Any other reason is application data, so spans never
+ * show it.
+ */
 const REASONS: readonly string[] = ["noproc", "noconnection", "system_limit", "refused"];
 const EXCEPTIONS: readonly string[] = ["error", "throw", "exit"];
 const reader = new TermReader(HEAD);
 
-/** Whether a signal could be a request, judged without reading its body. With full trust, the operation is not known. */
+/**
+ * Whether a signal could be a request, judged without reading its body. With full trust the operation is
+ * unknown, so only the receiver is checked.
+ */
 export function mayBeRequest({ operation, to }: Delivery): boolean {
   if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
     return false;
@@ -39,7 +45,10 @@ export function requestReference({ source, signal }: Delivery): Reference | unde
   return belongsTo(source, ref) ? ref : undefined;
 }
 
-/** `{'$gen_call', {Pid, Tag}, Request}`; `sys` has `system` there, and `gen_event` a pid. */
+/**
+ * Reads the reference from the tag of `{'$gen_call', {Pid, Tag}, Request}`. In place of `'$gen_call'`, `sys`
+ * sends `system` and `gen_event` sends a pid.
+ */
 function tagOf(signal: Signal): Reference | undefined {
   if (signal.kind !== SIGNAL.SEND) return undefined;
   return readTuple(signal, HEAD, (terms, size) => {
@@ -56,7 +65,10 @@ export function isGenAnswer(signal: Signal): boolean {
   return (first instanceof ImproperList ? first.elements[0] : first) === ALIAS;
 }
 
-/** The monitor in `{[[alias|Alias]|Monitor], Answer}`: `multi_call` has one alias for all nodes. One byte tells other answers apart. */
+/**
+ * Returns the monitor in `{[[alias|Alias]|Monitor], Answer}`. `multi_call` uses one alias for all nodes, so
+ * only the monitor identifies the call. Checking a single byte first avoids decoding every other answer.
+ */
 export function multiCallMonitor(signal: Signal): Reference | undefined {
   return signal.bytes[signal.bodyStart + INNER_LIST_AT] === TAG.LIST
     ? referenceOf(answerTag(signal))
@@ -68,10 +80,13 @@ function answerTag(signal: Signal): ImproperList | undefined {
   return tag instanceof ImproperList ? tag : undefined;
 }
 
-/** @param mfa the function of a request that is not forwarded, if it is known */
+/**
+ * Collects what a span records about its call.
+ * @param mfa the function that the request asks for, if it is known
+ */
 export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts {
   const { cluster, source, signal, resolved, node, operation, route } = delivery;
-  // the receiver of a via name is a pid by now
+  // A via name has already been resolved to a pid, so take the name from the route.
   const to = route?.name ?? delivery.to;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
   // for a name or function at another site, only that site's bridge knows the node
@@ -97,12 +112,15 @@ export function sizeOf({ bodyStart, bodyEnd }: Signal): number {
   return Math.max(0, bodyEnd - bodyStart);
 }
 
-/** The outcome of a call that ends with this reason. */
+/** Maps the exit reason that ended a call to the call's outcome. */
 export function outcomeOf(reason: Atom): Outcome {
   return REASONS.includes(reason.text) ? (reason.text as Outcome) : "exit";
 }
 
-/** The outcome of a call that ends with DOWN. The process of `erpc` exits with `{Ref, return | error | throw | exit, ...}`. */
+/**
+ * The outcome of a call that ends with a DOWN signal. The process that `erpc` spawns reports its result in
+ * its exit reason, which is `{Ref, return | error | throw | exit, ...}`.
+ */
 export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, isSpawn: boolean): Outcome {
   const outcome = unlessMalformed(() => {
     reader.reset(bytes, bodyStart, bodyEnd, atomRefs);

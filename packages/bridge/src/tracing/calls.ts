@@ -31,22 +31,25 @@ import type { Sender, Tracer } from "./tracer.ts";
 
 /** A call in flight. */
 interface OpenCall {
-  /** The caller's cluster, the caller, and the reference there. */
+  /** The caller's cluster. `caller` and `ref` are stored as that cluster knows them. */
   readonly cluster: BridgedCluster;
   readonly caller: Pid;
   readonly ref: Reference;
   readonly isSpawn: boolean;
   readonly span: Span | undefined;
-  /** The caller's own token, and whether the receiver got it. */
+  /** The caller's own token. `hasCrossed` says whether it was forwarded to the receiver. */
   readonly token: KeptToken | undefined;
   readonly hasCrossed: boolean;
-  /** Set for a caller without a monitor, whose end the bridge would not notice. */
+  /**
+   * Expires the call if the caller has no monitor, because the bridge cannot see when such a caller gives up.
+   */
   timer: Timer | undefined;
 }
 
 /**
- * Tells the next bridge that this one does the sampling, so that they do not both sample. It is put on an unsampled call when no
- * label has been sent for {@link SAY_MS}, because a label on every call would cost more than the sampling itself.
+ * A label that tells the next bridge that this bridge does the sampling, so that calls are not sampled twice.
+ * It is attached to an unsampled call only when no label has been sent for {@link SAY_MS}, because a label on
+ * every call would cost more than the sampling itself.
  */
 const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
 const SAY_MS = 1000;
@@ -62,10 +65,16 @@ export class Calls implements CallObserver {
   #size = 0;
   /** Counts open calls by a few bits of their references and callers, so that most answers need no map lookup. */
   readonly #slots = new Uint32Array(SLOTS);
-  /** When the last label was sent to another bridge, and when one came from it. */
+  /**
+   * For each connection to another bridge, when we last sent a label (`#said`) and last received one
+   * (`#heard`).
+   */
   readonly #said = new WeakMap<Connection, number>();
   readonly #heard = new WeakMap<Connection, number>();
-  /** The last monitor of a missing process, because its DOWN may arrive before the request does. */
+  /**
+   * The reference of the most recent monitor on a process that does not exist. We remember it because the
+   * DOWN may arrive before the request does.
+   */
   #missing: Reference | undefined;
 
   constructor(context: () => RouterContext, tracer: Tracer) {
@@ -85,7 +94,7 @@ export class Calls implements CallObserver {
     } else otherWork.received(to);
     if (answered !== undefined) return token;
     if (!isOneOfMany && mayBeRequest(delivery)) return this.#request(delivery, target);
-    // the answer to a caller that has sent no token
+    // The caller of an untracked call sent no token, so its answer must not carry one.
     if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
     return copyToken(this.#context(), delivery, target);
   }
@@ -137,7 +146,7 @@ export class Calls implements CallObserver {
     if (ref === undefined || !this.#hasRoom(delivery.cluster, ref)) return copy;
     const label = isOn ? this.#counted(delivery, found) : undefined;
     const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
-    // the token of an application is never replaced
+    // Never replace a token that the application has set.
     const mayLabel = isOn && (copy === undefined || found !== undefined) && target.signals.traceLabels;
     const server = signal.kind === SIGNAL.SEND ? (delivery.to as Atom | Pid) : undefined;
     const span = isSampled ? this.#start(delivery, label, functionOf(delivery), server) : undefined;
@@ -151,7 +160,10 @@ export class Calls implements CallObserver {
     return next && labelToken(delivery, next, isSampled);
   }
 
-  /** The label of a request, unless it comes from a node under a rule without `trace`. */
+  /**
+   * Returns the request's label if we should honour it. A label from a node is ignored unless the rule sets
+   * `trace`, while a label from another bridge always counts.
+   */
   #counted({ cluster, source, trace }: Delivery, label: Label | undefined): Label | undefined {
     if (!cluster.isRemote) return trace ? label : undefined;
     if (label?.isDeliberate) this.#heard.set(source, this.#context().clock.now());
@@ -176,7 +188,10 @@ export class Calls implements CallObserver {
     );
   }
 
-  /** The open call that a message answers: by its alias, or as `{Ref, Answer}` to the caller. */
+  /**
+   * Finds the open call that a message answers. An answer is sent either to the call's alias, or to the
+   * caller as `{Ref, Answer}`.
+   */
   #answered({ signal, direction, to, operation }: Delivery): OpenCall | undefined {
     if (to instanceof Reference) {
       const monitor = multiCallMonitor(signal);
@@ -190,7 +205,7 @@ export class Calls implements CallObserver {
 
   #answer(call: OpenCall, delivery: Delivery, target: Connection): TokenSource {
     const { cluster, signal } = delivery;
-    // if the caller's token has come back, its serial has advanced
+    // If the answer carries the caller's token, prefer that copy, because its serial has advanced.
     const copy = call.hasCrossed ? copyToken(this.#context(), delivery, target) : undefined;
     const answerer = signal.from instanceof Pid ? { cluster, pid: signal.from } : undefined;
     this.#end(call, "ok", sizeOf(signal), answerer);

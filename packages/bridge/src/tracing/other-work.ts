@@ -1,6 +1,6 @@
 import { type Atom, Pid } from "@isthmus/etf";
 
-/** A receiver of sampled calls that have not ended. */
+/** A server that has sampled calls in flight. */
 export interface Receiver {
   readonly key: Atom | number;
   /** The number of messages that it has received since the first of these calls. */
@@ -8,7 +8,7 @@ export interface Receiver {
   calls: number;
 }
 
-/** A process is forgotten when at least this many others have answered after it. */
+/** A process is remembered until at least this many other processes have answered after it. */
 const MAX_ANSWERERS = 65_536;
 
 /**
@@ -17,7 +17,9 @@ const MAX_ANSWERERS = 65_536;
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
-  /** The processes that have answered last, and those before them. */
+  /**
+   * The processes that have answered recently, in two generations so that old entries can be dropped cheaply.
+   */
   #answerers = new Set<number>();
   #earlier = new Set<number>();
 
@@ -45,7 +47,10 @@ export class OtherWork {
     this.#answerers = new Set();
   }
 
-  /** False for a process that was spawned for one call. */
+  /**
+   * Whether the process has answered a call recently. This is false for a process that was spawned to handle
+   * one call.
+   */
   hasAnswered(pid: Pid): boolean {
     return this.#answerers.has(numberOf(pid)) || this.#earlier.has(numberOf(pid));
   }

@@ -68,7 +68,7 @@ export class OtlpExporter {
     this.#clock = clock;
   }
 
-  /** Queued spans go to the new collector. */
+  /** Applies new options. Spans that are already queued go to the new collector. */
   configure(options: OtlpOptions | undefined): void {
     this.#options = options;
     if (options !== undefined) return;
@@ -123,7 +123,7 @@ export class OtlpExporter {
     }
   }
 
-  /** Sends a batch until the result is final. */
+  /** Sends a batch, and retries until it is accepted or refused, or until we give up. */
   async #deliver(batch: readonly string[]): Promise<Result> {
     const { signal } = this.#closing;
     const deadline = this.#clock.now() + GIVE_UP_MS;

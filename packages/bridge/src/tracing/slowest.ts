@@ -1,21 +1,21 @@
 import type { CallFacts, Outcome, Span } from "./span.ts";
 
-/** One call of a {@link SlowCall}. */
+/** One of the calls that make up a {@link SlowCall}. */
 export interface CallPart extends CallFacts {
   /** 0 for the call itself, 1 for the calls that its server made, and so on. */
   readonly depth: number;
-  /** Milliseconds from the start of the first part to that of this one. */
+  /** Milliseconds between the start of the top-level call and the start of this call. */
   readonly afterMs: number;
   readonly ms: number;
   readonly outcome: Outcome;
 }
 
-/** A sampled call that took long. */
+/** One of the slowest sampled calls, with the nested calls that it caused. */
 export interface SlowCall {
   readonly traceId: string;
-  /** Its start, in milliseconds since 1970. */
+  /** The start time, in milliseconds since 1970. */
   readonly time: number;
-  /** The call, then the calls under it that crossed this bridge, each before its own parts. */
+  /** The call itself, followed in depth-first order by the nested calls that crossed this bridge. */
   readonly parts: readonly CallPart[];
 }
 
@@ -27,7 +27,7 @@ export const MAX_PARTS = 24;
 
 /** The slowest calls of the last five minutes. */
 export class Slowest {
-  /** By the minute of their end, the slowest first. */
+  /** The spans, grouped by the minute in which they ended. Each group is sorted with the slowest first. */
   readonly #byMinute = new Map<number, Span[]>();
 
   add(span: Span, now: number): void {

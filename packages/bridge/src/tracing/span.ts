@@ -52,6 +52,6 @@ export interface Span extends SpanContext {
   outcome: Outcome | undefined;
   ms: number;
   answerBytes: number;
-  /** Its first few children that crossed this bridge. */
+  /** The first few child spans that crossed this bridge. */
   readonly parts: Span[];
 }

@@ -11,22 +11,23 @@ import type { Delivery } from "../router/delivery.ts";
 import { unlessMalformed } from "./call-signals.ts";
 import type { SpanContext } from "./span.ts";
 
-/** What a token with our label says. */
+/** The contents of a token that carries our label. */
 export interface Label extends SpanContext {
   readonly isSampled: boolean;
   /**
-   * Whether the sender has set it for this signal: `Serial` is 1 and `PreviousSerial` 0. A process that has received or inherited a
-   * token sends it with a higher serial, also after it has saved and restored it.
+   * Whether the sender set the token on purpose for this signal, in which case `Serial` is 1 and
+   * `PreviousSerial` is 0. A process that received or inherited a token sends it with a higher serial, even
+   * after saving and restoring it.
    */
   readonly isDeliberate: boolean;
-  /** A BEAM multiplies them by 16 with each spawn, so they may be long or negative. */
+  /** A BEAM multiplies the serials by 16 on each spawn, so they may be very large or negative. */
   readonly serial: number | bigint;
   readonly previousSerial: number | bigint;
 }
 
-/** The serial of a deliberate token. */
+/** The serial of a token that was set on purpose (see {@link Label.isDeliberate}). */
 export const FIRST_SERIAL = 1;
-/** A longer token is not kept for the answer, and is not ours. */
+/** A larger token cannot be one of ours, and is not kept for the answer. */
 const MAX_TOKEN_BYTES = 1024;
 const ISTHMUS = atom("isthmus");
 /** The W3C `traceparent` format. Later versions may add fields, and an id is never all zeros. */
@@ -36,7 +37,10 @@ const TRACEPARENT =
 const reader = new TermReader({ maxElements: MAX_TOKEN_BYTES });
 const unchanged = CopiedTerm.unchanged();
 
-/** The label of a signal; undefined without a token, and for an application's own token. */
+/**
+ * Reads our label from a signal. Returns undefined if the signal has no token, or has a token of the
+ * application.
+ */
 export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signal): Label | undefined {
   if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
   return unlessMalformed(() => {
@@ -52,14 +56,17 @@ export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signa
     reader.skip();
     const previousSerial = reader.integer();
     const isSampled = (Number.parseInt(found[3]!, 16) & 1) === 1;
-    // a BEAM counts a spawn request twice
+    // A BEAM increments the serial twice for a spawn request.
     const isFirst = serial === FIRST_SERIAL || (serial === 2 && kind === SIGNAL.SPAWN_REQUEST);
     const isDeliberate = isFirst && previousSerial === 0;
     return { traceId: found[1]!, spanId: found[2]!, isSampled, isDeliberate, serial, previousSerial };
   });
 }
 
-/** A deliberate token with our label, for the receiver of a call. Its flags are 0, so no tracer of `seq_trace` sees it. */
+/**
+ * Builds the token that passes our label to the receiver of a call. Its flags are 0, so a `seq_trace` tracer
+ * does not report it.
+ */
 export function labelToken(
   { direction, signal }: Delivery,
   span: SpanContext,
@@ -69,7 +76,7 @@ export function labelToken(
   return new TermBody().of(tuple(0, label, FIRST_SERIAL, direction.translator.pid(signal.from as Pid), 0));
 }
 
-/** The token of a signal for its receiver, if a rule allows it. */
+/** Translates a signal's token for the receiver. Returns undefined unless a rule allows tokens to cross. */
 export function copyToken(
   context: RouterContext,
   delivery: Delivery,
@@ -78,12 +85,12 @@ export function copyToken(
   const { source, signal, direction, trace } = delivery;
   if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels)) return undefined;
   const decodes = chargeNames(context, direction, source, target);
-  // the direction's copier is also used for the options of a spawn
+  // The direction's copier is also used for spawn options, so a signal with options needs a separate copier.
   const copy = signal.optionsEnd > 0 ? new CopiedTerm(direction.translator) : direction.token;
   return copy.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
 }
 
-/** The token of a caller, as its own node knows it. */
+/** A caller's token, saved untranslated so that it can be returned with the answer. */
 export class KeptToken implements BodySource {
   readonly #bytes: Buffer;
 
@@ -91,12 +98,12 @@ export class KeptToken implements BodySource {
     this.#bytes = bytes;
   }
 
-  /** @returns undefined without a token, and for one that is too long */
+  /** @returns undefined if the signal has no token, or the token is too large */
   static of(signal: Signal): KeptToken | undefined {
     const { tokenStart, tokenEnd } = signal;
     if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
     const copy = unlessMalformed(() => unchanged.copyInFull(signal, tokenStart, tokenEnd, ANY_TARGET));
-    // this replaces references to the atom cache, which may change before the answer comes
+    // Copying resolves references to the atom cache, whose entries may change before the answer arrives.
     const bytes = copy && bytesOf(copy);
     return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
   }

@@ -37,13 +37,13 @@ export interface Sender {
   readonly pid: Pid;
 }
 
-/** A call with the label of a span that has not ended. */
+/** A call that carries the label of an open span, and so may turn out to be that span's child. */
 interface PossibleChild {
   readonly span: Span;
   readonly sender: Sender;
   /** Whether the last token that its sender received came from the bridge. */
   readonly isDirect: boolean;
-  /** Whether that span's receiver had received no other message in the meantime. */
+  /** Whether the server of the possible parent had received no other message in the meantime. */
   readonly isAlone: boolean;
 }
 
@@ -59,11 +59,14 @@ interface OpenSpan {
 
 /** How many spans may wait for their possible parent to end. Any further span gets a link at once. */
 const MAX_UNDECIDED = 16_384;
-/** How many calls a stale label may cause to be sampled. A process that only makes calls would keep the label forever. */
+/**
+ * The maximum number of calls that are sampled because of one stale label. Without this limit, a process that
+ * only makes calls would keep the label, and be sampled, forever.
+ */
 const MAX_FOLLOWERS = 16;
 const MAX_STALE_LABELS = 4096;
 
-/** Makes spans, finds their parents, and passes them on. */
+/** Creates spans, finds their parents, and hands finished spans to the exporter. */
 export class Tracer {
   /** Whether `tracing` is configured. Open spans still end after it is turned off. */
   isOn = false;
@@ -74,7 +77,7 @@ export class Tracer {
   readonly #slowest = new Slowest();
   readonly #open = new Map<string, OpenSpan>();
   readonly #undecided = new Set<Span>();
-  /** Number of calls that came with the label of a span that is not open here, by its id. */
+  /** Counts, by span ID, the calls that carried the label of a span that is not open on this bridge. */
   readonly #followers = new Map<string, number>();
   /** The offset from the monotonic clock to milliseconds since 1970. */
   #epoch = 0;
@@ -96,7 +99,7 @@ export class Tracer {
     return { sample: this.#sample, ...this.#exporter.status(), slowest };
   }
 
-  /** Whether a call without a label is sampled. */
+  /** Decides at random whether to sample a call that has no label. */
   draws(): boolean {
     return Math.random() < this.#sample;
   }
@@ -110,12 +113,17 @@ export class Tracer {
     return count < MAX_FOLLOWERS;
   }
 
-  /** @param since when the request came @param to its receiver, if that is a server and gets it */
+  /**
+   * Starts the span of a call.
+   * @param since when the request arrived
+   * @param to the receiver, if the request is delivered to a server
+   */
   start(call: CallFacts, sender: Sender, label: Label | undefined, since: number, to?: Atom | Pid): Span {
     const hasParent = label?.isDeliberate === true;
     const mayWait = label !== undefined && !hasParent && this.#undecided.size < MAX_UNDECIDED;
     const cause = mayWait ? this.#open.get(label.spanId) : undefined;
-    // viewers draw a link within one trace like a parent, so what cannot be a child starts a trace of its own
+    // Trace viewers draw a link within one trace as if it were a parent. So a span that cannot become a child
+    // starts a new trace.
     const traceId = hasParent || cause !== undefined ? label!.traceId : randomId(16);
     const span: Span = {
       traceId,
@@ -147,7 +155,10 @@ export class Tracer {
     return span;
   }
 
-  /** @param answerer the process that has answered, if one has */
+  /**
+   * Ends a span, and decides which of its possible children really are its children.
+   * @param answerer the process that answered the call, if any
+   */
   end(span: Span, outcome: Outcome, answerBytes = 0, answerer?: Sender): void {
     span.outcome = outcome;
     // We cannot know when a caller without a monitor gave up.
@@ -177,12 +188,15 @@ export class Tracer {
 
   #pass(span: Span): void {
     this.#exporter.add(span);
-    // a child of a span of this bridge is listed among its parts
+    // If the parent span is on this bridge, the child is already listed among the parent's parts.
     const isPart = span.hasParent && !(span.cause as Label).isDeliberate;
     if (!isPart) this.#slowest.add(span, this.#clock.now());
   }
 
-  /** `Date.now()` has whole milliseconds, so it only corrects the monotonic clock. */
+  /**
+   * Converts a monotonic time to milliseconds since 1970. `Date.now()` only has whole milliseconds, so it is
+   * used just to correct the offset of the monotonic clock.
+   */
   #timeOf(since: number): number {
     const epoch = Date.now() - this.#clock.now();
     if (Math.abs(epoch - this.#epoch) > 2) this.#epoch = epoch;

@@ -3,7 +3,10 @@ import type { Atom, Term, TermWriter } from "@isthmus/etf";
 import type { TermTarget } from "@isthmus/etf/raw";
 import type { BodySource } from "./frame-writer.ts";
 
-/** A body that encodes a term. Reusable: call {@link TermBody.of} for each signal. */
+/**
+ * Supplies a term as the body of a signal. To avoid allocations, keep one instance and call
+ * {@link TermBody.of} for each signal.
+ */
 export class TermBody implements BodySource {
   #term: Term = false;
 
@@ -18,7 +21,7 @@ export class TermBody implements BodySource {
   }
 }
 
-/** The node that receives a body; a connection. */
+/** The node that receives a body. In practice this is a `Connection`. */
 export interface Recipient {
   readonly peer: Atom;
   /** The flags that both sides announced. */
@@ -27,7 +30,7 @@ export interface Recipient {
   target?: TermTarget | undefined;
 }
 
-/** The terms that the node at the other end of a connection can decode. */
+/** Describes which terms the node at the other end of a connection can decode. */
 export function targetOf(recipient: Recipient): TermTarget {
   recipient.target ??= {
     node: recipient.peer,

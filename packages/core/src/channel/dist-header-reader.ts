@@ -6,7 +6,7 @@ import { atomBytes } from "./fragments.ts";
 /** Slots of the atom cache of one direction (erts `external.h`: ERTS_ATOM_CACHE_SIZE). */
 const SLOTS = 2048;
 const NO_ATOMS: readonly Atom[] = [];
-/** A header with fewer atoms is short. */
+/** Atom lists are reused only for headers with fewer atoms than this. */
 const SHORT = 16;
 
 /** Reads distribution headers and keeps the atom cache of incoming messages. One object per connection. */
@@ -17,7 +17,7 @@ export class DistHeaderReader {
   /** The most recent atom list for each small number of atoms. Signals of the same kind tend to repeat the same list. */
   readonly #lists: (readonly Atom[])[] = new Array(SHORT).fill(NO_ATOMS);
 
-  /** @param hold is called when the atom cache holds more or fewer bytes */
+  /** @param hold called with the change in bytes whenever the atom cache grows or shrinks */
   constructor(hold: (bytes: number) => void) {
     this.#hold = hold;
   }
@@ -46,7 +46,7 @@ export class DistHeaderReader {
     let offset = flags + (count >> 1) + 1;
     if (offset > end) throw malformed("is incomplete");
     const long = (nibble(bytes, flags, count) & 1) !== 0;
-    // most headers have the atoms of one before
+    // Most headers list the same atoms as an earlier one, so try to reuse that list.
     const list = count < SHORT ? count : 0;
     const last = this.#lists[list] as readonly Atom[];
     let refs: Atom[] | undefined = last.length === count ? undefined : [];

@@ -3,29 +3,35 @@ import { atomWire } from "@isthmus/etf/raw";
 
 /** Slots of the atom cache of one direction, a power of two (erts `external.h`: ERTS_ATOM_CACHE_SIZE). */
 const SLOTS = 2048;
-/** Flag of an atom that is new to its slot. */
+/** The flag for an atom that the peer does not have in that slot yet. */
 const NEW = SLOTS;
 
 /**
- * The atom cache of outgoing messages. One object per connection. The terms of a message are written first, with the numbers of
- * `AtomReferences`. Its header is made when it is sent: the peer must receive new atoms in that order. Format: external term format,
- * Distribution Header.
+ * Writes distribution headers and keeps the atom cache of outgoing messages. There is one per connection.
+ *
+ * A message's terms are encoded first, and refer to atoms by their index in `AtomReferences`. The header is
+ * built only when the message is sent, because the peer must learn about new atoms in the order of sending.
+ * See "Distribution Header" in the external term format's documentation.
  */
 export class DistHeaderWriter {
-  /** What the peer has in its cache. An atom is in the first slot from its `id` on that its message did not need for others. */
+  /**
+   * Our copy of the peer's cache. An atom goes into the slot given by its `id`, or the next slot that the
+   * current message is not using for another atom.
+   */
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
-  /** The last message that used a slot. */
+  /** For each slot, the number of the last message that used it. */
   readonly #users = new Int32Array(SLOTS);
   #message = 0;
-  // the header of that message: its atoms, and the slot of each, with `NEW`
+  // The header of the current message: its atoms, and each atom's slot combined with the `NEW` flag.
   #atoms: readonly (Atom | undefined)[] = [];
   readonly #places = new Uint16Array(258);
   #count = 0;
-  /** Whether lengths of atoms have two bytes: one new atom is longer than 255 bytes. */
+  /** Whether atom lengths take two bytes, which is the case if any new atom is longer than 255 bytes. */
   #long = false;
 
   /**
-   * Enters the first `count` atoms in the cache, of which the last must be set. No term has the numbers of those that are not.
+   * Enters the first `count` atoms into the cache. The last of them must be defined. Earlier entries may be
+   * undefined, as long as no term refers to them.
    * @returns the length of the header in bytes
    */
   enter(atoms: readonly (Atom | undefined)[], count: number): number {
@@ -35,7 +41,7 @@ export class DistHeaderWriter {
     if (count === 0) return 1;
     const slots = this.#slots;
     const users = this.#users;
-    // 0 is that of slots that were never used
+    // Skip message number 0, which marks slots that have never been used.
     const message = (this.#message + 1) & 0x3fff_ffff || 1;
     this.#message = message;
     let textBytes = 0;

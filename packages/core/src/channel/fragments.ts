@@ -1,3 +1,7 @@
+// Reassembly of fragmented messages, and the memory limits that go with it. `Fragments` enforces the limits
+// of one connection. `FragmentRoom`, called the room in the code, is a memory budget that several connections
+// share.
+
 import type { Atom } from "@isthmus/etf";
 import { OVERSIZED_HEAD_BYTES } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
@@ -5,42 +9,49 @@ import { free } from "./free.ts";
 
 /** Limits for fragmented messages. */
 export interface FragmentLimits {
-  /** Incomplete messages on one connection. @default 4096 */
+  /** The maximum number of incomplete messages on one connection. @default 4096 */
   readonly maxOpenSequences: number;
   /**
-   * Bytes of the incomplete messages of one connection; a fragment counts as at least 256. @default 512 MiB
+   * The maximum total size of one connection's incomplete messages. Each fragment counts as at least 256
+   * bytes.
+   * @default 512 MiB
    */
   readonly maxFragmentBytes: number;
-  /** Where several connections share what they may hold. @default each by itself */
+  /** A memory budget that is shared with other connections. @default none */
   readonly room?: FragmentRoom;
 }
 
 /**
- * Makes an incomplete message or atom cache hold less. Only with `mayClose` it may close the connection for that.
- * @returns false when it did not
+ * Asks an incomplete message or an atom cache to release memory. It may close the connection to do so only if
+ * `mayClose` is true.
+ * @returns false if it released nothing
  */
 type Refuse = (message: object, mayClose: boolean) => boolean;
 
-/** What the connections from one address hold. */
+/** The memory used by the connections from one address. */
 interface Holder {
   bytes: number;
-  /** In the order of their last fragments. */
+  /** The incomplete messages, ordered by when their latest fragment arrived. */
   open: Map<object, { bytes: number; readonly refuse: Refuse }>;
 }
 
 /**
- * What incomplete messages and long atom caches of several connections may hold together, or data that waits for slow peers. When
- * there is no more room, the address that holds most gives way: its message that has waited longest for a fragment is refused. If
- * none of its messages can be refused, one of its connections is closed. Names of nodes do not count, because a peer can invent them.
+ * A memory budget that several connections share. It covers either their incomplete messages and large atom
+ * caches, or the data waiting to be sent to slow peers.
+ *
+ * When the budget is exceeded, we take memory back from the address that uses the most, by refusing its
+ * message that has waited longest for a fragment. If none of its messages can be refused, one of its
+ * connections is closed. Usage is tracked by address rather than by node name, because a peer can make up
+ * node names.
  */
 export class FragmentRoom {
-  /** In all. */
+  /** The total budget in bytes. */
   maxBytes: number;
-  /** Length of the longest fragmented message so far. */
+  /** The size of the largest fragmented message so far. */
   longest = 0;
   #held = 0;
   #holders = new Map<unknown, Holder>();
-  /** Bytes of complete long messages that are being processed. */
+  /** The total size of complete large messages that are still being processed. */
   #busy = 0;
   readonly #waiting: (() => void)[] = [];
 
@@ -48,12 +59,12 @@ export class FragmentRoom {
     this.maxBytes = maxBytes;
   }
 
-  /** The used part, from 0 to 1. */
+  /** The fraction of the budget that is in use, from 0 to 1. */
   get usage(): number {
     return this.#held / this.maxBytes;
   }
 
-  /** A message from `address` holds `bytes` more, or less. */
+  /** Records that a message from `address` uses `bytes` more memory, or less if `bytes` is negative. */
   take(address: unknown, message: object, bytes: number, refuse: Refuse): void {
     const holder = this.#holders.get(address) ?? { bytes: 0, open: new Map() };
     const held = holder.open.get(message) ?? { bytes: 0, refuse };
@@ -80,48 +91,63 @@ export class FragmentRoom {
       for (const [message, { refuse }] of most!.open) if (refuse(message, mayClose)) return;
   }
 
-  /** Whether connections must not receive further long messages now. */
+  /** Whether so much data is still being processed that connections must stop reading large messages. */
   get isBusy(): boolean {
     return this.#busy > this.maxBytes / 2;
   }
 
-  /** Counts a complete message of `bytes` that takes long to process. Call it again with `-bytes` when that is done. */
+  /**
+   * Records a complete message of size `bytes` that takes a while to process. Call it again with `-bytes`
+   * when processing is done.
+   */
   countBusy(bytes: number): void {
     this.#busy += bytes;
     if (!this.isBusy) for (const resume of this.#waiting.splice(0)) resume();
   }
 
-  /** Calls `resume` when the room is no longer busy. */
+  /** Calls `resume` as soon as {@link FragmentRoom.isBusy} becomes false. */
   wait(resume: () => void): void {
     this.#waiting.push(resume);
   }
 }
 
-/** Default limits. */
+/** The limits that apply unless a connection's options override them. */
 export const DEFAULT_FRAGMENT_LIMITS: FragmentLimits = {
   maxOpenSequences: 4096,
   maxFragmentBytes: 512 * 1024 * 1024,
 };
 
-/** Overhead of keeping a fragment, and of an incomplete message. A BEAM's fragments have 64 KiB, so this affects only abuse. */
+/**
+ * The minimum charge for a fragment, and the fixed charge for an incomplete message. A BEAM sends fragments
+ * of 64 KiB, so these matter only with abusive peers.
+ */
 const LEAST_CHARGE = 256;
 const MESSAGE_CHARGE = 4096;
 
-/** An atom cache up to this counts nowhere: 2048 atoms of 64 characters. */
+/**
+ * An atom cache is charged to the shared budget only for what it uses beyond this size, which is enough for
+ * 2048 atoms of 64 characters.
+ */
 const OWN_ATOM_BYTES = 512 * 1024;
 
-/** Estimated memory of an atom of a peer: two bytes for a character, and as much for its entry in the table of atoms. */
+/**
+ * Estimates the memory used by a peer's atom as two bytes per character, plus the same again for its entry in
+ * the atom table.
+ */
 export function atomBytes(atom: Atom | undefined): number {
   return atom === undefined ? 0 : atom.text.length * 4;
 }
 
 /**
- * How much more memory than has come is allocated at once, if so much is announced: much for a few incomplete messages, so that
- * little is copied again, and little for many.
+ * The factor by which a message's buffer grows, up to the announced size. With few incomplete messages it
+ * grows fast to avoid copying, and with many it grows slowly to save memory.
  */
 const GROWTH = { few: 64, many: 4 };
 const FEW = 16;
-/** The part of its memory that a complete message uses, or it moves to less: it may wait for a slow receiver. */
+/**
+ * A complete message that fills less than this fraction of its buffer is moved to a smaller one, because it
+ * may have to wait for a slow receiver.
+ */
 const LEAST_USED = 0.75;
 const EMPTY = Buffer.alloc(0);
 
@@ -130,7 +156,10 @@ export interface WholeMessage {
   /** Control term and body. */
   readonly bytes: Buffer;
   readonly atomRefs: readonly Atom[];
-  /** Bytes that were skipped because the message is too long; `bytes` then has only the first ones. */
+  /**
+   * The number of bytes that were skipped because the message is too large. If it is not 0, `bytes` holds
+   * only the start of the message.
+   */
   readonly missingBytes: number;
 }
 
@@ -144,28 +173,29 @@ interface Sequence {
   /** Expected length. */
   readonly announced: number;
   readonly atomRefs: readonly Atom[];
-  /** Memory of `atomRefs`, which also a skipped message keeps. */
+  /** The memory used by `atomRefs`, which is kept even if the message is skipped. */
   readonly atomBytes: number;
   /** Skipped bytes; -1 when nothing is skipped. */
   skipped: number;
-  /** Bytes counted in the limit. */
+  /** The number of bytes charged against the limits. */
   charge: number;
 }
 
 /**
- * Reassembles fragmented messages, several at a time. One object per connection. Bytes are copied to their place when they
- * arrive, so that the last fragment is not more work than the others. Memory grows with the bytes that have arrived, not
- * with the announced length. Format: external term format, Distribution Header for Fragmented Messages.
+ * Reassembles the fragmented messages of one connection, several at a time. Bytes are copied into place as
+ * they arrive, so the last fragment is no more work than the others. Memory use grows with the bytes
+ * received, not with the announced size. See "Distribution Header for Fragmented Messages" in the external
+ * term format's documentation.
  */
 export class Fragments {
   readonly #limits: FragmentLimits;
   /** Undefined when the connection is closed. */
   #room: FragmentRoom | undefined;
   readonly #maxMessageBytes: number | undefined;
-  /** By {@link keyOf}. */
+  /** The incomplete messages, keyed by {@link keyOf}. */
   #open = new Map<string, Sequence>();
   #held = 0;
-  /** Memory of the atom cache, and the part of it that counts in the room. */
+  /** The memory used by the atom cache, and how much of it is charged to the shared budget. */
   #cached = 0;
   #cachedInRoom = 0;
   /** The message whose fragment is being streamed. */
@@ -174,10 +204,12 @@ export class Fragments {
   readonly #refuse: Refuse;
 
   /**
-   * @param maxMessageBytes of longer messages, and of those beyond `maxFragmentBytes`, only the first bytes are kept.
-   * Without it only `maxFragmentBytes` counts.
-   * @param giveWay closes the connection: it holds much in {@link FragmentRoom} that refusing messages does not free
-   * @param address who holds it there; by default this connection alone
+   * @param maxMessageBytes only the first bytes are kept of a message that is larger than this, or that
+   *   exceeds `maxFragmentBytes`. If it is undefined, only `maxFragmentBytes` applies.
+   * @param giveWay closes the connection. It is called when the connection uses too much of the
+   *   {@link FragmentRoom} and refusing messages does not free enough.
+   * @param address the address that the memory is charged to. By default the connection is accounted for on
+   *   its own.
    */
   constructor(
     limits: Partial<FragmentLimits> = {},
@@ -203,7 +235,7 @@ export class Fragments {
     return this.#held;
   }
 
-  /** The connection is closed: gives back what its messages hold. */
+  /** Releases the memory of the connection's messages. Call it when the connection closes. */
   close(): void {
     for (const sequence of this.#open.values()) this.#charge(sequence, -sequence.charge);
     this.#open.clear();
@@ -211,7 +243,7 @@ export class Fragments {
     this.#room = undefined;
   }
 
-  /** The atom cache of the connection holds `bytes` more, or less. */
+  /** Records that the connection's atom cache has grown by `bytes`, or shrunk if `bytes` is negative. */
   cache(bytes: number): void {
     this.#cached += bytes;
     const more = Math.max(0, this.#cached - OWN_ATOM_BYTES) - this.#cachedInRoom;
@@ -221,8 +253,9 @@ export class Fragments {
   }
 
   /**
-   * The first fragment of a message, with `size` bytes for {@link Fragments.append}: control term and first bytes of the body.
-   * @param count number of fragments
+   * Starts the first fragment of a message. Its `size` bytes, which are the control term and the start of the
+   * body, must then be passed to {@link Fragments.append}.
+   * @param count the number of fragments in the message
    */
   startFirst(id: bigint, count: bigint, size: number, atomRefs: readonly Atom[]): void {
     const key = keyOf(id);
@@ -246,7 +279,7 @@ export class Fragments {
     this.#hold(sequence, size, sequence.atomBytes + MESSAGE_CHARGE);
   }
 
-  /** A further fragment; `number` counts down to 1. */
+  /** Starts a later fragment of a message. `number` counts down to 1. */
   startNext(id: bigint, number: bigint, size: number): void {
     const sequence = this.#open.get(keyOf(id));
     if (sequence === undefined || sequence.left !== number) throw malformed("is out of order");
@@ -292,7 +325,7 @@ export class Fragments {
     sequence.size = size;
   }
 
-  /** Counts a fragment of `size` bytes, or skips the message when it is too long. */
+  /** Charges for a fragment of `size` bytes, or skips the message if it is too large. */
   #hold(sequence: Sequence, size: number, atoms = 0): void {
     if (sequence.skipped >= 0) {
       this.#charge(sequence, 0);
@@ -301,7 +334,7 @@ export class Fragments {
     const charge = Math.max(size, LEAST_CHARGE) + atoms;
     const { maxFragmentBytes } = this.#limits;
     const most = this.#maxMessageBytes;
-    // A message that is alone may use the whole limit for its own bytes.
+    // If this is the only incomplete message, its payload may use the whole limit without counting overhead.
     const held = this.#open.size === 1 && size >= LEAST_CHARGE ? sequence.size + size : this.#held + charge;
     if (held <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
       this.#charge(sequence, charge);
@@ -311,7 +344,9 @@ export class Fragments {
     this.#skip(sequence);
   }
 
-  /** Whether incomplete messages have data, and are not many fragments with next to nothing. */
+  /**
+   * Whether the charged memory is mostly real data, rather than the overhead of many nearly empty fragments.
+   */
   get #holdsData(): boolean {
     let bytes = 0;
     for (const { size } of this.#open.values()) bytes += size;
@@ -335,8 +370,9 @@ export class Fragments {
 }
 
 /**
- * Removes an entry, the last one with its Map. An emptied Map makes a new table, and V8 keeps that alive until the next full
- * garbage collection: with a few thousand of them, long messages would cause one every 200 MB.
+ * Removes an entry from a map, and returns a new map if it was the last entry. Emptying a `Map` allocates a
+ * new table, which V8 keeps alive until the next full garbage collection. With a few thousand of those, large
+ * messages would trigger a full collection every 200 MB.
  */
 export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
   if (map.size === 1 && map.has(key)) return new Map();
@@ -344,12 +380,15 @@ export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
   return map;
 }
 
-/** A text that is no number: the hashes that V8 makes of numbers are known, and a peer could choose ids with the same one. */
+/**
+ * Makes a key that is not numeric. V8 hashes numbers predictably, so a peer could otherwise choose sequence
+ * IDs that all collide.
+ */
 function keyOf(id: bigint): string {
   return `#${id}`;
 }
 
-/** The first `size` bytes. They move to less memory when much of it would be kept for nothing. */
+/** Returns the first `size` bytes, and moves them to a smaller buffer if much of this one would be wasted. */
 function fitted(bytes: Buffer, size: number): Buffer {
   if (size > bytes.length * LEAST_USED) return bytes.subarray(0, size);
   const copy = Buffer.allocUnsafeSlow(size);
@@ -358,7 +397,7 @@ function fitted(bytes: Buffer, size: number): Buffer {
   return copy;
 }
 
-/** What a refused message still holds. */
+/** The memory that a message still uses after it has been refused. */
 function refusedBytes(sequence: Sequence): number {
   return MESSAGE_CHARGE + OVERSIZED_HEAD_BYTES + sequence.atomBytes;
 }

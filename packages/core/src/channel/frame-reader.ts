@@ -32,7 +32,10 @@ export class FrameReader {
     flags: bigint,
     limits: {
       readonly fragments?: Partial<FragmentLimits>;
-      /** Of larger fragmented messages, only the first bytes are kept ({@link Signal.missingBytes}). */
+      /**
+       * If a fragmented message is larger than this, only its first bytes are kept (see
+       * {@link Signal.missingBytes}).
+       */
       readonly maxMessageBytes?: number | undefined;
       /** See {@link FragmentRoom}. */
       readonly giveWay?: () => void;
@@ -57,7 +60,7 @@ export class FrameReader {
   read(bytes: Buffer, start: number, end: number): Signal | undefined {
     const header = this.#header;
     if (header === undefined) {
-      // the first byte may have any value, as for a BEAM
+      // Like a BEAM, we accept any value in the first byte.
       if (end - start < 3 || bytes[start + 1] !== VERSION) throw malformed(bytes, start);
       return this.#signals.read(bytes, start + 2, end, true);
     }
@@ -78,7 +81,7 @@ export class FrameReader {
    * @throws IsthmusError the codes of `read`
    */
   readHead(head: Buffer, length: number): Signal {
-    // a fragment is never oversized: a BEAM's have 64 KiB
+    // An oversized fragment is a protocol error, because a BEAM sends fragments of 64 KiB.
     if (this.#header !== undefined && head[1] !== HEADER) throw malformed(head, 0);
     const signal = this.read(head, 0, head.length) as Signal;
     signal.missingBytes += length - head.length;
@@ -86,16 +89,17 @@ export class FrameReader {
   }
 
   /**
-   * Offers the first bytes `[start, end)` of an incomplete frame of `length` bytes. Fragments are streamed: gathering
-   * them first would only be one more copy.
-   * @returns true when {@link FrameReader.readStreamed} must get the rest; false when `read` must get the whole frame
+   * Offers the first bytes `[start, end)` of an incomplete frame of `length` bytes. Fragments are streamed
+   * into their message, because buffering the whole frame first would cost an extra copy.
+   * @returns true if the rest must be passed to {@link FrameReader.readStreamed}, or false if the whole frame
+   *   must be passed to `read`
    */
   startStreamed(bytes: Buffer, start: number, end: number, length: number): boolean {
     const header = this.#header;
     if (header === undefined || end - start <= FRAGMENT_START || bytes[start] !== VERSION) return false;
     const kind = bytes[start + 1];
     if (kind === FIRST_FRAGMENT) {
-      // starts only when the longest possible header has arrived
+      // Start streaming only once enough bytes have arrived to hold the longest possible header.
       const at = start + FRAGMENT_START;
       const atoms = bytes[at]!;
       if (end - at < 2 + (atoms >> 1) + atoms * HEADER_ATOM_BYTES) return false;
@@ -114,7 +118,7 @@ export class FrameReader {
     if (message === undefined) return undefined;
     const signal = this.#signals.read(message.bytes, 0, message.bytes.length, false, message.atomRefs);
     signal.missingBytes += message.missingBytes;
-    // the first bytes of a skipped one may lie in a buffer with others
+    // The start of a skipped message may share its buffer with other data.
     signal.isGathered = message.bytes.byteOffset === 0;
     return signal;
   }
@@ -124,12 +128,15 @@ export class FrameReader {
     return this.#fragments.held;
   }
 
-  /** The connection is closed. */
+  /** Releases the memory of incomplete messages. Call it when the connection closes. */
   close(): void {
     this.#fragments.close();
   }
 
-  /** Reads the first bytes `[start, end)` of a fragment of `length` bytes, or all. */
+  /**
+   * Reads the bytes `[start, end)` of a fragment of `length` bytes. They may be the whole fragment or just
+   * its start.
+   */
   #fragment(header: DistHeaderReader, bytes: Buffer, start: number, end: number, length: number) {
     const sequence = bytes.readBigUInt64BE(start + 2);
     const number = bytes.readBigUInt64BE(start + 10);

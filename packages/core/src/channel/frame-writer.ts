@@ -13,11 +13,11 @@ import { SIZES } from "./sizes.ts";
 export interface BodySource {
   /** Writes exactly one term, without a version byte. When it throws, the output is restored. */
   writeTo(out: TermWriter): void;
-  /** The atoms that its bytes refer to already. Only for a peer with an atom cache. */
+  /** The atoms that the encoded body already refers to. Used only for a peer with an atom cache. */
   readonly atomReferences?: AtomReferences | undefined;
 }
 
-/** Overhead of a waiting frame. */
+/** The overhead in bytes that is counted for each queued frame. */
 const FRAME_CHARGE = 256;
 const VERSION = 131;
 const HEADER = 68;
@@ -28,31 +28,35 @@ const PASS_THROUGH = 112;
 const FRAME_START = 6;
 
 /**
- * The sender of a signal. A number is the creation of an unknown process of a node; 0 is no process; undefined may be
- * any process.
+ * The sender of a signal, which determines the signals that it must not overtake. A number stands for an
+ * unknown process on the node with that creation, 0 for no process at all, and undefined for any process on
+ * any node.
  */
 export type Sender = Pid | number | undefined;
 
-/** A waiting frame. */
+/** A frame that is queued for sending. */
 interface Frame {
   /** The atoms of its header. */
   readonly atoms: readonly (Atom | undefined)[];
-  /** What is not sent yet, and its length. */
+  /** The bytes that have not been sent yet, and their total length. */
   readonly terms: Buffer[];
   bytes: number;
-  /** Minimum of bytes in the first fragment: the control tuple. */
+  /** The size of the control tuple, which must fit entirely in the first fragment. */
   readonly control: number;
-  /** The number of its message, and how many fragments are not sent yet; 0 before the first. */
+  /**
+   * The message's sequence ID, and the number of fragments left to send. Both are 0 until the first fragment
+   * is sent.
+   */
   sequence: bigint;
   fragments: number;
 }
 
 /**
- * Puts signals into frames, with pass-through framing, or with distribution header, atom cache and fragments. The
- * fragments of a large message are sent one by one ({@link FrameWriter.nextFragment}), between the signals of other
- * processes.
+ * Puts signals into frames. Depending on the peer, it uses either pass-through framing or distribution
+ * headers with an atom cache and fragments. The fragments of a large message are sent one at a time
+ * ({@link FrameWriter.nextFragment}), interleaved with the signals of other processes.
  *
- * Later signals of the same sender wait for its large message ({@link SenderQueues}).
+ * Later signals from the same sender wait until its large message has been sent ({@link SenderQueues}).
  */
 export class FrameWriter {
   readonly out: TermWriter;
@@ -72,13 +76,19 @@ export class FrameWriter {
   #sequence = 0n;
   #pendingBytes = 0;
   #mark = 0;
-  /** Room for the header, by operation: the length of the last such header is usually right. */
+  /**
+   * How much space to reserve for the header, by operation. The size of the last header for the same
+   * operation is usually right.
+   */
   readonly #rooms = new Uint32Array(64).fill(1);
   #op = 0;
   #room = 1;
-  /** Start of the body in the current frame; -1 without a body. Such frames are never fragmented. */
+  /**
+   * Where the body starts in the current frame, or -1 if it has none. A frame without a body is never
+   * fragmented.
+   */
   #bodyAt = -1;
-  // about the current frame
+  // The state of the current frame.
   #from: Sender;
   #isLast = false;
   #isWhole = false;
@@ -102,7 +112,7 @@ export class FrameWriter {
     return this.#newest;
   }
 
-  /** Bytes that were written and not taken. */
+  /** The number of bytes that have been written but not yet taken for sending. */
   get bytes(): number {
     return this.out.length + this.#readyBytes + this.#pendingBytes;
   }
@@ -128,9 +138,9 @@ export class FrameWriter {
   }
 
   /**
-   * Starts a frame with the first elements of its control tuple.
-   * @param body the body that follows
-   * @param last whether no later signal must wait for this one
+   * Starts a frame, and writes the first elements of its control tuple.
+   * @param body the body that will follow
+   * @param last true if later signals do not have to wait for this one
    */
   begin(op: number, arity: number, from: Sender, body?: BodySource, last = false): void {
     const out = this.out;
@@ -176,7 +186,7 @@ export class FrameWriter {
     body.writeTo(this.out);
   }
 
-  /** The current frame must not be fragmented, however long it is. */
+  /** Prevents the current frame from being fragmented, however large it is. */
   keepWhole(): void {
     this.#isWhole = true;
   }
@@ -187,7 +197,10 @@ export class FrameWriter {
     this.out.truncate(this.#mark);
   }
 
-  /** Completes the current frame. @returns whether it is long, and {@link FrameWriter.keepWhole} has kept it whole */
+  /**
+   * Completes the current frame.
+   * @returns whether the frame would have been fragmented without {@link FrameWriter.keepWhole}
+   */
   end(): boolean {
     const out = this.out;
     const references = out.atomReferences;
@@ -204,7 +217,10 @@ export class FrameWriter {
     return isTooLong && this.#isWhole;
   }
 
-  /** Makes a fragment of a large message ready to send, or about as much of the frames behind it; senders take turns. */
+  /**
+   * Makes the next fragment of a large message ready to send, or about the same amount of the frames queued
+   * behind it. Senders are served round-robin.
+   */
   nextFragment(): void {
     let frame = this.#queues.next();
     for (let room = SIZES.fragmentBytes; room > 0 && frame !== undefined; ) {
@@ -246,7 +262,10 @@ export class FrameWriter {
     return true;
   }
 
-  /** Makes a waiting frame ready to send, or the next fragment of a long one. @returns the length without header */
+  /**
+   * Makes a queued frame ready to send, or only its next fragment if it is large.
+   * @returns the number of bytes, not counting the header
+   */
   #send(frame: Frame): number {
     const { out } = this;
     const { atoms, bytes, control } = frame;
@@ -257,7 +276,7 @@ export class FrameWriter {
       length = Math.min(bytes, SIZES.fragmentBytes);
     } else if (bytes > SIZES.fragmentBytes && control < bytes) {
       tag = FIRST_FRAGMENT;
-      // it must contain the whole control tuple
+      // The first fragment must contain the whole control tuple.
       length = Math.max(SIZES.fragmentBytes, control);
       frame.fragments = 1 + Math.ceil((bytes - length) / SIZES.fragmentBytes);
       this.#sequence = BigInt.asUintN(64, this.#sequence + 1n) || 1n;
@@ -285,7 +304,10 @@ export class FrameWriter {
     return length;
   }
 
-  /** Writes the header into the room before the terms, and moves the terms when the header has another length. */
+  /**
+   * Writes the header into the space reserved before the terms, and moves the terms if the header has a
+   * different size.
+   */
   #fitHeader({ atoms, length }: AtomReferences): void {
     const out = this.out;
     const cache = this.#cache as DistHeaderWriter;
@@ -299,7 +321,10 @@ export class FrameWriter {
     cache.write(out.bytes, out.indexOf(this.#mark + FRAME_START));
   }
 
-  /** Moves the terms of the current frame out of `out`, and makes ready what was written before it. */
+  /**
+   * Moves the terms of the current frame out of `out`. Everything written before the frame becomes ready to
+   * send.
+   */
   #detach(references: AtomReferences | undefined): Frame {
     const start = this.#mark + FRAME_START + this.#room;
     const bytes = this.out.mark() - start;

@@ -1,6 +1,6 @@
 import { MessageChannel } from "node:worker_threads";
 
-/** A closed port: memory that is transferred to it is freed. */
+/** A closed message port. Transferring a buffer to it frees the buffer's memory. */
 const { port1: closed } = new MessageChannel();
 closed.close();
 
@@ -12,7 +12,7 @@ export function free({ buffer }: Buffer): void {
   try {
     closed.postMessage(null, [buffer as ArrayBuffer]);
   } catch {
-    // other runtimes have memory that cannot be transferred
+    // Other runtimes may not allow this buffer to be transferred. It is then left to the garbage collector.
   }
 }
 

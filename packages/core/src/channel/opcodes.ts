@@ -40,12 +40,16 @@ export const SIGNAL = {
   /** A message to a pid, a registered name (atom) or an alias (reference). Body: the message. */
   SEND: 1,
   LINK: 2,
-  /** The end of a link. With an id it requires an acknowledgement; foreign nodes may send it without. */
+  /**
+   * Removes a link. If the signal has an ID, it must be acknowledged. Foreign nodes may send it without one.
+   */
   UNLINK: 3,
   UNLINK_ACK: 4,
   /** The exit of a linked process. Body: the reason. */
   EXIT: 5,
-  /** `exit/2`: to a pid, or with OTP 28+ to a name or alias. Body: the reason. */
+  /**
+   * An exit signal from `exit/2`. It goes to a pid or, since OTP 28, to a name or an alias. Body: the reason.
+   */
   EXIT2: 6,
   GROUP_LEADER: 7,
   /** `monitor/2` of a pid or a registered name. */

@@ -1,6 +1,9 @@
 import { without } from "./fragments.ts";
 
-/** `process` is a `pidKey`, "any" for one that may be any of its node, or "exited" for the same when it sends nothing later. */
+/**
+ * A queued signal. `process` is the sender's `pidKey` if the sender is known. It is "any" if the sender could
+ * be any process on `node`, and "exited" if that unknown sender will send nothing more.
+ */
 interface Waiting<T> {
   readonly item: T;
   readonly node: number | undefined;
@@ -10,30 +13,39 @@ interface Waiting<T> {
   next: Waiting<T> | undefined;
 }
 
-/** Signals that are sent one after the other: of one process, or all of a node behind one of any process. */
+/**
+ * Signals that must be sent in order. They are either the signals of one process, or all of a node's signals
+ * that are queued behind one from "any" process.
+ */
 interface Queue<T> {
   first: Waiting<T>;
   newest: Waiting<T>;
 }
 
 /**
- * Signals that wait, with a queue for each sender. Queues take turns.
+ * Holds waiting signals in one queue per sender, and serves the queues round-robin.
  *
- * OTP guarantees the order of signals between two processes. A signal of "any" process follows all earlier ones of its
- * node, and later signals of that node wait for it. One that has "exited" also follows them, and none waits for it.
- * A signal changes its queue once at most, so the work for what waits does not grow with the number of long messages.
+ * OTP guarantees the order of signals between two processes, which we must preserve even if the sender is
+ * unknown. A signal from "any" process is therefore sent after all earlier signals of its node, and later
+ * signals of that node wait for it. A signal from an "exited" process is also sent after the earlier ones,
+ * but nothing waits for it.
+ *
+ * A signal moves to another queue at most once, so the work per signal does not grow with the number of large
+ * messages.
  */
 export class SenderQueues<T> {
   #queues = new Map<string | number, Queue<T>>();
-  /** Those that have not had their turn in this round. */
+  /** The queues that have not been served yet in this round. */
   #turns = this.#queues.entries();
   #count = 0;
   readonly #isReady: (item: T) => boolean;
-  /** The queue that has its turn, and the number of the first signal elsewhere that its signals must follow. */
+  /**
+   * The queue being served, and the number of the earliest signal in another queue that it must not overtake.
+   */
   #turn: [string | number, Queue<T>] | undefined;
   #end = 0;
 
-  /** @param isReady whether a signal that is the first of its queue can be sent */
+  /** @param isReady tells whether the signal at the head of a queue can be sent */
   constructor(isReady: (item: T) => boolean = () => true) {
     this.#isReady = isReady;
   }
@@ -42,7 +54,10 @@ export class SenderQueues<T> {
     return this.#queues.size === 0;
   }
 
-  /** Whether a new signal must wait for one in a queue. @param node undefined for all, only with "exited" */
+  /**
+   * Whether a new signal has to wait for a queued one.
+   * @param node the sender's node, or undefined for all nodes, which is allowed only with "exited"
+   */
   delays(node: number | undefined, process: string): boolean {
     return this.#queues.has(this.#keyOf(node, process)) || this.#endOf(node, process) < Infinity;
   }
@@ -52,14 +67,17 @@ export class SenderQueues<T> {
     this.#append({ item, node, process, number: this.#count++, next: undefined }, this.#keyOf(node, process));
   }
 
-  /** The signal for which a sender's new ones would wait. */
+  /** The queued signal that a new signal from this sender would have to wait for. */
   first(node: number, process: string): T | undefined {
     return (this.#queues.get(process) ?? this.#queues.get(node))?.first.item;
   }
 
-  /** Gives the next queue its turn. @returns its first signal; undefined when all must wait */
+  /**
+   * Moves on to the next queue that can send.
+   * @returns its first signal, or undefined if every queue is blocked
+   */
   next(): T | undefined {
-    // the rest of this round, and a whole one
+    // Try the rest of this round, and then one full round.
     for (let rounds = 0; rounds < 2; ) {
       const { value, done } = this.#turns.next();
       if (done === true) {
@@ -75,7 +93,10 @@ export class SenderQueues<T> {
     return undefined;
   }
 
-  /** Removes the signal that was returned last. @returns the next one of this turn */
+  /**
+   * Removes the signal that was returned last.
+   * @returns the next signal that can be sent in the same turn, if any
+   */
   shift(): T | undefined {
     const [key, queue] = this.#turn!;
     const { next, node } = queue.first;
@@ -85,7 +106,7 @@ export class SenderQueues<T> {
     }
     this.#queues = without(this.#queues, key);
     if (this.isEmpty) this.#turns = this.#queues.entries();
-    // it may come from the queue of its node
+    // The next signal may be waiting in the node's queue.
     const others = this.#queues.get(node!);
     this.#end = 0;
     return others && this.#start([node!, others]);
@@ -101,7 +122,8 @@ export class SenderQueues<T> {
         this.#turn = turn;
         return first.number < this.#end ? first.item : undefined;
       }
-      // that of any process is sent: from now on it waits only for its own, and no other process for it
+      // The signal from "any" process has been sent, so move this signal to its sender's own queue. From now
+      // on it waits only for that sender's signals, and does not block other processes.
       first.next = undefined;
       if (next === undefined) this.#queues.delete(key);
       else queue.first = next;
@@ -131,7 +153,10 @@ export class SenderQueues<T> {
     }
   }
 
-  /** The number of the first signal in other queues that one of this sender must follow; infinite for none. */
+  /**
+   * The number of the earliest signal in another queue that this sender must not overtake, or Infinity if
+   * there is none.
+   */
   #endOf(node: number | undefined, process: string): number {
     let end = Infinity;
     const isExited = process === "exited";

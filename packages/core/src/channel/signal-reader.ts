@@ -15,28 +15,33 @@ const NEW_PID = 88;
 const PID = 103;
 const ATOM_CACHE_REF = 82;
 /**
- * Elements of a term that is skipped: trace labels, options of spawn requests, and what has no meaning. Real ones have few, but any
- * term can be a label, and skipping as many takes two milliseconds. An exit reason may have any number, and is read as a body.
+ * The maximum number of elements in a term that we skip, such as a trace label, spawn options or an unused
+ * field. Real ones are small, but any term can be a label, and skipping this many elements takes two
+ * milliseconds. The limit does not apply to exit reasons, which are read as a body.
  */
 const MAX_ELEMENTS = 2 ** 16;
-/** Up to so many, the body behind a longer label is still looked for, so that its caller gets an answer. */
+/**
+ * If a label is too large but has at most this many elements, we still find the body after it, so that the
+ * caller can be answered.
+ */
 const MAX_REFUSED_ELEMENTS = 2 ** 20;
 
 /**
- * Decodes control messages into a {@link Signal}. The many variants of the protocol (with or without token, exit reason
- * in the control message or as payload, alternate signals of OTP 28) become a few kinds of signals. The body stays
- * encoded. Makes the checks of a BEAM: an invalid message closes the connection.
+ * Decodes control messages into a {@link Signal}. The protocol has many variants: with or without a token,
+ * with the exit reason in the control message or as the payload, and the alternate signals of OTP 28. The
+ * reader reduces them to a few kinds of signal, and leaves the body encoded. It makes the same checks as a
+ * BEAM, and an invalid message closes the connection.
  */
 export class SignalReader {
   readonly signal = new Signal();
   readonly #reader = new TermReader({ maxElements: MAX_ELEMENTS });
   readonly #peer: Atom;
-  /** Where the term starts at which `#skipped` gave up; otherwise 0. */
+  /** The start of the term whose end `#skipped` could not find, or 0 if there is none. */
   #cutAt = 0;
   /** Bytes of the terms that `#skipped` has refused. */
   #refusedBytes = 0;
 
-  /** @param peer node at the other end: only its own pids may link, monitor or exit */
+  /** @param peer the node at the other end. Only its own pids may send links, monitors and exit signals. */
   constructor(peer: Atom) {
     this.#peer = peer;
   }
@@ -209,7 +214,7 @@ export class SignalReader {
   /** The rest of the frame: the payload, or an exit reason as the last element of the control message. */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
     if (this.#cutAt > 0) {
-      // the body was not found
+      // We gave up on an oversized term before the body, so report the rest of the frame as missing.
       this.signal.bodyStart = this.#cutAt;
       this.signal.bodyEnd = this.#cutAt + 1;
       this.signal.missingBytes = end - this.signal.bodyEnd;
@@ -234,7 +239,10 @@ export class SignalReader {
     if (arity !== wanted) throw malformed(op, arity);
   }
 
-  /** Strict, because a BEAM forwards tokens without checks and crashes on an invalid one. */
+  /**
+   * Reads a trace token. It is validated strictly, because a BEAM forwards tokens unchecked and crashes on an
+   * invalid one.
+   */
   #token(): void {
     const reader = this.#reader;
     const signal = this.signal;
@@ -265,8 +273,9 @@ export class SignalReader {
   }
 
   /**
-   * Skips a term that a program has chosen. With too many elements it costs its signal, not the connection.
-   * @returns false when its end was not found
+   * Skips a term that the application chose. If the term has too many elements, the signal is refused but the
+   * connection stays open.
+   * @returns false if the end of the term was not found
    */
   #skipped(what: string): boolean {
     const reader = this.#reader;
@@ -366,7 +375,10 @@ export class SignalReader {
     for (; rest > 0 && this.#cutAt === 0; rest--) reader.skip();
   }
 
-  /** Once the cookie, now any term. An atom that the header lacks shows that the peer's atom cache is broken. */
+  /**
+   * Skips the field that used to hold the cookie and may now be any term. A cache reference is still
+   * resolved, because one that is missing from the header shows that the peer's atom cache is broken.
+   */
   #unused(): void {
     const reader = this.#reader;
     if (reader.bytes[reader.offset] === ATOM_CACHE_REF) reader.atom();
@@ -374,7 +386,10 @@ export class SignalReader {
   }
 }
 
-/** A small integer of a 64-bit BEAM. Each spawn multiplies the serial of a process by 16, so all of them occur. */
+/**
+ * Whether `serial` is a small integer on a 64-bit BEAM. Each spawn multiplies a process's serial by 16, so
+ * the whole range occurs in practice.
+ */
 function isSerial(serial: number | bigint): boolean {
   return typeof serial === "number" || BigInt.asIntN(60, serial) === serial;
 }

@@ -8,7 +8,10 @@ export type TokenSource = BodySource | undefined;
 
 const EMPTY_ATOM = /* @__PURE__ */ atom("");
 
-/** The operations of exits: with the reason as payload, and for older peers; TT: with a trace token. */
+/**
+ * The opcodes for exit signals. Newer peers get the reason as the payload, and older peers get it in the
+ * control message. TT means that the signal has a trace token.
+ */
 const EXIT = { payload: OP.PAYLOAD_EXIT, payloadTT: OP.PAYLOAD_EXIT_TT, old: OP.EXIT, oldTT: OP.EXIT_TT };
 const EXIT2 = {
   payload: OP.PAYLOAD_EXIT2,
@@ -25,24 +28,32 @@ export class SignalWriter {
   /** The frames that are not sent yet. */
   readonly frames: FrameWriter;
   /**
-   * Whether the peer supports monitors. Otherwise {@link SignalWriter.monitor} and {@link SignalWriter.demonitor} write
-   * nothing, as in a BEAM: C and Java nodes would close the connection. Only the loss of the node is then noticed.
+   * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and
+   * {@link SignalWriter.demonitor} write nothing, as on a BEAM, because C and Java nodes would close the
+   * connection. A monitor then fires only when the node disconnects.
    */
   readonly monitors: boolean;
   /** Whether the peer supports any label in trace tokens; otherwise only small integers ({@link Signal.smallLabel}). */
   readonly traceLabels: boolean;
   /** Whether the peer supports {@link SignalWriter.sendPriority} (OTP 28+). */
   readonly priorities: boolean;
-  /** Whether messages to aliases arrive: some foreign nodes have none. */
+  /** Whether the peer can receive messages sent to an alias. Some foreign nodes do not support aliases. */
   readonly aliases: boolean;
   /**
-   * Whether large messages to aliases are fragmented, so that others need not wait for them. If the alias is no longer active, as after a call's
-   * timeout, the fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
+   * Whether large messages to aliases are fragmented, so that other signals need not wait for them. This is
+   * unsafe with some releases. If the alias is no longer active, for example after a call has timed out, the
+   * fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
    */
   fragmentsAliases: boolean;
-  /** The same for priority messages. Their fragments can crash OTP 28, and OTP 29 up to 29.0.5. */
+  /**
+   * Whether large priority messages are fragmented. Their fragments can crash OTP 28, and OTP 29 up to
+   * 29.0.5.
+   */
   fragmentsPriorities = false;
-  /** Called for the first large message that was not fragmented, although the peer may have a later release. */
+  /**
+   * Called once, for the first large message that is sent unfragmented as a precaution. The peer may run a
+   * later release that does not need the precaution.
+   */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
   readonly #sendSender: boolean;
@@ -54,7 +65,7 @@ export class SignalWriter {
    */
   constructor(out: TermWriter, flags: bigint, written: (bytes: number) => void) {
     this.frames = new FrameWriter(out, flags, written);
-    // a BEAM requires both, also to monitor by pid
+    // A BEAM requires both flags, even to monitor by pid.
     const monitors = FLAG.DIST_MONITOR | FLAG.DIST_MONITOR_NAME;
     this.monitors = (flags & monitors) === monitors;
     this.traceLabels = (flags & FLAG.BIG_SEQTRACE_LABELS) !== 0n;
@@ -67,7 +78,10 @@ export class SignalWriter {
     this.fragmentsAliases = this.priorities;
   }
 
-  /** Whether the peer acknowledges UNLINK. Some foreign nodes do not: their links are removed at once. */
+  /**
+   * Whether the peer acknowledges UNLINK. Some foreign nodes do not, so links to them are removed
+   * immediately.
+   */
   get acknowledgesUnlink(): boolean {
     return this.#unlinkId;
   }
@@ -127,7 +141,10 @@ export class SignalWriter {
     this.#pair(OP.LINK, from, to);
   }
 
-  /** @param id nonzero, below 2^64. A foreign node without UNLINK_ID gets the old UNLINK, without id */
+  /**
+   * Removes a link. A foreign node without UNLINK_ID gets the old UNLINK, which has no ID.
+   * @param id a nonzero integer below 2^64
+   */
   unlink(id: number | bigint, from: Pid, to: Pid): void {
     if (!this.#unlinkId) this.#pair(OP.UNLINK, from, to);
     else this.#pairWithId(OP.UNLINK_ID, id, from, to);
@@ -139,19 +156,22 @@ export class SignalWriter {
   }
 
   /**
-   * The exit of a linked process. The creation of `to` must be the peer's current one, or the peer closes the
-   * connection.
+   * Tells `to` that the linked process `from` has exited. `to` must have the peer's current creation, or the
+   * peer closes the connection.
    */
   exit(from: Pid, to: Pid, reason: BodySource, token?: TokenSource): void {
     this.#exit(EXIT, from, to, reason, token);
   }
 
-  /** `exit/2`. */
+  /** Sends an exit signal, as `exit/2` does. */
   exit2(from: Pid, to: Pid, reason: BodySource, token?: TokenSource): void {
     this.#exit(EXIT2, from, to, reason, token);
   }
 
-  /** Makes `leader` the group leader of `to`. @param from the acting process, which the peer does not receive */
+  /**
+   * Makes `leader` the group leader of `to`.
+   * @param from the process that makes the change. It is used only for ordering, and is not sent to the peer.
+   */
   groupLeader(leader: Pid, to: Pid, from?: Sender): void {
     const { out } = this.frames;
     this.frames.begin(OP.GROUP_LEADER, 3, from);
@@ -161,9 +181,9 @@ export class SignalWriter {
   }
 
   /**
-   * Monitors a process of the peer, by pid or name; see {@link SignalWriter.monitors}.
-   * @param afterAll whether it must also follow the earlier signals of all other processes. Its answer then confirms
-   * them.
+   * Monitors a process on the peer by pid or by name (see {@link SignalWriter.monitors}).
+   * @param afterAll whether to send the monitor after the earlier signals of all processes. An answer to it
+   *   then confirms that those signals have arrived.
    */
   monitor(from: Pid, target: Pid | Atom, ref: Reference, afterAll = false): void {
     this.#monitoring(OP.MONITOR_P, from, target, ref, afterAll);
@@ -175,10 +195,12 @@ export class SignalWriter {
   }
 
   /**
-   * A monitored process exited. `from` is the name when it was monitored by name.
-   * @param sender the process, as far as it is known; its earlier messages are sent first. Undefined waits for the
-   * messages of all processes; 0, for a name without a process, waits for none.
-   * @param hasExited false when the process may still be alive. Its later signals then wait for this one
+   * Reports that a monitored process has exited. If it was monitored by name, `from` is that name.
+   * @param sender the process, as far as it is known, so that its earlier messages are sent first. With
+   *   undefined, the signal waits for the messages of all processes. With 0, which is for a name that has no
+   *   process, it waits for none.
+   * @param hasExited false if the process may still be alive, in which case its later signals wait for this
+   *   one
    */
   down(
     from: Pid | Atom,
@@ -243,7 +265,7 @@ export class SignalWriter {
   /** @param flags 1 = linked, 2 = monitored; 0 with an error atom as result */
   spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom, token?: TokenSource): void {
     const { out } = this.frames;
-    // a new process has sent nothing yet
+    // The new process has not sent anything yet, so the reply has no signals to wait for.
     this.frames.begin(token ? OP.SPAWN_REPLY_TT : OP.SPAWN_REPLY, token ? 6 : 5, 0, undefined, true);
     out.reference(ref);
     out.pid(to);

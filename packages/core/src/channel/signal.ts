@@ -34,20 +34,23 @@ export class Signal {
   result: Pid | Atom | undefined = undefined;
 
   /**
-   * Number of skipped bytes of an oversized message; otherwise 0. Its body is incomplete: it can be answered, but not
-   * delivered.
+   * The number of bytes that were skipped because the message is too large, and otherwise 0. Such a message
+   * has an incomplete body, so it can be answered but not delivered.
    */
   missingBytes = 0;
   /** Set when the skipped bytes are those of a trace label or of spawn options with too many elements. */
   refusal: IsthmusError | undefined = undefined;
-  /** Whether `bytes` were gathered for this message alone. */
+  /** Whether `bytes` is a buffer that was assembled for this message alone, and holds nothing else. */
   isGathered = false;
-  /** The bytes in which body, token and options lie. */
+  /** The buffer that contains the body, the token and the options. */
   bytes: Buffer = Buffer.alloc(0);
   /** The body (message, reason or arguments) without a version byte; `bodyEnd` is 0 when there is none. */
   bodyStart = 0;
   bodyEnd = 0;
-  /** The body of a large signal that was decoded before its delivery. It throws what decoding has thrown. */
+  /**
+   * Returns the body of a large signal that was decoded ahead of its delivery. If decoding failed, it throws
+   * that error.
+   */
   body: (() => Term) | undefined = undefined;
   /**
    * The seq_trace token, `{Flags, Label, Serial, From, PreviousSerial}`; `tokenEnd` is 0 when there is none.

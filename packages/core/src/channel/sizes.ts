@@ -7,8 +7,8 @@ export interface Sizes {
   /** Larger messages are sent in fragments, as a BEAM sends them. */
   fragmentBytes: number;
   /**
-   * The most that a stream is given at once. Small writes show whether a slow peer is reading, and other signals wait for only
-   * one write of a large message.
+   * The maximum number of bytes written to a stream at once. Small writes let us see that a slow peer is
+   * still reading, and other signals have to wait for only one write of a large message.
    */
   writeBytes: number;
 }

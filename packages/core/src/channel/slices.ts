@@ -16,7 +16,7 @@ export const LONG_TERM_BYTES = 64 * 1024;
 export interface SlicedWork {
   /** Length of the message. */
   readonly bytes: number;
-  /** The sending cluster's room. It also identifies the job's owner for the scheduler. */
+  /** The memory budget of the sending cluster. It also identifies the job's owner for the scheduler. */
   readonly room?: FragmentRoom | undefined;
   /** Whether the job is blocked at the moment. */
   waits?(): boolean;
@@ -24,7 +24,10 @@ export interface SlicedWork {
   readonly step: (units: number) => boolean;
 }
 
-/** Calls `step` until it is done or a turn's time is over. @returns whether it is done */
+/**
+ * Calls `step` repeatedly until the work is done or the turn's time budget is used up.
+ * @returns whether the work is done
+ */
 export function runSlice(step: SlicedWork["step"]): boolean {
   return runNow({ step: () => step(SIZES.stepUnits) });
 }

@@ -1,3 +1,5 @@
+// The reasons why an established connection closes, as errors with advice for the user.
+
 import type { IsthmusError } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 

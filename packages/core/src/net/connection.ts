@@ -15,7 +15,7 @@ import { Ticks } from "./ticks.ts";
 
 /** Receives the events of connections. All calls are synchronous. */
 export interface ConnectionSink {
-  /** A signal arrived; `signal` is valid during the call only. */
+  /** Called for each incoming signal. `signal` is valid only during the call. */
   signal(connection: Connection, signal: Signal): void;
   /** The peer is reading again, after {@link Connection.blocked} was true. */
   writable(connection: Connection): void;
@@ -28,9 +28,10 @@ export interface ConnectionLimits {
   /** Largest accepted frame. @default 128 MiB */
   readonly maxFrameBytes: number;
   /**
-   * What to do with a larger frame: "close" the connection, or "skip" the frame and report its first bytes ({@link
-   * Signal.missingBytes}). "skip" also applies to fragmented messages, by their total length and by
-   * `fragments.maxFragmentBytes`. @default "close"
+   * What to do with a frame over `maxFrameBytes`. "close" closes the connection. "skip" skips the frame and
+   * reports only its first bytes (see {@link Signal.missingBytes}). It also skips a fragmented message that
+   * is too large in total or exceeds `fragments.maxFragmentBytes`.
+   * @default "close"
    */
   readonly oversized?: "close" | "skip";
   /** The connection is `blocked` while more than this waits to be sent. @default 1 MiB */
@@ -40,24 +41,30 @@ export interface ConnectionLimits {
    * largest waiting one are not counted, so a single message may have any size. @default 512 MiB
    */
   readonly maxBacklogBytes: number;
-  /** A limit for the backlogs of several connections together. The address with the largest share loses a connection. @default none */
+  /**
+   * A shared limit on the backlogs of several connections. When it is exceeded, a connection from the address
+   * with the largest share is closed.
+   * @default none
+   */
   readonly backlogs?: FragmentRoom;
   /**
-   * The connection is closed (`PEER_STALLED`) when data waits and the peer reads nothing for this time, in
-   * milliseconds. A peer that reads slowly stays connected. @default none
+   * The connection is closed (`PEER_STALLED`) if data is waiting and the peer reads nothing for this many
+   * milliseconds. A peer that reads slowly stays connected.
+   * @default none
    */
   readonly stallMs?: number;
   /**
-   * Pause in milliseconds between chunks of a one-way stream of small messages. A BEAM makes a system call for each
-   * message that is read at once; larger chunks cost both sides less. There is no pause while we send, while a caller
-   * waits for an answer, or when chunks are large. 0 for none.
+   * How many milliseconds to pause between reads while the peer sends a one-way stream of small messages. If
+   * we read each message immediately, a BEAM makes one system call per message, so batching saves CPU on both
+   * sides. There is no pause while we are sending, while a caller is waiting for an answer, or when the
+   * chunks are already large. 0 disables the pause.
    * @default 1
    */
   readonly gatherMs?: number;
   readonly fragments?: Partial<FragmentLimits>;
 }
 
-/** Default limits. */
+/** The limits that a connection has unless the node's options override them. */
 export const DEFAULT_CONNECTION_LIMITS: ConnectionLimits = {
   maxFrameBytes: 128 * 1024 * 1024,
   highWaterBytes: 1024 * 1024,
@@ -74,15 +81,18 @@ export interface ConnectionParts {
   readonly clock: Clock;
   readonly ticks: Ticks;
   readonly oneWay: OneWay;
-  /** Closes the connection, and drops the waiting data, which the peer does not read. */
+  /** Closes the connection and discards unsent data, instead of waiting for the peer to read it. */
   readonly giveUp: (reason: IsthmusError) => void;
 }
 
-/** A distribution connection after its handshake: who the peer is, and whether it is open. */
+/**
+ * A distribution connection whose handshake is complete. It holds the peer's identity and the connection's
+ * state, and leaves reading to {@link Incoming} and writing to {@link Outgoing}.
+ */
 export class Connection {
-  /** The peer's node name; interned, compare it by identity. */
+  /** The peer's node name. The atom is interned, so it can be compared with `===`. */
   readonly peer: Atom;
-  /** The creation of the peer. Its pids with another creation are dead. */
+  /** The peer's creation. A pid with the peer's name but another creation belongs to a dead process. */
   readonly peerCreation: number;
   /** The flags that both sides announced. */
   readonly flags: bigint;
@@ -90,7 +100,7 @@ export class Connection {
   target: TermTarget | undefined;
   /** Whether the peer is a hidden node. */
   readonly hidden: boolean;
-  /** Whether the peer is a bridge: its pids then have many creations. */
+  /** Whether the peer is a bridge. The pids of a bridge have many different creations. */
   readonly peerIsBridge: boolean;
   /** The address of the peer; undefined if the stream is not a socket. */
   readonly remoteAddress: string | undefined;
@@ -101,11 +111,13 @@ export class Connection {
   readonly localCreation: number;
   /** The memory budget for large messages that this connection shares with others. */
   readonly room: FragmentRoom | undefined;
-  /** Encodes signals to this peer. They are sent at the end of the turn, in order. */
+  /**
+   * Encodes signals to this peer. They are sent in order at the end of the current turn of the event loop.
+   */
   readonly signals: SignalWriter;
   /** True while the peer reads too slowly. Senders should wait for `writable`. */
   blocked = false;
-  /** Why it was closed; undefined while it is open. */
+  /** Why the connection was closed, or undefined while it is open. */
   closeReason: IsthmusError | undefined;
 
   readonly #stream: Duplex;
@@ -156,17 +168,20 @@ export class Connection {
     this.#incoming.start(rest);
   }
 
-  /** Receives bytes that are valid during the call only. @returns whether the socket may read on */
+  /**
+   * Processes bytes that are valid only during the call.
+   * @returns whether the socket may keep reading
+   */
   receive(bytes: Buffer): boolean {
     return this.closeReason !== undefined || this.#incoming.receiveShared(bytes);
   }
 
-  /** Bytes that wait to be sent. */
+  /** The number of bytes waiting to be sent. */
   get backlog(): number {
     return this.#outgoing.backlog;
   }
 
-  /** Bytes that were sent. */
+  /** The number of bytes sent so far. */
   get sent(): number {
     return this.#outgoing.sent;
   }
@@ -190,7 +205,10 @@ export class Connection {
     else done(this.closeReason);
   }
 
-  /** Frees the bytes of a large message when they are sent. Nothing else may use them; see {@link Signal.isGathered}. */
+  /**
+   * Frees the memory of a large message once it has been sent. Nothing else may use these bytes (see
+   * {@link Signal.isGathered}).
+   */
   freeWhenSent(bytes: Buffer): void {
     this.#outgoing.freeWhenSent(bytes);
   }
@@ -209,8 +227,8 @@ export class Connection {
   }
 
   /**
-   * Whether living processes of the peer can have this creation. A BEAM closes the connection after an EXIT, UNLINK or
-   * UNLINK_ID_ACK to any other.
+   * Whether a live process on the peer can have this creation. A BEAM closes the connection if it receives an
+   * EXIT, UNLINK or UNLINK_ID_ACK for a pid with any other creation.
    */
   hasCreation(creation: number): boolean {
     return creation === this.peerCreation || this.peerIsBridge || (creation === 0 && this.#anyCreation);
@@ -231,7 +249,8 @@ export class Connection {
     const stream = this.#stream;
     if (!stream.destroyed && !stream.writableEnded) this.#outgoing.finish();
     if (!this.#closed(reason)) return;
-    // further input is read and dropped, so that our last bytes are not lost to a TCP reset
+    // Keep reading and discarding input. Unread input would cause a TCP reset, which could lose our last
+    // bytes.
     stream.resume();
     if (!stream.destroyed) {
       stream.end();
@@ -242,7 +261,10 @@ export class Connection {
     this.#sink.closed(this, reason);
   }
 
-  /** Closes the connection because a signal cannot be handled. Any other error than an {@link IsthmusError} is a bug. */
+  /**
+   * Closes the connection because a signal cannot be handled. An error that is not an {@link IsthmusError} is
+   * reported as a bug.
+   */
   fail(error: unknown): void {
     this.close(isIsthmusError(error) ? error : internalError(this.peer.text, error));
   }
@@ -254,11 +276,14 @@ export class Connection {
     this.#sink.closed(this, reason);
   }
 
-  /** @returns false when it was closed before */
+  /**
+   * Marks the connection as closed.
+   * @returns false if it was already closed
+   */
   #closed(reason: IsthmusError): boolean {
     if (this.closeReason !== undefined) return false;
     this.closeReason = reason;
-    // no one waits for a node that is gone
+    // Senders must not keep waiting for a node that has disconnected.
     this.blocked = false;
     this.#incoming.close();
     this.#outgoing.close();

@@ -18,7 +18,7 @@ export class Incoming {
   readonly #turns: Turns;
   readonly #polls = polls();
   #pauses = 0;
-  /** Signals of the current chunk, and whether it has a tick. */
+  /** The number of signals in the current chunk, and whether the chunk contained a tick. */
   #signals = 0;
   #ticked = false;
   /** The current chunk if its memory will be reused, and a copy that the receivers of its signals can keep. */
@@ -68,7 +68,10 @@ export class Incoming {
     if (this.isReading) stream.resume();
   }
 
-  /** Receives bytes that are valid during the call only. @returns whether the socket may read on */
+  /**
+   * Processes bytes that are valid only during the call.
+   * @returns whether the socket may keep reading
+   */
   receiveShared(bytes: Buffer): boolean {
     const { stream } = this.#parts;
     // these bytes must queue behind the ones that are already waiting
@@ -80,7 +83,7 @@ export class Incoming {
     return true;
   }
 
-  /** @param atOnce whether signals that have arrived wait, too */
+  /** @param atOnce whether to also hold back signals that have already arrived */
   pause(atOnce = true): void {
     // an earlier pause may have let buffered signals through, so this applies even if we are already paused
     if (atOnce) this.#splitter.paused = true;
@@ -93,7 +96,7 @@ export class Incoming {
     if (this.isReading) this.#parts.stream.resume();
   }
 
-  /** As {@link Incoming.resume}, but what has arrived is read at once. */
+  /** Like {@link Incoming.resume}, but also processes the buffered data immediately. */
   readOn(): void {
     this.resume();
     if (this.isReading) this.#parts.stream.read();
@@ -157,7 +160,10 @@ export class Incoming {
     if (signal !== undefined && connection.closeReason === undefined) sink.signal(connection, signal);
   }
 
-  /** Counts a large incomplete frame against the `FragmentRoom`, and pauses while that is busy. */
+  /**
+   * Charges a large incomplete frame to the shared memory budget (`FragmentRoom`), and pauses reading while
+   * the budget is busy.
+   */
   #hold(): void {
     const { connection } = this.#parts;
     const { room } = connection;
@@ -171,7 +177,10 @@ export class Incoming {
     room.wait(() => this.resume());
   }
 
-  /** Skips the incomplete frame, or closes the connection. */
+  /**
+   * Called when the shared budget needs our memory back. Skips the incomplete frame if possible, and
+   * otherwise closes the connection.
+   */
   readonly #refuse = (_: object, mayClose: boolean): boolean => {
     try {
       if (this.#splitter.skipFrame()) this.#hold();

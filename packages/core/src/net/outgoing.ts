@@ -29,18 +29,27 @@ import { StallWatch } from "./stall-watch.ts";
 const ATTACH_BYTES = 32 * 1024;
 const NOTHING = Buffer.alloc(0);
 const TICK = Buffer.alloc(4);
-/** Steps in one turn of the event loop, as long as the system accepts them at once. */
+/**
+ * The maximum number of write steps in one turn of the event loop, if the operating system accepts the data
+ * immediately.
+ */
 const TURN_STEPS = 2;
 /** The queue is compacted after this many sent parts. */
 const MAX_SENT_PARTS = 1024;
-/** At most this much waits to be freed. The rest is left to the garbage collector, because the backlog may never become empty. */
+/**
+ * The maximum number of bytes that wait to be freed explicitly. The rest is left to the garbage collector,
+ * because the backlog may never become empty.
+ */
 const MAX_SPENT_BYTES = 16 * 1024 * 1024;
 
 /** A caller that waits until a signal has been handed to the operating system. */
 interface Receipt {
   /** The queued frame that must leave the frame writer first, if there is one. */
   readonly frame: { readonly bytes: number } | undefined;
-  /** How many bytes the stream must have been given. Unknown while that frame is queued. */
+  /**
+   * The total number of bytes that must have been written to the stream. It is unknown while `frame` is still
+   * queued.
+   */
   end: number | undefined;
   readonly done: (error?: IsthmusError) => void;
 }
@@ -51,16 +60,18 @@ export class Outgoing {
   readonly #parts: ConnectionParts;
   readonly #out: TermWriter;
   readonly #watch: StallWatch | undefined;
-  /** Whether sent bytes may be overwritten. */
+  /** Whether the stream copies what we write, so that we can reuse the buffer afterwards. */
   readonly #isCopied: boolean;
   #flushing = false;
-  /** Parts that wait for the stream: `#queue` from index `#next` on. */
+  /**
+   * The buffers waiting to be written to the stream. Entries before index `#next` have already been written.
+   */
   readonly #queue: Buffer[] = [];
   #next = 0;
   #queuedBytes = 0;
-  /** Bytes that the stream was given. */
+  /** The total number of bytes written to the stream. */
   #handed = 0;
-  /** Largest message since the backlog was small. */
+  /** The size of the largest message since the backlog was last below `highWaterBytes`. */
   #longest = 0;
   #isFull = false;
   /** The part of the backlog that is counted against the limit that connections share. */
@@ -80,7 +91,7 @@ export class Outgoing {
       const give = (): void => parts.giveUp(stalled(connection.peer.text, this.backlog, stallMs));
       this.#watch = new StallWatch(this, stallMs, clock, give);
     }
-    // a node without V4_NC can read only short ports
+    // A node without the V4_NC flag can decode only ports with short IDs.
     this.#out = new TermWriter({
       shortPorts: (flags & FLAG.V4_NC) === 0n,
       attachBytes: ATTACH_BYTES,
@@ -90,11 +101,12 @@ export class Outgoing {
     this.signals = new SignalWriter(this.#out, flags, (bytes) => {
       if (!this.#flushing) {
         this.#flushing = true;
-        // messages of the same turn cannot leave earlier, so only the first one of a turn can exceed the limit
+        // Messages of the same turn have had no chance to leave yet, so the limit is checked only for the
+        // first one.
         const waiting = this.backlog - bytes;
         if (waiting <= limits.highWaterBytes) this.#longest = 0;
         else if (waiting > limits.maxBacklogBytes + this.#longest) this.#isFull = true;
-        // one write per turn: everything that this chunk of input causes is sent together
+        // Write once per turn, so that everything caused by one chunk of input is sent together.
         process.nextTick(flush);
       }
       if (bytes > this.#longest) this.#longest = bytes;
@@ -105,7 +117,7 @@ export class Outgoing {
     stream.on("drain", () => {
       if (connection.closeReason !== undefined) return;
       this.free();
-      // other connections have their turn between two steps
+      // Yield to the event loop between steps, so that other connections can write too.
       if (this.#queuedBytes > 0 || this.signals.frames.pending) setImmediate(proceed);
       if (!connection.blocked || this.backlog > limits.highWaterBytes) return;
       connection.blocked = false;
@@ -114,17 +126,17 @@ export class Outgoing {
     });
   }
 
-  /** Bytes that wait to be sent. */
+  /** The number of bytes waiting to be sent. */
   get backlog(): number {
     return this.signals.frames.bytes + this.#queuedBytes + this.unsent;
   }
 
-  /** The part of the backlog that the stream has been given. */
+  /** The part of the backlog that is already in the stream's buffer. */
   get unsent(): number {
     return this.#parts.stream.writableLength;
   }
 
-  /** Bytes that were sent. */
+  /** The number of bytes sent so far. */
   get sent(): number {
     return this.#handed - this.unsent;
   }
@@ -142,7 +154,7 @@ export class Outgoing {
     this.#spentBytes += bytes.length;
   }
 
-  /** Frees the large messages if they are sent. */
+  /** Frees the memory of large messages once the backlog is empty. */
   free(): void {
     if (this.#spentBytes === 0 || this.backlog > 0) return;
     for (const bytes of this.#spent) free(bytes);
@@ -150,14 +162,14 @@ export class Outgoing {
     this.#spentBytes = 0;
   }
 
-  /** Sends a tick, unless other data waits. */
+  /** Sends a tick, unless other data is waiting to be sent. */
   tick(): void {
     if (this.backlog > 0 || this.#parts.connection.closeReason !== undefined) return;
     this.#write(TICK);
     this.#watch?.start();
   }
 
-  /** Gives the stream all that waits, before it is closed. */
+  /** Writes the whole backlog to the stream, just before the stream is closed. */
   finish(): void {
     const { stream } = this.#parts;
     const { frames } = this.signals;
@@ -188,12 +200,12 @@ export class Outgoing {
     else this.#send();
   }
 
-  /** Gives the written data to the stream, as much as it may get at once. */
+  /** Writes as much encoded data to the stream as it may be given at one time. */
   #send(): void {
     const { connection, stream, limits, oneWay } = this.#parts;
     const { frames } = this.signals;
     oneWay.answered = true;
-    // with less, the stream would not emit "drain"
+    // Write at least up to the stream's high-water mark, or it would not emit "drain".
     const room = Math.max(SIZES.writeBytes, stream.writableHighWaterMark) - stream.writableLength;
     if (this.#queuedBytes === 0 && frames.isPlain && this.#out.length <= room) {
       const bytes = this.#out.take();
@@ -211,7 +223,10 @@ export class Outgoing {
     if (this.#receipts.length > 0) this.#confirm();
   }
 
-  /** Answers the receipts whose bytes the stream has, as soon as it has passed them to the operating system. */
+  /**
+   * Finds the receipts whose bytes have been written to the stream, and calls them back once the stream has
+   * passed those bytes to the operating system.
+   */
   #confirm(): void {
     const { connection, stream } = this.#parts;
     const end = this.#handed + this.#queuedBytes + this.signals.frames.readyBytes;
@@ -234,7 +249,10 @@ export class Outgoing {
     else stream.write(NOTHING, answer);
   }
 
-  /** Gives the stream about `room` bytes of the waiting data. @returns whether there were that many */
+  /**
+   * Writes about `room` bytes of the backlog to the stream.
+   * @returns whether that many bytes were available
+   */
   #step(room: number): boolean {
     const { stream } = this.#parts;
     let left = room;
@@ -249,7 +267,10 @@ export class Outgoing {
     return left <= 0;
   }
 
-  /** Removes the next part from the queue; fragments of large messages follow when it is empty. */
+  /**
+   * Removes the next buffer from the queue. When the queue is empty, it is refilled with the next fragment of
+   * a large message.
+   */
   #nextPart(): Buffer | undefined {
     const queue = this.#queue;
     if (this.#next === queue.length || this.#next > MAX_SENT_PARTS) {
@@ -264,7 +285,7 @@ export class Outgoing {
     const part = queue[this.#next];
     if (part === undefined) return undefined;
     const step = part.length > SIZES.writeBytes ? part.subarray(0, SIZES.writeBytes) : part;
-    // frees the memory of a part when it is sent
+    // Overwrite the queue entry, so that the buffer can be garbage collected once it has been sent.
     if (step === part) queue[this.#next++] = TICK;
     else queue[this.#next] = part.subarray(SIZES.writeBytes);
     this.#queuedBytes -= step.length;
@@ -277,7 +298,7 @@ export class Outgoing {
     this.#parts.stream.write(bytes);
   }
 
-  /** Counts what waits in the room that connections share. */
+  /** Charges this connection's backlog to the memory budget that connections share. */
   #countWaiting(): void {
     const { connection, limits } = this.#parts;
     const waiting = connection.blocked ? this.backlog - this.#longest : 0;
@@ -287,7 +308,7 @@ export class Outgoing {
       limits.backlogs?.take(connection.remoteAddress ?? connection, connection, more, this.#refuse);
   }
 
-  /** Closes the connection because others need the memory. */
+  /** Closes the connection because other connections need the memory. */
   readonly #refuse = (_: object, mayClose: boolean): boolean => {
     const { connection, limits, giveUp } = this.#parts;
     if (mayClose) giveUp(backlogExceeded(connection.peer.text, this.backlog, limits.backlogs!.maxBytes));

@@ -2,13 +2,13 @@
 // message for a moment before it sleeps, as a BEAM's schedulers do (`+sbwt`).
 import { performance } from "node:perf_hooks";
 
-/** How long to look after the last chunk, in milliseconds. */
+/** How long to keep polling after the last chunk, in milliseconds. */
 const POLL_MS = 0.2;
 
 let last = 0;
 let isPolling = false;
 
-/** Whether the environment asks for it. */
+/** Whether busy waiting is enabled. */
 export function polls(): boolean {
   return process.env["ISTHMUS_BUSY_WAIT"] === "on";
 }

@@ -9,7 +9,7 @@ import { coreError } from "../errors.ts";
 export interface DialTarget {
   readonly host: string;
   readonly port: number;
-  /** For error messages. */
+  /** The node's name, which is used only in error messages. */
   readonly node: string;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -66,12 +66,13 @@ export interface ListenTarget {
 /** An open listener. */
 export interface Listener {
   readonly port: number;
-  /** Stops listening; open connections stay. */
+  /** Stops listening. Existing connections stay open. */
   close(): void;
 }
 
 /**
- * Listens for distribution connections. The logger gets warnings when none can be accepted.
+ * Listens for distribution connections. Logs a warning if a system limit prevents new connections from being
+ * accepted.
  * @throws IsthmusError `LISTEN_FAILED` with the system's error as cause
  */
 export function listen(

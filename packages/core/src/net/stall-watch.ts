@@ -1,23 +1,26 @@
 import type { Clock, Timer } from "@isthmus/wire";
 
-/** Number of checks in the time that a peer may read nothing. */
+/** How many times progress is checked during the stall timeout. */
 const CHECKS = 4;
 
-/** What a peer has taken, and what waits for it. */
+/** The counters of a connection's sending side. */
 interface Output {
   readonly sent: number;
-  /** Bytes that the system has not taken yet. */
+  /** The number of bytes that the operating system has not accepted yet. */
   readonly unsent: number;
 }
 
-/** Notices when a peer reads nothing while data waits for it. One that reads slowly is left alone. */
+/**
+ * Detects a peer that reads nothing while data is waiting for it. A peer that reads slowly does not count as
+ * stalled.
+ */
 export class StallWatch {
   readonly #output: Output;
   readonly #ms: number;
   readonly #clock: Clock;
   readonly #stalled: () => void;
   #timer: Timer | undefined;
-  /** What was sent at the last check, and the checks in a row without progress. */
+  /** The number of bytes sent as of the last check, and the number of consecutive checks without progress. */
   #sent = 0;
   #idle = 0;
 

@@ -1,4 +1,5 @@
-// `ISTHMUS_TRACE=signals`: each signal of each connection on stderr, one line each.
+// A debugging aid. With `ISTHMUS_TRACE=signals`, every signal on every connection is printed to stderr, one
+// per line.
 import type { Duplex } from "node:stream";
 import type { Cookie, HandshakeOutcome } from "@isthmus/dist-handshake";
 import { atom, inspectTerm, type Term, TermReader } from "@isthmus/etf";
@@ -8,21 +9,28 @@ import { SIGNAL, signalName } from "../channel/opcodes.ts";
 import type { Signal } from "../channel/signal.ts";
 import type { ConnectionSink } from "./connection.ts";
 
-/** Characters that are printed of addresses and body. */
+/** The maximum number of characters printed for a signal's sender, receiver and body. */
 const LENGTH = 400;
 /** Larger bodies are not decoded. */
 const MAX_BODY_BYTES = 64 * 1024;
-/** A cookie that starts within the printed characters must be whole to be found: 255 bytes, as numbers with commas. */
+/**
+ * Extra characters to format beyond `LENGTH`. A cookie that starts in the printed part can be redacted only
+ * if it is complete, and it may be 255 bytes written as comma-separated numbers.
+ */
 const COOKIE_LENGTH = 255 * 5;
 
-/** The cookies of all traced connections: a bridge forwards what one cluster sends to another. */
+/**
+ * The cookies of all traced connections. All of them are redacted everywhere, because a bridge forwards
+ * messages between clusters.
+ */
 const cookies = new Set<Cookie>();
 const terms = new TermReader();
 
 /**
- * Prints the signals of a connection, if `ISTHMUS_TRACE` asks for it. Call it before the connection is made.
- * @param cookiesOf the cookies that may be used with the peer; they are replaced where a body has one
- * @returns the sink for the connection: `sink` itself when nothing is traced
+ * Prints a connection's signals if `ISTHMUS_TRACE` is set to `signals`. Call it before creating the
+ * `Connection`.
+ * @param cookiesOf returns the cookies that may be used with the peer, so that they can be redacted
+ * @returns the sink for the connection, which is `sink` itself when tracing is off
  */
 export function traced(
   sink: ConnectionSink,
@@ -34,7 +42,8 @@ export function traced(
   for (const cookie of cookiesOf(outcome.peer)) cookies.add(cookie);
   const { localName, peer, flags } = outcome;
 
-  // what is sent is read again from the bytes, so that the code which writes them knows nothing of this
+  // Outgoing signals are decoded again from the written bytes, so that the sending code needs no tracing
+  // hooks.
   const reader = new FrameReader(atom(localName), flags);
   const splitter = new FrameSplitter({
     lengthBytes: 4,

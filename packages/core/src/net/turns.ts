@@ -44,7 +44,7 @@ interface Queue {
   readonly read: WeakMap<Turns, number>;
 }
 
-/** One queue for each room. */
+/** One queue for each shared memory budget (`FragmentRoom`). */
 const waiting = new Map<FragmentRoom | undefined, Queue>();
 
 /** Decides when one connection may read. */
@@ -55,7 +55,7 @@ export class Turns {
   #start: number | undefined;
   /** Whether the scheduler has just given this connection its turn. */
   #isNext = false;
-  /** Bytes since the last clock check. */
+  /** The number of bytes processed since we last read the clock. */
   #unlooked = 0;
 
   constructor(reader: Reader, room: FragmentRoom | undefined) {
@@ -63,7 +63,10 @@ export class Turns {
     this.#room = room;
   }
 
-  /** Must be called before a chunk is processed. @returns false when it must wait: the reader is then paused */
+  /**
+   * Must be called before a chunk is processed.
+   * @returns false if the chunk must wait, in which case the reader has been paused
+   */
   start(bytes: number): boolean {
     const isShort = bytes < TURN_BYTES;
     if (!isShort && !this.#isNext && isTurnOver()) {
@@ -75,8 +78,9 @@ export class Turns {
   }
 
   /**
-   * Must be called for each frame of the chunk. Pauses the reader when the turn has taken twice its time: refusing a signal can cost
-   * much more than delivering it.
+   * Must be called for each frame of the chunk. Pauses the reader once the chunk has taken twice its time
+   * budget. Size alone does not predict the time, because refusing a signal can cost much more than
+   * delivering it.
    */
   count(bytes: number): void {
     this.#unlooked += Math.max(bytes, LEAST_FRAME_BYTES);
@@ -112,7 +116,7 @@ export class Turns {
     const cost = Math.min(bytes, FULL_BYTES);
     const before = Math.max(now, read.get(this) ?? 0);
     read.set(this, before + cost);
-    // a shorter chunk overtakes longer ones, until its connection has read much more than the others
+    // A small chunk overtakes larger ones, unless its connection has read much more than the others.
     const start = Math.max(now, before - FULL_BYTES);
     const due = start + cost;
     readers.splice(readers.findLastIndex((one) => one.due <= due) + 1, 0, { turns: this, start, due });

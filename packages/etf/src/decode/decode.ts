@@ -1,4 +1,4 @@
-// the global Buffer is a getter, which costs as much as decoding an atom
+// Buffer is imported because the global is a getter, and calling it costs as much as decoding an atom.
 import { Buffer } from "node:buffer";
 import { isAnyArrayBuffer } from "node:util/types";
 import { errorAt, etfError } from "../errors.ts";
@@ -10,7 +10,8 @@ import { TermReader, type TermReaderOptions } from "./term-reader.ts";
 /** The limits for decoding, and what special input to accept. */
 export interface DecodeOptions extends TermReaderOptions {
   /**
-   * Decode LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. Refused by default, as in a BEAM.
+   * Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default it is
+   * rejected, as it is by a BEAM.
    */
   readonly local?: boolean;
   /** The atoms that ATOM_CACHE_REF refers to. */
@@ -65,7 +66,7 @@ export function decodePrefix(
   try {
     return { term: decoder.term(), used: decoder.offset };
   } catch (error) {
-    // a new reader, because the old one may refer to partly decoded terms
+    // Replace the shared reader, because it may still hold on to partly decoded terms.
     if (decoder === shared) shared = new TermReader();
     throw error;
   } finally {

@@ -1,10 +1,13 @@
 import { malformed } from "./problems.ts";
 
-/** Old identifiers have a creation of 2 bits, and old references a first word of 18 bits (erts `dec_term`). */
+/**
+ * In the old identifier formats, the creation has 2 bits and the first word of a reference has 18 bits (see
+ * `dec_term` in erts).
+ */
 const OLD_CREATIONS = 4;
 const OLD_REFERENCE_WORD = 1 << 18;
 
-/** An unsigned 32-bit field, which must be within the input. */
+/** Reads an unsigned 32-bit integer. The caller must check the bounds. */
 export function readU32(bytes: Buffer, at: number): number {
   return (
     (((bytes[at] as number) << 24) |
@@ -15,7 +18,7 @@ export function readU32(bytes: Buffer, at: number): number {
   );
 }
 
-/** A signed 32-bit field, which must be within the input. */
+/** Reads a signed 32-bit integer. The caller must check the bounds. */
 export function readI32(bytes: Buffer, at: number): number {
   return (
     ((bytes[at] as number) << 24) |
@@ -25,7 +28,7 @@ export function readI32(bytes: Buffer, at: number): number {
   );
 }
 
-/** An unsigned 16-bit field, which must be within the input. */
+/** Reads an unsigned 16-bit integer. The caller must check the bounds. */
 export function readU16(bytes: Buffer, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
@@ -37,7 +40,7 @@ export function readOldCreation(bytes: Buffer, at: number): number {
   return creation;
 }
 
-/** The first word of REFERENCE_EXT and NEW_REFERENCE_EXT. */
+/** Checks that the first word of a REFERENCE_EXT or NEW_REFERENCE_EXT fits in 18 bits. */
 export function checkOldWord(bytes: Buffer, at: number): void {
   if (readU32(bytes, at) >= OLD_REFERENCE_WORD) {
     throw malformed("A word of a reference is too large for its tag.", at);
@@ -48,7 +51,8 @@ const scratch = new DataView(new ArrayBuffer(8));
 const TWO_32 = 4_294_967_296;
 
 /**
- * The integer with the little-endian magnitude `bytes[start, start + length)`: a number when safe, else a bigint.
+ * Reads the integer whose little-endian magnitude is `bytes[start, start + length)`. Returns a number if it
+ * is a safe integer, and a bigint otherwise.
  */
 export function readMagnitude(
   bytes: Buffer,
@@ -64,7 +68,7 @@ export function readMagnitude(
     for (let i = length - 1; i >= 4; i--) high = high * 256 + (bytes[start + i] as number);
     if (high < 0x20_0000) {
       const value = high * TWO_32 + low;
-      // not -value for 0, which would be -0
+      // Do not negate zero, which would give -0.
       return negative && value > 0 ? -value : value;
     }
     scratch.setUint32(0, high);

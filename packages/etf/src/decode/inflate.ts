@@ -10,8 +10,9 @@ export interface Inflated {
 }
 
 /**
- * Inflates a compressed term (tag 80): a 32-bit size and zlib data. The size must be exact. Later bytes are ignored.
- * @param at index of the size
+ * Inflates a compressed term (tag 80), which consists of a 32-bit size and zlib data. The size must match
+ * exactly. Bytes after the zlib data are ignored.
+ * @param at the index of the size field
  * @throws IsthmusError `ETF_TRUNCATED`, `ETF_INFLATED_LIMIT`, `ETF_COMPRESSED_INVALID`
  */
 export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedBytes: number): Inflated {

@@ -1,7 +1,10 @@
 /** Length of the text in FLOAT_EXT. */
 export const FLOAT_TEXT_BYTES = 31;
 
-/** The syntax that the BEAM accepts (erts `sys_chars_to_double`): no spaces, and a comma or a point. */
+/**
+ * The syntax that a BEAM accepts (`sys_chars_to_double` in erts). It allows no spaces, and the decimal
+ * separator may be a comma or a point.
+ */
 const FLOAT_TEXT = /^[+-]?\d+[.,]\d+([eE][+-]?\d+)?$/;
 
 /** The value of a FLOAT_EXT; NaN when the text is not a float or is out of range. */

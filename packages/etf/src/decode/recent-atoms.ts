@@ -1,13 +1,17 @@
 import { type Atom, atomText, internWeakly } from "../terms/atom.ts";
 import { invalidAtom } from "./problems.ts";
 
-/** Number of slots, a power of two, and bytes per slot: a length and up to 63 bytes of text. 128 KiB in all. */
+/**
+ * The number of slots (a power of two) and the bytes per slot. A slot holds a length byte and up to 63 bytes
+ * of text, so the cache takes 128 KiB.
+ */
 const SLOTS = 2048;
 const WIDTH = 64;
 
 /**
- * Recently read atoms, found by the bytes of their text, so that a hit does not create a string. Each text has two
- * slots, and a new atom takes the first one. A peer that floods the table only makes it slower.
+ * A cache of recently read atoms. It is keyed by their bytes, so a hit does not have to create a string. The
+ * cache is two-way set associative, and a new atom goes into the first of its two slots. A peer that floods
+ * it only causes cache misses.
  */
 const texts = Buffer.alloc(SLOTS * WIDTH);
 const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
@@ -19,9 +23,9 @@ const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
 export function atomFromBytes(bytes: Buffer, start: number, length: number, latin1: boolean): Atom {
   if (length >= WIDTH) return newAtom(bytes, start, length, latin1);
   const end = start + length;
-  // the cache holds UTF-8; ASCII is the same in both
+  // The cache holds UTF-8, so a Latin-1 atom can use it only if the atom is pure ASCII.
   if (latin1 && !isAscii(bytes, start, end)) return newAtom(bytes, start, length, latin1);
-  // for longer texts, hashing both ends is enough; isAt compares all bytes
+  // For longer atoms it is enough to hash both ends, because `isAt` compares all the bytes.
   const head = length > 8 ? start + 4 : end;
   let hash = length;
   for (let i = start; i < head; i++) hash = (Math.imul(hash, 31) + (bytes[i] as number)) | 0;

@@ -36,8 +36,9 @@ export interface TermReaderOptions extends Partial<TermLimits> {
    */
   readonly copy?: boolean;
   /**
-   * Whether a map with equal keys is an error. Comparing keys takes long when a peer nests maps in them: set it to false
-   * for terms whose maps are not used. @default true
+   * Whether a map with duplicate keys is an error. Comparing keys can be slow if a peer nests maps inside
+   * them, so set this to false if you do not use the term's maps.
+   * @default true
    */
   readonly checkKeys?: boolean;
 }
@@ -50,7 +51,7 @@ const TAIL = 4;
 const FUN = 5;
 const RECORD = 6;
 
-/** Where {@link TermReader.part} continues. */
+/** The decoder's saved state, from which {@link TermReader.part} continues. */
 interface Paused {
   readonly budget: number;
   readonly depth: number;
@@ -60,7 +61,7 @@ interface Paused {
   readonly mode: number;
 }
 
-/** The pools of a reader are kept up to this depth. */
+/** The reader keeps its stacks for reuse unless they have grown deeper than this. */
 const KEPT_DEPTH = 10_000;
 const EMPTY_BYTES = Buffer.alloc(0);
 const EMPTY: Term[] = [];
@@ -76,8 +77,9 @@ interface RecordHead {
 }
 
 /**
- * Decodes terms one after another from a range of bytes, as strictly as a BEAM. Reusable; allocates only the terms. After an error,
- * call {@link TermReader.reset}.
+ * Decodes consecutive terms from a range of bytes, and validates them as strictly as a BEAM does. A reader
+ * can be reused, and allocates nothing but the terms themselves. After an error, call
+ * {@link TermReader.reset}.
  *
  * @example
  * ```ts
@@ -103,7 +105,7 @@ export class TermReader {
   readonly #maxDepth: number;
   readonly #copy: boolean;
   readonly #checkKeys: boolean;
-  // the containers that are being read, pooled
+  // The stack of containers that are being decoded. The arrays are reused between terms.
   readonly #targets: Term[][] = [];
   readonly #filled: number[] = [];
   readonly #sizes: number[] = [];
@@ -153,18 +155,18 @@ export class TermReader {
    * `ETF_INFLATED_LIMIT`
    */
   term(): Term {
-    // left by a call that threw
+    // An earlier call that threw may have left entries behind.
     if (this.#heads.length > 0) this.#heads.length = 0;
-    // left by a deep term
+    // Release the stacks if an earlier, deeply nested term made them large.
     if (this.#targets.length > KEPT_DEPTH)
       for (const pool of [this.#targets, this.#filled, this.#sizes, this.#modes]) pool.length = 0;
     return this.#read(-1) as Term;
   }
 
   /**
-   * Decodes up to `terms` more parts of the next term, so that other code can run while a huge term is decoded. Nothing else
-   * may use the reader until the term is complete.
-   * @returns undefined when there is more
+   * Decodes the next term incrementally, at most `terms` subterms per call, so that other code can run while
+   * a huge term is decoded. Nothing else may use the reader until the term is complete.
+   * @returns the term, or undefined if it is not complete yet
    * @throws IsthmusError as {@link TermReader.term}
    * @internal
    */
@@ -172,7 +174,7 @@ export class TermReader {
     return this.#read(terms);
   }
 
-  /** @param left the number of terms until it pauses; negative for never */
+  /** @param left how many subterms to decode before pausing, or a negative number for no limit */
   #read(left: number): Term | undefined {
     const bytes = this.bytes;
     const end = this.end;
@@ -201,7 +203,8 @@ export class TermReader {
       // the kind of container that this tag starts
       let opens = 0;
       let count = 0;
-      // literals in the order of the external term format: V8 makes a jump table of them, but not of imported constants
+      // The cases are numeric literals because V8 builds a jump table for those, but not for imported
+      // constants. They follow the order of the external term format's documentation.
       switch (tag) {
         case 97: // SMALL_INTEGER_EXT
           if (at >= end) throw truncatedAt(at);
@@ -211,7 +214,7 @@ export class TermReader {
           if (end - at < 4) throw truncatedAt(at);
           value = readI32(bytes, at);
           at += 4;
-          // fast path for lists of integers; for a few a view is not worth it
+          // A fast path for lists of integers. Creating a DataView only pays off if many elements remain.
           if (size - filled > 16) {
             const words = new DataView(bytes.buffer, bytes.byteOffset, end);
             while (filled + 1 < size && bytes[at] === 98 && end - at >= 5) {
@@ -273,7 +276,7 @@ export class TermReader {
           if (end - at < 4) throw truncatedAt(at);
           count = readU32(bytes, at);
           at += 4;
-          // without elements, the tail is the term
+          // A list without elements is equal to its tail.
           if (count === 0) continue;
           opens = LIST;
           value = EMPTY;
@@ -382,7 +385,7 @@ export class TermReader {
           throw unknownTag(tag, start);
       }
       if (opens !== 0) {
-        // each element has at least one byte, so this limits the memory by the length of the input
+        // Each element takes at least one byte, so this check bounds the allocation by the size of the input.
         if (count > end - at) throw truncatedAt(end);
         if (count > budget) throw tooMany(this.limits, start);
         if (count === 0) {
@@ -426,7 +429,7 @@ export class TermReader {
             break;
           }
           case LIST: {
-            // the tail follows: [], more elements of this list, or another term
+            // The tail comes next. It is either [], more elements of this list, or another term.
             if (at >= end) throw truncatedAt(at);
             const tailTag = bytes[at];
             if (tailTag === 106) {
@@ -441,7 +444,7 @@ export class TermReader {
               budget -= more;
               size += more;
               if (more > 0) continue next;
-              // no more elements: read the next tail
+              // The tail was a list without elements, so go on to read that list's tail.
               filled--;
               value = target.pop() as Term;
               size = filled + 1;
@@ -478,14 +481,15 @@ export class TermReader {
         filled = this.#filled[depth] as number;
         size = this.#sizes[depth] as number;
         mode = this.#modes[depth] as number;
-        // the pool must not keep decoded terms in memory
+        // Clear the entry, so that the reused stack does not keep decoded terms alive.
         this.#targets[depth] = EMPTY;
       }
     }
   }
 
   /**
-   * Decodes an atom, also `true` and `false`. @throws IsthmusError `ETF_UNEXPECTED_TERM` for another term; as `term`
+   * Decodes an atom. `true` and `false` are returned as atoms, not as booleans.
+   * @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not an atom, and the errors of `term`
    */
   atom(): Atom {
     return this.atomAt(this.offset);
@@ -692,7 +696,7 @@ export class TermReader {
   #funHead(start: number): FunFields {
     const bytes = this.bytes;
     const at = start + 1;
-    // size:32, arity:8, uniq:16 bytes, index:32, free:32. Like a BEAM, ignores the size
+    // The layout is size:32, arity:8, uniq:16 bytes, index:32, free:32. We ignore the size, as a BEAM does.
     if (this.end - at < 29) throw truncatedAt(this.end);
     const free = readU32(bytes, at + 25);
     const module = this.atomAt(at + 29);

@@ -1,5 +1,17 @@
-// This file is long, because it is one loop over the tags: a function call for each term would cost as much as copying
-// a small term.
+// Copies an encoded term without decoding it. On the way, the term is validated, its pids, ports and
+// references are translated, and it is brought into canonical form.
+//
+// Most of the input needs no change, so the copier only scans it and leaves those bytes pending. When it
+// reaches something that must be rewritten, it copies the pending run in one go (`#flush`), writes the
+// replacement, and starts a new run (`#goOn`). A mark is a position in the output. For a pending byte, the
+// mark is its input position plus `#shift`.
+//
+// Nesting is tracked on an explicit stack, so a large copy can stop between two terms and resume later. Work
+// is measured in units, where one unit is about the cost of copying one byte. Expensive work is charged by
+// moving the end of the current step (`#limit`) closer.
+//
+// This file is long because it is one loop over the tags. A function call for each term would cost as much as
+// copying a small term.
 import { isUtf8 } from "node:buffer";
 import { checkOldWord, readOldCreation, readU16, readU32 } from "../decode/fields.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "../decode/number-text.ts";
@@ -33,51 +45,54 @@ import type { KnownNames } from "./known-names.ts";
 export const FOUND = Object.freeze({
   /** A fun, or `fun M:F/A`. */
   FUN: 1,
-  /** A fun of `erl_eval`: it runs any code that it contains. */
+  /** A fun created by `erl_eval`. Calling it runs whatever code it contains. */
   EVALUATED: 2,
-  /** A native record that was copied as a tuple, because the receiver has no such records. */
+  /** A native record that was copied as a tuple, because the receiver does not support native records. */
   RECORD: 4,
 });
 
 // kinds of containers
 const PLAIN = 0;
-/** A map whose keys must be compared. */
+/** A map whose keys must be checked for duplicates. */
 const MAP = 1;
 const FUN = 2;
 const LIST = 3;
-/** A list that may contain bytes only, which is written as STRING_EXT. */
+/** A list that may turn out to contain only bytes, in which case it is written as STRING_EXT. */
 const BYTE_LIST = 4;
 /** A list whose tail was another list. */
 const JOINED_LIST = 5;
 
 /** Outside of map keys, binaries of this size or more are attached to the output instead of copied. */
 const ATTACH_BYTES = 32 * 1024;
-/** Deeper binaries are copied, because finding a mark costs one step for each attachment after it. */
+/**
+ * Binaries nested deeper than this are always copied, because looking up a mark takes one step for each
+ * attachment that follows it.
+ */
 const ATTACH_DEPTH = 32;
-/** Limit of OTP 27 and later (2^16 - 1 words). */
+/** The largest integer that OTP 27 and later accept (2^16 - 1 words). */
 const MAX_BIGNUM_BYTES = (2 ** 16 - 1) * 8;
-/** Containers are recorded with 32-bit positions. */
+/** The size limit for a term, because the stack stores positions as 32-bit integers. */
 const MAX_BYTES = 2 ** 30;
 const MAX_TUPLE = 2 ** 24 - 1;
 const MAX_CAPTURED = 255;
 const MAX_REFERENCE_WORDS = 5;
-/** BEAMs have no limit, but real records have few fields. */
+/** A BEAM has no limit on the number of fields, but real records have few. */
 const MAX_FIELDS = 2 ** 16 - 1;
 const SHORT_RUN = 32;
-/** BEAMs have no limit, but each level costs some bytes here. */
+/** A BEAM has no limit on nesting, but each level costs us some memory on the stack. */
 const DEFAULT_MAX_DEPTH = 1_000_000;
-/** Larger stacks are released after the copy. */
+/** A stack that has grown deeper than this is released after the copy. */
 const KEPT_DEPTH = 1024;
-/** Numbers per container on the stack. */
+/** The number of integers in one stack frame. */
 const FRAME = 4;
 
 /** More units of work than any term needs. */
 const ALL = 2 ** 30;
-/** Work for writing other bytes than were read, in units of one copied byte. */
+/** The cost of rewriting a term, in units of one copied byte. */
 const REWRITE_UNITS = 16;
-/** Factor for the slowest parts: non-ASCII atoms, floats as text, a new node name. */
+/** The cost multiplier for the slowest cases: non-ASCII atoms, floats in text form, and new node names. */
 const SLOW = 8;
-/** Longer keys are hashed in several steps. */
+/** Keys of this size or more are hashed in several steps. */
 const LONG_KEY_BYTES = 64 * 1024;
 
 /**
@@ -87,9 +102,9 @@ const LONG_KEY_BYTES = 64 * 1024;
  */
 const GROWTH_BYTES = 16 * 1024;
 const GROWTH_FACTOR = 16;
-/** Maximum growth of large terms. */
+/** An absolute limit on that growth, which matters for large terms. */
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
-/** After this growth, room for the maximum is reserved. */
+/** Once a copy has grown by this much, we reserve space for the maximum growth. */
 const SOME_GROWTH_BYTES = 1024 * 1024;
 /** The maximum number of unknown node names in a term, because each creates an object. */
 const MAX_NEW_NODES = 10_000;
@@ -100,15 +115,16 @@ const NO_BYTES = Buffer.alloc(0);
 const NO_OUTPUT = /* @__PURE__ */ new TermWriter({ slabBytes: 0 });
 
 /**
- * Copies terms without decoding them. The copy is canonical: it has the bytes that a BEAM would write for the term,
- * except for the order in maps. So a policy that reads the copy sees what the receiver sees. Bytes that are canonical
- * already are copied in runs.
+ * Copies terms without decoding them. The copy is canonical, meaning that it has the bytes that a BEAM would
+ * write for the term, apart from the order of map entries. So a policy that reads the copy sees the same term
+ * as the receiver. Bytes that are already canonical are copied in bulk.
  *
- * Not re-entrant. A copy that was started with {@link TermCopier.start} stops within the term and continues with {@link
- * TermCopier.resume}. Another start drops it.
+ * A copier handles one copy at a time. A copy begun with {@link TermCopier.start} may stop in the middle of
+ * the term, and is continued with {@link TermCopier.resume}. Starting another copy discards the unfinished
+ * one.
  */
 export class TermCopier {
-  /** Findings of the last copy: bits of {@link FOUND}. */
+  /** What the last copy found in the term, as bits of {@link FOUND}. */
   found = 0;
   /**
    * The start and end of one term in the last copy, so that readers can skip a function's large arguments without scanning them. It
@@ -130,35 +146,39 @@ export class TermCopier {
   /** Start of the copy in the output. */
   #mark = 0;
   #newNodes = 0;
-  /** Start of the bytes that were read and not copied yet. */
+  /** The input position of the first byte that has been scanned but not copied yet. */
   #start = 0;
-  /** Difference between a mark in the output and its position in the input. */
+  /** Add this to the input position of a pending byte to get its mark in the output. */
   #shift = 0;
   #mostShift = 0;
   #someShift = 0;
-  /** End of the current step: position in `bytes`, and growth of the copy. */
+  /** The current step ends at this input position, or when `#shift` exceeds `#shiftLimit`. */
   #limit = 0;
   #shiftLimit = 0;
-  /** `REWRITE_UNITS`, or 0 when work is not limited. */
+  /** The cost of one rewrite. It is `REWRITE_UNITS`, or 0 if the copy runs without a work limit. */
   #price = 0;
   /**
-   * For each container around the current term: number of missing terms, kind, start mark of the next container (for a
-   * map, index of its first key), and number of elements of a joined list.
+   * The stack, with one frame for each container around the current term. A frame holds the number of terms
+   * that remain, the kind of container, the mark where the nested container starts (for a map, the index of
+   * its first key), and the number of elements of a joined list.
    */
   #frames: Int32Array = new Int32Array(KEPT_DEPTH * FRAME);
-  // state of a stopped copy
+  // The saved state of a stopped copy.
   #at = 0;
   #depth = 0;
   #stoppedLeft = 0;
   #kind = PLAIN;
   #keyDepth = -1;
-  /** Start of the last long key in the output, and whether keys must be checked before the copy continues. */
+  /**
+   * The mark of the last key that was hashed from the output, and whether a key check must be finished before
+   * the copy continues.
+   */
   #keyMark = 0;
   #inKeys = false;
-  /** The last node name; recognized by its bytes when it is repeated. */
+  /** The last node name. If it is repeated, we recognize it by comparing bytes and skip the lookup. */
   #node: Atom = ERL_EVAL;
 
-  /** @param limits `maxDepth`: maximum nesting. Default 1 000 000 */
+  /** @param limits `maxDepth` is the maximum nesting depth, 1,000,000 by default */
   constructor(translator: IdentifierTranslator, limits?: { readonly maxDepth?: number }) {
     this.#translator = translator;
     this.#maxDepth = limits?.maxDepth ?? DEFAULT_MAX_DEPTH;
@@ -190,10 +210,10 @@ export class TermCopier {
   }
 
   /**
-   * Starts a copy that stops after about `units` of work, about one for each byte. Until it is complete, use `out` only
-   * for this copy, and do not change `bytes` and `atomRefs`.
+   * Starts a copy that stops after about `units` of work, where a unit is roughly one byte. Until the copy is
+   * complete, do not use `out` for anything else, and do not change `bytes` or `atomRefs`.
    * @returns whether the copy is complete
-   * @throws as `copy`
+   * @throws the same errors as `copy`
    */
   start(
     bytes: Buffer,
@@ -210,12 +230,13 @@ export class TermCopier {
   }
 
   /**
-   * Continues the copy for about `units` of work, at least 1.
+   * Continues the copy for about `units` of work. `units` must be at least 1.
    * @returns whether the copy is complete
-   * @throws as `copy`; `out` is then as before `start`
+   * @throws the same errors as `copy`, after restoring `out` to its state before `start`
    */
   resume(units: number): boolean {
-    // reserves room for the rest, so that long output is not copied again; unused memory costs nothing
+    // Reserve space for the rest now, so that a large output is not reallocated. Untouched memory costs
+    // nothing.
     const left = this.#end - this.#at;
     this.#out.ensure(this.#shift > this.#someShift ? left + this.#mostShift - this.#shift : left * 3);
     this.#allow(this.#at, units);
@@ -244,7 +265,7 @@ export class TermCopier {
     this.#names = target.names;
     out.atomReferences = undefined;
     if (target.atomCache === true) {
-      // references are copied as they are
+      // The receiver has an atom cache, so cache references can be copied unchanged.
       this.#references.start(this.#atomRefs.length);
       out.atomReferences = this.#references;
     }
@@ -306,9 +327,11 @@ export class TermCopier {
   }
 
   /**
-   * @param left number of missing terms of the current container, plus one
-   * @param keyDepth depth of the map whose key is being copied, or -1. Keys are checked after they were copied
-   * @returns the end of the term, or -1 when the copy has stopped
+   * The main loop of the copy.
+   * @param left the number of terms that remain in the current container, plus one
+   * @param keyDepth the depth of the map whose key is being copied, or -1. A key is checked after it has been
+   *   copied.
+   * @returns the end of the term, or -1 if the copy has stopped early
    */
   #walk(at: number, depth: number, left: number, kind: number, keyDepth: number): number {
     const bytes = this.#bytes;
@@ -318,10 +341,10 @@ export class TermCopier {
     const references = this.#out.atomReferences?.atoms;
     if (this.#inKeys && !this.#resumeKeys(at)) return -1;
     for (;;) {
-      // a term is complete; its container may be, too
+      // A term has just been completed, which may also complete its container.
       while (--left === 0) {
         if (kind >= LIST) {
-          // the tail follows: [], more elements of this list, or another term
+          // The tail comes next. It is either [], more elements of this list, or another term.
           if (at >= end) throw truncatedAt(at);
           const tail = bytes[at];
           const frames = this.#frames;
@@ -393,7 +416,8 @@ export class TermCopier {
       const tag = bytes[at++] as number;
       let count = 0;
       let opens = PLAIN;
-      // literals: V8 makes a jump table of them, but not of imported constants
+      // The cases are numeric literals because V8 builds a jump table for those, but not for imported
+      // constants.
       switch (tag) {
         case 97: // SMALL_INTEGER_EXT
           at++;
@@ -480,7 +504,7 @@ export class TermCopier {
           count = readU32(bytes, at);
           at += 4;
           if (count === 0) {
-            // without elements, the tail is the term
+            // A list without elements is equal to its tail.
             this.#flush(start);
             this.#goOn(at);
             left++;
@@ -500,7 +524,7 @@ export class TermCopier {
           if (end - at < 4) throw truncatedAt(at);
           count = readU32(bytes, at) * 2;
           at += 4;
-          // the keys of maps within a key are compared with that key
+          // A map nested inside a key is checked for duplicates later, when that key is hashed.
           if (count > 2 && keyDepth < 0 && (kind !== MAP || (left & 1) === 1)) opens = MAP;
           break;
         case 70: // NEW_FLOAT_EXT
@@ -543,7 +567,7 @@ export class TermCopier {
           const arity = this.#atom(this.#atom(at));
           at = this.#integer(arity);
           if (bytes[arity] === 98 && readU32(bytes, arity + 1) > 255) {
-            // most releases support it, but OTP 27 crashes
+            // Most releases accept such an arity, but it crashes OTP 27.
             throw this.#undecodable("a fun with an arity beyond 255", start);
           }
           this.#function(mark, at);
@@ -589,7 +613,8 @@ export class TermCopier {
         continue;
       }
       if (kind === MAP && (left & 1) === 0) {
-        // unlike other unchanged terms, floats and records need more than a comparison of their bytes
+        // A key that was not rewritten can be hashed straight from the input. Floats and records are the
+        // exception, because comparing their bytes is not enough.
         if (tag === 82) this.#keys.addAtom(this.#atomRefs[bytes[start + 1] as number] as Atom);
         else if (this.#start <= start && tag !== 70 && tag !== 67 && at - start < LONG_KEY_BYTES)
           this.#keys.add(bytes, start, at);
@@ -613,7 +638,10 @@ export class TermCopier {
     if (this.#shift > this.#shiftLimit) this.#grown();
   }
 
-  /** The copy has reached the growth limit of this step, or of all copies. */
+  /**
+   * Called when the copy has outgrown the limit for this step, which ends the step, or the overall limit,
+   * which is an error.
+   */
   #grown(): void {
     if (this.#shift > this.#mostShift) throw tooLong();
     this.#limit = 0;
@@ -625,7 +653,7 @@ export class TermCopier {
     const out = this.#out;
     const wire = atomWire(a);
     const length = wire.length;
-    // usually few bytes are pending, and a function call would cost more than copying them
+    // Usually only a few bytes are pending, and copying them in a loop is cheaper than a function call.
     if (start - this.#start > SHORT_RUN) this.#flush(start);
     out.ensure(SHORT_RUN + length);
     const from = this.#bytes;
@@ -640,7 +668,10 @@ export class TermCopier {
     if (this.#shift > this.#shiftLimit) this.#grown();
   }
 
-  /** Copies an atom in UTF-8. Does not create an Atom, because a peer could fill the memory with them. */
+  /**
+   * Copies an atom, converting it to UTF-8. It does not create an `Atom` object, because a peer could exhaust
+   * our memory with them.
+   */
   #atom(start: number): number {
     const bytes = this.#bytes;
     const stop = this.#atomEnd(start);
@@ -868,7 +899,9 @@ export class TermCopier {
     return this.#pid(at);
   }
 
-  /** Charges for the function at `mark`, which was read up to `at`. */
+  /**
+   * Charges the sender for the fun at `mark`, which has been read up to `at`, if it is new to the receiver.
+   */
   #function(mark: number, at: number): void {
     if (this.#names === undefined) return;
     this.#flush(at);
@@ -907,11 +940,11 @@ export class TermCopier {
     return values;
   }
 
-  /** Copies the field names of a record, which must differ. */
+  /** Copies the field names of a record, and checks that there are no duplicates. */
   #fields(at: number, count: number): number {
     const keys = this.#keys;
     const from = keys.length;
-    // checked in one step, because there are few
+    // Records have few fields, so they are checked in a single step.
     const { units } = keys;
     keys.units = ALL;
     for (let left = count; left > 0; left--) {
@@ -930,8 +963,8 @@ export class TermCopier {
   }
 
   /**
-   * Adds the key from `mark` in the output to `at` in the input to the keys of its map.
-   * @returns whether it is complete
+   * Adds a key to the keys of its map. The key starts at `mark` in the output and ends at `at` in the input.
+   * @returns false if hashing has to continue in the next step
    */
   #key(mark: number, at: number): boolean {
     this.#flush(at);
@@ -941,7 +974,7 @@ export class TermCopier {
     return this.#keysDone(this.#keys.addTerm(this.#out.bytes, this.#out.indexOf(mark)), at);
   }
 
-  /** Continues to check a key or a map. */
+  /** Continues an unfinished check of a key or a map. */
   #resumeKeys(at: number): boolean {
     const out = this.#out;
     return this.#keysDone(this.#keys.resume(out.bytes, out.indexOf(this.#keyMark)), at);
@@ -979,7 +1012,7 @@ export class TermCopier {
     const stop = at + length;
     if (stop > this.#end) throw truncatedAt(this.#end);
     if (length > 2 * MAX_BIGNUM_BYTES) throw this.#tooLong(start);
-    // little-endian: zeros at the end do not count
+    // The digits are little-endian, so trailing zeros are insignificant.
     let digits = length;
     while (digits > 0 && bytes[at + digits - 1] === 0) digits--;
     if (digits > MAX_BIGNUM_BYTES) throw this.#tooLong(start);
@@ -1023,7 +1056,8 @@ export class TermCopier {
     const stop = start + 6 + length;
     if (stop > end) throw truncatedAt(end);
     if (length === 0 ? bits === 0 : bits === 8) {
-      // whole bytes; of the releases that do not read an empty bit string, OTP 28.5 crashes on it
+      // A whole number of bytes is written as a binary. Some releases cannot decode an empty bit string, and
+      // OTP 28.5 crashes on one.
       this.#flush(start);
       this.#out.u8(109);
       this.#out.u32(length);
@@ -1054,7 +1088,9 @@ export class TermCopier {
     return readU32(this.#out.bytes, this.#out.indexOf(mark + 1));
   }
 
-  /** Appends the bytes of a STRING_EXT, the tail of the list at `mark`, as elements. */
+  /**
+   * Handles a list at `mark` whose tail is a STRING_EXT, by appending the string's bytes as list elements.
+   */
   #stringTail(mark: number, start: number): number {
     const bytes = this.#bytes;
     const out = this.#out;
@@ -1074,9 +1110,12 @@ export class TermCopier {
     return stop;
   }
 
-  /** Rewrites the complete list at `mark` as STRING_EXT when it has only bytes, and at most 65535. */
+  /**
+   * Rewrites the completed list at `mark` as STRING_EXT if it contains only bytes, and at most 65535 of them.
+   */
   #byteList(mark: number, at: number): void {
-    // two bytes for each element, five before and one after them: usually this excludes other lists at once
+    // A list of bytes takes two bytes per element, plus five for the header and one for the tail. Checking
+    // the size rules out most other lists immediately.
     const elementBytes = at + this.#shift - mark - 6;
     if ((elementBytes & 1) === 1 || elementBytes > 2 * 0xffff) return;
     this.#flush(at);

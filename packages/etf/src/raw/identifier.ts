@@ -9,12 +9,15 @@ const NAMES = ["pid", "port", "reference"];
 
 const NO_NODE = /* @__PURE__ */ atom("nonode@nohost");
 
-/** A pid, port or reference as numbers. A copy reuses one object, which the translator changes. */
+/**
+ * The fields of a pid, port or reference. The copier reuses a single instance, which the translator modifies
+ * in place.
+ */
 export class RawIdentifier {
   /** One of {@link IDENTIFIER}. */
   kind: number = IDENTIFIER.PID;
   node: Atom = NO_NODE;
-  /** Unsigned 32-bit, as all numbers below. */
+  /** An unsigned 32-bit integer, like the ID fields below. */
   creation = 0;
   /** Id of a pid, upper half of a port's number, second word of a reference. */
   high = 0;
@@ -26,31 +29,45 @@ export class RawIdentifier {
   fourth = 0;
   /** Fifth word of a reference, otherwise 0. */
   fifth = 0;
-  /** 3 to 5 for a reference, otherwise 0. Shorter references are padded with zeros, which BEAMs treat as equal. */
+  /**
+   * The number of words: 3 to 5 for a reference, and otherwise 0. Shorter references are padded with zeros,
+   * which a BEAM treats as the same reference.
+   */
   words = 0;
-  /** Whether a reference was padded. AtomVM needs it back with two words: a translator then sets `words` to 2. */
+  /**
+   * Whether a reference was padded. AtomVM expects its references back with two words, so in that case a
+   * translator sets `words` to 2.
+   */
   isPadded = false;
-  /** Set by a translator that had to remember a new node: an incremental copy counts that as expensive work. */
+  /** Set by a translator that had to record a new node. An incremental copy counts this as expensive work. */
   isNew = false;
 }
 
 /** Translates the identifiers in a copy. */
 export interface IdentifierTranslator {
-  /** Changes `identifier`, or not. When it throws, the copy fails. */
+  /** Modifies `identifier` in place if it needs translating. If this method throws, the copy fails. */
   translate(identifier: RawIdentifier): void;
 }
 
-/** The terms that a receiver can decode. A BEAM closes the connection after any other term. */
+/**
+ * Describes which terms a receiver can decode. A BEAM closes the connection if it receives any other term.
+ */
 export interface TermTarget {
-  /** Node name of the receiver, for error texts. */
+  /** The receiver's node name, for error messages. */
   readonly node: Atom;
   /** V4_NC: 64-bit pids and ports. Every BEAM since OTP 24 supports them, but not every foreign node. */
   readonly wide: boolean;
   /** NATIVE_RECORDS: native records, since OTP 29. Without it they are copied as tuples. */
   readonly records: boolean;
-  /** DIST_HDR_ATOM_CACHE: a copy refers to atoms by their numbers in `atomReferences` of its output. */
+  /**
+   * DIST_HDR_ATOM_CACHE: the receiver has an atom cache, so a copy may refer to atoms by their index in the
+   * output's `atomReferences`.
+   */
   readonly atomCache?: boolean;
-  /** The names that the receiver already knows. New ones are charged; node names are left to the translator. */
+  /**
+   * The atoms and functions that the receiver already knows. The sender is charged for new ones, except for
+   * node names, which the translator handles.
+   */
   readonly names?: KnownNames | undefined;
 }
 
@@ -108,8 +125,8 @@ function isShort({ kind, high, low, words }: RawIdentifier): boolean {
 }
 
 /**
- * The error for a valid term that `target` cannot decode. Its text has no offset, so that equal errors have equal log
- * lines.
+ * The error for a valid term that `target` cannot decode. The message leaves out the offset, so that repeated
+ * errors produce identical log lines.
  */
 export function undecodable(what: string, target: TermTarget, offset?: number): Error {
   return etfError(

@@ -1,6 +1,7 @@
 /**
- * Work on encoded terms: find their end, or copy them in canonical form with translated identifiers. Also weakly held
- * atoms, for programs that read protocols themselves.
+ * Functions that work on encoded terms. They find the end of a term, or copy it in canonical form with
+ * translated identifiers. This module also provides weakly held atoms, for programs that parse protocols
+ * themselves.
  * @packageDocumentation
  */
 

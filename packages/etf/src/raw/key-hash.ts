@@ -4,53 +4,63 @@ import type { Atom } from "../terms/atom.ts";
 import { HASH, hashAtom, hashAtomAt } from "./name-hash.ts";
 import { partCount, tokenEnd } from "./skip.ts";
 
-// Two hashes of 32 bits. Their start is random, so that a sender cannot compute collisions.
+// A key's hash consists of two 32-bit hashes. Their seeds are random, so that a sender cannot compute
+// collisions.
 const START = /* @__PURE__ */ randomBytes(8);
 const START_A = START.readInt32LE(0);
 const START_B = START.readInt32LE(4);
 const FACTOR_A = 0x9e3779b1 | 0;
 const FACTOR_B = 0x85ebca6b | 0;
 
-/** Up to this number, each key is compared with each other. */
+/** Up to this many keys are compared pairwise. Larger maps use a hash table. */
 const PAIRWISE_LIMIT = 32;
-/** Longest search in a half-empty table; random keys never reach it. */
+/**
+ * The maximum number of probes for one key. The table is half empty, so random keys never reach this limit.
+ */
 const MAX_PROBES = 256;
 const FIRST_KEYS = 256;
-/** Larger arrays are released after the term. */
+/** Arrays for more keys than this are released after each term. */
 const KEPT_KEYS = 1 << 16;
-/** Larger arrays get their maximum size at once instead of being copied repeatedly. */
+/** An array that outgrows this is given its maximum size at once, to avoid copying it repeatedly. */
 const COPIED_WORDS = 1 << 18;
 /**
- * Size of the largest table, as a power of two. More keys are checked in several rounds, because a larger table is
- * slow.
+ * The size of the largest table, as a power of two. A larger table would be slow, so more keys than that are
+ * checked in several rounds.
  */
 const MAX_TABLE_BITS = 22;
 /** Work for one lookup in the table, in units of one hashed byte. */
 const LOOKUP_UNITS = 16;
-/** Work is counted once for this number of containers that end at the same position. */
+/**
+ * Closing nested containers takes time but consumes no input, so we charge `CHAIN_UNITS` of work for every
+ * `CHAIN` levels that are closed.
+ */
 export const CHAIN = 1024;
 export const CHAIN_UNITS = 16 * CHAIN;
-/** Numbers per map on the stack. */
+/** The number of integers in one stack frame. Each nested map has one frame. */
 const FRAME = 7;
 
 /** Results of {@link KeyHashes}. */
 export const UNIQUE = 0;
 export const REPEATED = 1;
-/** `units` are used up: continue with `resume`. */
+/** The work budget (`units`) is used up. Call `resume` to continue. */
 export const UNFINISHED = 2;
 
 /**
- * Finds duplicate keys in maps, by a 64-bit hash of each key: a BEAM closes the connection after such a map. Different
- * keys with equal hashes are refused as well, which takes 2^32 keys or intent.
+ * Finds duplicate keys in maps, because a BEAM closes the connection if it receives such a map. Keys are
+ * compared by a 64-bit hash. Different keys with the same hash are also rejected, but that takes about 2^32
+ * keys or a deliberate collision.
  *
- * Keys are canonical terms. The keys of all open maps are on one stack.
+ * Keys must be canonical terms. The keys of all unfinished maps share one stack.
  */
 export class KeyHashes {
-  /** Number of keys on the stack. A map remembers it when it starts. */
+  /**
+   * The number of keys on the stack. The caller saves it at the start of a map, and later passes it to
+   * `check`.
+   */
   length = 0;
-  /** Units of work until a step stops, about one for each hashed byte. */
+  /** The work budget that remains in this step. One unit is roughly one hashed byte. */
   units = 0;
-  /** Maximum number of keys. */
+  /** An upper bound on the number of keys in the term, used to size the arrays. */
   most = 0;
   /** The atoms that ATOM_CACHE_REF refers to in keys. */
   atoms: readonly (Atom | undefined)[] = [];
@@ -59,10 +69,13 @@ export class KeyHashes {
   #table = new Int32Array(FIRST_KEYS * 2);
   #a = 0;
   #b = 0;
-  /** For each map within the current key: the state of the map around it. */
+  /**
+   * A stack with one frame for each map nested in the current key. A frame saves the state of the enclosing
+   * map.
+   */
   #frames: Int32Array = new Int32Array(FIRST_KEYS);
   #depth = 0;
-  // state of a stopped step: keys that are not in the table yet, and the arguments of `#walk`
+  // The saved state of a stopped step: the keys that are not in the table yet, and the arguments of `#walk`.
   #bits = 0;
   #rounds = 0;
   #round = 0;
@@ -97,8 +110,8 @@ export class KeyHashes {
   }
 
   /**
-   * Adds the key that starts at `at`, of any kind, with all maps in it.
-   * @returns `REPEATED` when a map in it has the same key twice
+   * Adds the key that starts at `at`. The key may be any term, and maps nested in it are checked too.
+   * @returns `REPEATED` if a nested map has a duplicate key
    */
   addTerm(bytes: Buffer, at: number): number {
     this.#a = START_A;
@@ -129,7 +142,7 @@ export class KeyHashes {
     }
     if (!this.#inKey) return UNIQUE;
     if (this.#rest > 0) {
-      // multiples of four bytes, so that the hash does not depend on the steps
+      // Hash a multiple of four bytes, so that the result does not depend on where the steps end.
       const part = Math.min(this.#rest, Math.max(this.units & ~3, 4));
       this.#mix(bytes, start + this.#offset, start + this.#offset + part);
       this.units -= part;
@@ -160,10 +173,11 @@ export class KeyHashes {
   }
 
   /**
-   * @param start start of the key
-   * @param left missing terms of the current key or value
-   * @param entries missing keys and values of the current map
-   * @param from index of its first key
+   * Hashes a key, and checks the maps that are nested in it.
+   * @param start where the key starts
+   * @param left the number of terms that remain in the current key or value
+   * @param entries the number of keys and values that remain in the current map
+   * @param from the stack index of the current map's first key
    */
   #walk(
     bytes: Buffer,
@@ -175,7 +189,7 @@ export class KeyHashes {
     sumA: number,
     sumB: number,
   ): number {
-    // short terms cost more than their bytes
+    // Small terms cost more than their size suggests, so each byte counts as two units.
     const limit = at + Math.ceil(this.units / 2);
     for (;;) {
       while (left === 0) {
@@ -186,11 +200,11 @@ export class KeyHashes {
         entries--;
         left = 1;
         if ((entries & 1) === 1) {
-          // the hash of a value continues that of its key
+          // The key is done. Its value is hashed on top of the key's hash.
           this.#push();
           break;
         }
-        // a sum, so that the order of entries does not matter
+        // The hashes of the entries are summed, so that their order does not matter.
         sumA = (sumA + Math.imul(this.#a ^ (this.#b >>> 15), FACTOR_B)) | 0;
         sumB = (sumB + Math.imul(this.#b ^ (this.#a >>> 15), FACTOR_A)) | 0;
         if (entries > 0) {
@@ -284,7 +298,7 @@ export class KeyHashes {
     else this.#table.fill(0, 0, size);
   }
 
-  /** Adds keys to the table, where equal ones meet. 0 is a free slot. */
+  /** Inserts the keys into an open-addressing hash table to find duplicates. A slot that holds 0 is free. */
   #checkTable(): number {
     const keys = this.#keys;
     const table = this.#table;
@@ -342,7 +356,7 @@ export class KeyHashes {
         } else this.#mix(bytes, at + 1, end);
         return;
       case 90: {
-        // zero words at the end do not count
+        // Trailing zero words do not affect a reference's identity.
         let words = readU16(bytes, at + 1);
         for (; words > 0 && readU32(bytes, end - 4) === 0; words--) end -= 4;
         this.#word(words);
@@ -350,7 +364,8 @@ export class KeyHashes {
         return;
       }
       case 112: {
-        // module, index, old uniq and number of captured values; not creator, arity and old index
+        // A fun is identified by its module, index, old uniq and number of captured values. Its creator,
+        // arity and old index are ignored.
         this.#word(112);
         this.#mix(bytes, at + 22, at + 30);
         const oldUnique = tokenEnd(bytes, this.#atom(bytes, at + 30), end);
@@ -371,7 +386,11 @@ export class KeyHashes {
     }
   }
 
-  /** Adds the atom at `at` to the hash. A peer may send the same atom in full and as a reference. @returns its end */
+  /**
+   * Adds the atom at `at` to the hash. The result is the same whether the peer sent the atom in full or as a
+   * cache reference.
+   * @returns the end of the atom
+   */
   #atom(bytes: Buffer, at: number): number {
     const end = hashAtomAt(bytes, at, this.atoms);
     this.#name();
@@ -413,8 +432,8 @@ export class KeyHashes {
 }
 
 /**
- * Returns a larger copy of `array`. Large arrays get room for `most` elements at once: unused memory costs nothing, but
- * copying takes long.
+ * Returns a larger copy of `array`. A large array grows to `most` elements at once, because untouched memory
+ * costs nothing while copying is slow.
  */
 export function enlarged(array: Int32Array, most: number): Int32Array {
   const double = array.length * 2;

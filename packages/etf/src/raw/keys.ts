@@ -1,16 +1,19 @@
 import type { Pid, Reference } from "../terms/identifiers.ts";
 
-/** A pid as key of a `Map`. */
+/** A string that identifies a pid, for use as a `Map` key. */
 export function pidKey({ node, id, serial, creation }: Pid): string {
   return `${id}.${serial}.${creation} ${node.text}`;
 }
 
-/** A reference as key of a `Map`. */
+/** A string that identifies a reference, for use as a `Map` key. */
 export function referenceKey(reference: Reference): string {
   return `${referenceNumbers(reference)} ${reference.node.text}`;
 }
 
-/** The same for references of one node only, which is faster. UTF-16 units take a fifth of the time of numbers as text. */
+/**
+ * A faster `Map` key for references that all belong to one node. Packing the numbers into UTF-16 code units
+ * takes a fifth of the time of formatting them as text.
+ */
 export function referenceNumbers({ creation, words }: Pick<Reference, "creation" | "words">): string {
   const [a = 0, b = 0, c = 0, d = 0, e = 0] = words;
   const high = creation >>> 16;

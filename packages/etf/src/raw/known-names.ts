@@ -11,11 +11,12 @@ const KEY = new Int32Array(8);
 const KEY_BYTES = Buffer.from(KEY.buffer);
 
 /**
- * The atoms and functions that a node has received. A BEAM never frees them, so they are charged to the sender. Each is
- * kept as a hash of 64 bits: with fewer, some new names would be taken for known ones.
+ * Tracks the atoms and functions that a node has received. A BEAM never frees them, so each new one is
+ * charged to its sender. Names are stored as 64-bit hashes, because shorter hashes would make some new names
+ * look like known ones.
  */
 export class KnownNames {
-  /** By their text in UTF-8. */
+  /** The atoms, hashed by their UTF-8 text. */
   readonly atoms: NameSet;
   readonly functions: NameSet;
 
@@ -52,7 +53,7 @@ export class KnownNames {
 class NameSet {
   readonly #charge: () => void;
   #slots = new Int32Array(FIRST_SLOTS * 2);
-  /** The first word, shifted right by this, is the slot. */
+  /** Shifting a hash's first word right by this many bits gives its slot. */
   #shift = 32 - Math.log2(FIRST_SLOTS);
   #count = 0;
 

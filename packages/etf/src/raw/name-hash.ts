@@ -3,17 +3,20 @@ import { readU16 } from "../decode/fields.ts";
 import { type Atom, atomWire } from "../terms/atom.ts";
 
 /**
- * Two random factors for each pair of bytes. The hash is the sum of the products, so a sender cannot cause collisions.
- * There are enough for the longest atoms, 1020 bytes.
+ * Two random factors for each pair of bytes. The hash is the sum of the products, so a sender cannot engineer
+ * collisions. There are enough factors for the longest possible atom, which has 1020 bytes.
  */
 const FACTORS = /* @__PURE__ */ randomFillSync(/* @__PURE__ */ new Int32Array(1024));
 
-/** The last hash: two words, of which the second is never 0. */
+/** The most recently computed hash. It has two words, and the second is never 0. */
 export const HASH = /* @__PURE__ */ new Int32Array(2);
 
-/** Sets {@link HASH} to that of `bytes[start, end)`. @returns all pairs of bytes, joined by `|` */
+/**
+ * Hashes `bytes[start, end)` into {@link HASH}.
+ * @returns the bitwise OR of all byte pairs, which shows whether the text is ASCII
+ */
 export function hashName(bytes: Buffer, start: number, end: number): number {
-  // without the length, zeros at the end would not count
+  // Include the length, or trailing zero bytes would not affect the hash.
   let a = Math.imul(end - start, FACTORS[0] as number);
   let b = Math.imul(end - start, FACTORS[1] as number);
   let factor = 2;
@@ -35,7 +38,10 @@ export function hashName(bytes: Buffer, start: number, end: number): number {
   return all;
 }
 
-/** Sets {@link HASH} to that of the atom's text. It is computed once: a message can refer to a long atom with two bytes, many times. */
+/**
+ * Hashes an atom's text into {@link HASH}. The result is cached on the atom, because a message can refer to
+ * one long atom many times at two bytes each.
+ */
 export function hashAtom(a: Atom): void {
   if (a.hashB === 0) {
     const wire = atomWire(a);
@@ -49,9 +55,9 @@ export function hashAtom(a: Atom): void {
 }
 
 /**
- * The same for the canonical atom at `bytes[at]`.
+ * Hashes the canonical atom at `bytes[at]` into {@link HASH}.
  * @param atoms the atoms that ATOM_CACHE_REF refers to
- * @returns its end
+ * @returns the end of the atom
  */
 export function hashAtomAt(bytes: Buffer, at: number, atoms: readonly (Atom | undefined)[]): number {
   if (bytes[at] === 82) {

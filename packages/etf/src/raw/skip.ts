@@ -2,13 +2,18 @@ import { readU16, readU32 } from "../decode/fields.ts";
 import { tooMany, unknownTag } from "../decode/problems.ts";
 import { truncatedAt } from "../errors.ts";
 
-/** Negative, and small enough that it stays negative when lengths are added. */
+/**
+ * The position returned for an unknown tag. It is so far below zero that it stays negative when lengths are
+ * added to it.
+ */
 const NO_TOKEN = -0x2000_0000;
 
 /**
- * The end of the term at `at`. Checks only what is necessary to find it.
- * @param maxElements in all its containers, with the tails of lists. Without it a term from a peer can block the event loop
- * @throws IsthmusError `ETF_TRUNCATED`, `ETF_ELEMENTS_LIMIT`, `ETF_TAG_UNKNOWN`; also for compressed terms
+ * Returns the end of the term at `at`. It validates only what is needed to find the end.
+ * @param maxElements the limit on the total number of elements, including list tails. Without it, a term from
+ *   a peer can block the event loop.
+ * @throws IsthmusError `ETF_TRUNCATED`, `ETF_ELEMENTS_LIMIT`, or `ETF_TAG_UNKNOWN`, which is also thrown for
+ *   a compressed term
  */
 export function skipTerm(
   bytes: Buffer,
@@ -32,9 +37,9 @@ export function skipTerm(
 }
 
 /**
- * The end of the token at `at`, which must be less than `end`. A token is a term without elements, or the start of a
- * container.
- * @returns more than `end` when the token is incomplete, less than zero when its tag is unknown
+ * Returns the end of the token at `at`, which must be less than `end`. A token is either a term without
+ * elements or the header of a container.
+ * @returns a position beyond `end` if the token is incomplete, or a negative number if its tag is unknown
  */
 export function tokenEnd(bytes: Buffer, at: number, end: number): number {
   switch (bytes[at]) {
@@ -96,7 +101,10 @@ export function tokenEnd(bytes: Buffer, at: number, end: number): number {
   }
 }
 
-/** Number of terms that belong to the complete token at `at`: 0 when it is a whole term. */
+/**
+ * The number of subterms that follow the token at `at`, which must be complete. It is 0 if the token is a
+ * whole term.
+ */
 export function partCount(bytes: Buffer, at: number): number {
   switch (bytes[at]) {
     case 104:
@@ -116,7 +124,10 @@ export function partCount(bytes: Buffer, at: number): number {
   }
 }
 
-/** As {@link tokenEnd}, for an atom. `at` may be an invalid position, and then the result is one, too. */
+/**
+ * Like {@link tokenEnd}, but for an atom. If `at` is an invalid position, so is the result, which lets calls
+ * be chained.
+ */
 function atomEnd(bytes: Buffer, at: number, end: number): number {
   if (at < 0) return at;
   if (at + 2 > end) return Math.max(at, end) + 1;
