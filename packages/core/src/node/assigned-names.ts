@@ -5,21 +5,21 @@ import { parseNodeName } from "@isthmus/wire";
 export interface AssignedName {
   readonly named: string;
   readonly creation: number;
-  /** Whether a node had this name before. */
+  /** Whether another node has had this name before. */
   readonly isUsed: boolean;
 }
 
-/** Creations 0 to 3 have a special meaning for old nodes. */
+/** Picks a random creation of at least 4, because 0 to 3 have a special meaning for old nodes. */
 export function randomCreation(): number {
   return Math.max(randomBytes(4).readUInt32BE(), 4);
 }
 
 /**
- * The names that a node assigns to others (`NAME_ME`). Every BEAM that gets a name keeps it as an atom forever. So a name is used
- * again when its node is gone, with the next creation.
+ * The names that this node assigns to nodes that ask for one (`NAME_ME`). Every BEAM that sees a name keeps
+ * it as an atom forever, so after a node disconnects we reuse its name with the next creation.
  */
 export class AssignedNames {
-  /** By host; the last one is used next. */
+  /** The free names, by host. The most recently released name is reused first. */
   readonly #free = new Map<string, AssignedName[]>();
   /** The names of connected nodes. */
   readonly #connected = new Map<string, AssignedName>();
@@ -29,12 +29,12 @@ export class AssignedNames {
     const free = this.#free.get(host) ?? [];
     const at = free.findLastIndex(({ named }) => !isTaken(named));
     if (at >= 0) return free.splice(at, 1)[0] as AssignedName;
-    // as a BEAM makes it
+    // Generate the name in the same format as a BEAM does.
     const random = randomBytes(8).readBigUInt64BE().toString(36).toUpperCase();
     return { named: `${random}@${host}`, creation: randomCreation(), isUsed: false };
   }
 
-  /** The node has shown the cookie. */
+  /** Records that the node with this name has completed the handshake. */
   connected(name: AssignedName): void {
     this.#connected.set(name.named, name);
   }
@@ -44,7 +44,7 @@ export class AssignedNames {
     if (name.isUsed) this.#release(name);
   }
 
-  /** The connection with a node is lost. */
+  /** Releases the name of a node that has disconnected. */
   lost(named: string): void {
     const name = this.#connected.get(named);
     if (name === undefined) return;

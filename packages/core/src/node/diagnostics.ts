@@ -1,7 +1,7 @@
 import { channel } from "node:diagnostics_channel";
 
-// Events of connections on `node:diagnostics_channel`. Without subscribers they cost nothing. Each message has `node`,
-// our name, and `peer`.
+// Connection events that are published on `node:diagnostics_channel`. They cost nothing without subscribers.
+// In each message, `node` is our name and `peer` is the other node's.
 
 /** `{ node, peer, hidden, creation }`: a node is connected. */
 export const nodeUp = channel("isthmus.node.up");

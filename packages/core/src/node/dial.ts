@@ -24,7 +24,7 @@ export interface DialEndpoint {
   readonly port?: number | undefined;
 }
 
-/** A resolver that looks into `endpoints` first. */
+/** Wraps a resolver so that entries in `endpoints` take precedence. */
 export function withEndpoints(
   resolver: NodeResolver,
   endpoints: ReadonlyMap<string, DialEndpoint>,
@@ -38,7 +38,7 @@ export function withEndpoints(
   };
 }
 
-/** A stream after its handshake. */
+/** A stream whose handshake is complete. */
 export interface Dialled {
   readonly stream: Duplex;
   readonly outcome: HandshakeOutcome;
@@ -70,7 +70,7 @@ export async function dialNode(
   try {
     const stream =
       tls === undefined ? socket : await connectTls(socket, tls.dial, node, { timeoutMs, signal, clock });
-    // an error while we wait must not crash the process; the handshake then finds the stream closed
+    // An error while we wait must not crash the process. The handshake will find the stream closed.
     stream.on("error", () => undefined);
     await beforeHandshake?.();
     const { outcome, rest } = await runInitiator(stream, {

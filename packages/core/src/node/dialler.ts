@@ -12,7 +12,10 @@ export interface DiallerOptions extends DialOptions {
   readonly dynamicName?: DynamicName | undefined;
   /** Called when another node has assigned us a name. */
   readonly onNamed: (name: string, creation: number) => void;
-  /** Whether another running node is connected to `peer` under our name. If `warns` is set, that node logs a warning. */
+  /**
+   * Checks whether another running node is connected to `peer` under our name. If `warns` is set, that node
+   * is told to log a warning.
+   */
   readonly hasTwin: (
     peer: string,
     cookies: LocalSide["cookies"],
@@ -28,10 +31,12 @@ const WARNING_MS = 600_000;
 export class Dialler {
   readonly #options: () => DiallerOptions;
   readonly #local: () => LocalSide;
-  /** The node that has assigned our name. When the connection with it is lost, it may assign the name to another node. */
+  /**
+   * The node that assigned our name. Once we are disconnected from it, it may give the name to another node.
+   */
   #namer: string | undefined;
   #naming: Promise<unknown> | undefined;
-  /** When another node with our name was warned. */
+  /** When we last warned another node that uses our name. */
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: () => DiallerOptions, local: () => LocalSide) {
@@ -43,7 +48,7 @@ export class Dialler {
   async dial(peer: string, attempt: Attempt): Promise<Dialled> {
     const { dynamicName } = this.#options();
     if (dynamicName === undefined) return await this.#dialNamed(peer, attempt);
-    // only one node may assign our name, even when we connect to several at once
+    // Only one node may assign our name, even if we connect to several at once.
     while (this.#naming !== undefined) await this.#naming.catch(() => undefined);
     if (this.#namer !== undefined) return await this.#dialNamed(peer, attempt);
     const named = this.#dialNameless(peer, dynamicName, attempt);
@@ -53,7 +58,10 @@ export class Dialler {
     });
   }
 
-  /** The connection with `peer` is lost. @returns whether our name is lost with it */
+  /**
+   * Call this when `peer` has disconnected.
+   * @returns whether `peer` had assigned our name, which we can then no longer use
+   */
   lost(peer: string): boolean {
     if (peer !== this.#namer) return false;
     this.#namer = undefined;

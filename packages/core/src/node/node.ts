@@ -40,18 +40,20 @@ export type NodeEvent =
 /** A connected node. */
 export interface ConnectedNode {
   readonly node: string;
-  /** Whether it is a hidden node. BEAMs are not, unless started with `-hidden`. */
+  /** Whether the peer is a hidden node. A BEAM is hidden only if it was started with `-hidden`. */
   readonly hidden: boolean;
   readonly creation: number;
 }
 
-/** A tick timer that fires this much too late is logged. */
+/** We log a warning if the tick timer fires at least this late. */
 const LATE_MS = 1000;
 
 /**
- * Starts a hidden node: listens and registers with epmd. The node can then connect to others, and others to it. With
- * `listen: false` it needs no epmd, and others reach it when it has connected to them.
- * @throws IsthmusError `NODE_NAME_INVALID`, `OPTION_INVALID`, `LISTEN_FAILED`, and the codes of `@isthmus/epmd-client`
+ * Starts a hidden node, which listens for connections and registers with epmd. It can then connect to other
+ * nodes, and they can connect to it. With `listen: false` it needs no local epmd, and other nodes can reach
+ * it only after it has connected to them.
+ * @throws IsthmusError `NODE_NAME_INVALID`, `OPTION_INVALID`, `LISTEN_FAILED`, and the codes of
+ *   `@isthmus/epmd-client`
  */
 export async function startNode(options: NodeOptions): Promise<HiddenNode> {
   const ticks = tickOptions(options);
@@ -86,7 +88,7 @@ export async function startNode(options: NodeOptions): Promise<HiddenNode> {
   return node;
 }
 
-/** Not every node needs an epmd. */
+/** If epmd is unreachable, adds advice on how to start one or do without it. */
 function withEpmdAdvice(error: unknown): unknown {
   if (!isIsthmusError(error) || error.code !== "EPMD_UNREACHABLE") return error;
   const { code, context } = error;
@@ -95,7 +97,7 @@ function withEpmdAdvice(error: unknown): unknown {
   return new IsthmusError(code, `${error.message} ${advice}`, { cause: error, context });
 }
 
-/** Connects first: the other node assigns the name. */
+/** Starts a node with a dynamic name. It has to connect first, because the other node assigns the name. */
 async function startDynamicNode(
   options: NodeOptions,
   { from }: DynamicName,
@@ -134,7 +136,10 @@ function tickOptions({ tickTimeSeconds = 60, tickIntensity = 4 }: NodeOptions): 
 const ACCEPT = Symbol("accept");
 const LISTENING = Symbol("listening");
 
-/** A hidden Erlang node in this process. Use {@link startNode}; a process can have several. */
+/**
+ * A hidden Erlang node that runs in this JavaScript process. Create it with {@link startNode}. One process
+ * can run several nodes.
+ */
 export class HiddenNode implements AsyncDisposable {
   /** Local processes, registered names, calls. */
   readonly processes: ProcessTable;
@@ -143,7 +148,7 @@ export class HiddenNode implements AsyncDisposable {
   readonly #logger: Logger;
   readonly #events = new EventEmitter<{ event: [NodeEvent]; close: [] }>();
   readonly #options: NodeOptions;
-  /** Callbacks of senders that wait until a connection is writable. */
+  /** For each blocked connection, the callbacks of the senders that are waiting for it to become writable. */
   readonly #senders = new Map<Connection, (() => void)[]>();
   /** The endpoints of the nodes that `connect` is dialing. */
   readonly #endpoints = new Map<string, DialEndpoint>();
@@ -210,7 +215,8 @@ export class HiddenNode implements AsyncDisposable {
       whenConnected: (node, run) => {
         const before = this.#self;
         this.#peers.whenConnected(node, (connection, error) => {
-          // queued signals carry our old pids, which would make the other node close the connection
+          // If we were renamed meanwhile, queued signals carry our old pids, which would make the peer close
+          // the connection.
           if (before === this.#self) run(connection, error);
           else run(undefined, error ?? renamed(before.text, this.name));
         });
@@ -228,17 +234,24 @@ export class HiddenNode implements AsyncDisposable {
     nextTick();
   }
 
-  /** Replaces the cookie, certificates, resolver and limits. New connections use them, and existing ones stay. */
+  /**
+   * Replaces the cookie, certificates, resolver and limits. The change applies to new connections, and
+   * existing connections stay open.
+   */
   configure(options: Pick<NodeOptions, "cookie" | "tls" | "resolver" | "limits">): void {
     this.#peers.configure(connectionOptions({ ...this.#options, ...options }, this.#endpoints));
   }
 
-  /** Our node name. With {@link DynamicName}, it changes when the node that has assigned it is connected again. */
+  /**
+   * Our node name. A {@link DynamicName} may change when we reconnect after losing the node that assigned it.
+   */
   get name(): string {
     return this.#self.text;
   }
 
-  /** The creation in all our pids. After {@link startNode} has returned, it changes with the name only. */
+  /**
+   * The creation in all our pids. After {@link startNode} has returned, it changes only when the name does.
+   */
   get creation(): number {
     return this.#creation;
   }
@@ -254,9 +267,10 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Connects to `node`; returns at once when it is connected. With an `endpoint` it is dialed at this host or port.
-   * @throws IsthmusError `NODE_NAME_INVALID`, `NODE_IS_SELF`, `NODE_CLOSED`, `NO_CONNECTION`, and the codes of epmd and
-   * handshake; the signal's reason when it is aborted first
+   * Connects to `node`, or returns immediately if it is already connected. Pass `endpoint` to override the
+   * host or port that is dialed.
+   * @throws IsthmusError `NODE_NAME_INVALID`, `NODE_IS_SELF`, `NODE_CLOSED`, `NO_CONNECTION`, and the codes
+   *   of epmd and the handshake. If `signal` is aborted first, its reason is thrown.
    */
   async connect(
     node: string,
@@ -282,14 +296,14 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Gives a node that does not listen another name, because a second node has taken this one. Closes all connections. Local
-   * processes live on, with new pids.
+   * Renames a node that does not listen, because a second node has taken its name. All connections are
+   * closed. Local processes keep running, but get new pids.
    * @internal
    */
   rename(name: string): void {
     const reason = renamed(this.name, name);
     const connections = [...this.#peers.connections()];
-    // first, so that a listener which reconnects uses the new name
+    // Rename before closing, so that a listener that reconnects uses the new name.
     this.#named(name, randomCreation());
     for (const connection of connections) connection.close(reason);
   }
@@ -308,7 +322,7 @@ export class HiddenNode implements AsyncDisposable {
     }));
   }
 
-  /** The error codes of nodes to which the last attempt to connect failed, at most 100. */
+  /** For up to 100 nodes that we last failed to connect to, the error code of that attempt. */
   get failed(): ReadonlyMap<string, string> {
     return this.#peers.failed;
   }
@@ -328,7 +342,7 @@ export class HiddenNode implements AsyncDisposable {
     this.processes.cast(to, message);
   }
 
-  /** Starts a server that others use as a GenServer; see {@link ProcessTable.serve}. */
+  /** Starts a server that other nodes can call like a GenServer. See {@link ProcessTable.serve}. */
   serve(name: string | Atom | undefined, handlers: ServerHandlers, options?: ServerOptions): Process {
     return this.processes.serve(name, handlers, options);
   }
@@ -339,9 +353,9 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Resolves when `node` is connected and less than `ConnectionLimits.highWaterBytes` wait to be sent to it. Await it
-   * regularly when you send a lot, to apply backpressure. Also resolves when no connection is being
-   * made, or when it is lost.
+   * Resolves when `node` is connected and less than `ConnectionLimits.highWaterBytes` are waiting to be sent
+   * to it. If you send a lot, await it regularly to get backpressure. It also resolves if the node is neither
+   * connected nor being connected, and when the node disconnects.
    */
   async writable(node: string): Promise<void> {
     const name = internWeakly(node);
@@ -362,8 +376,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Uses a stream after a handshake, or after an equivalent agreement between its two ends. For programs with their own
-   * transport.
+   * Takes over a stream whose two ends have completed a handshake, or agreed on the same information in
+   * another way. This is for programs with their own transport.
    */
   adopt(ready: Dialled): void {
     this.#peers.adopt(ready);
@@ -386,8 +400,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * The same events as an async iterator. It ends when the node is closed or `signal` is aborted. Events are kept in
-   * memory until you iterate.
+   * Returns the events of {@link HiddenNode.onNodeEvent} as an async iterator, which ends when the node is
+   * closed or `signal` is aborted. Events are buffered in memory until you read them.
    */
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<NodeEvent> {
     const { signal } = options;
@@ -395,17 +409,18 @@ export class HiddenNode implements AsyncDisposable {
     return eachEvent(source as AsyncIterableIterator<[NodeEvent]>, signal);
   }
 
-  /** Stops listening and deregisters from epmd; open connections stay. */
+  /** Stops listening and deregisters from epmd. Existing connections stay open. */
   async deregister(): Promise<void> {
     this.#listener?.close();
     await this.#registration?.close();
   }
 
   /**
-   * Resolves when all messages have been handed to the operating system, including those for nodes that are still being
-   * connected. Await it before `process.exit()`.
-   * @throws IsthmusError `CALL_TIMEOUT` when data is still waiting after `timeoutMs`. If messages were lost since the last call,
-   * the reason: the error of {@link HiddenNode.connect}, `BACKLOG_EXCEEDED`, or the end of a connection on which data waited
+   * Resolves when all messages have been handed to the operating system, including messages for nodes that we
+   * are still connecting to. Await it before `process.exit()`.
+   * @throws IsthmusError `CALL_TIMEOUT` if data is still waiting after `timeoutMs`. If messages were lost
+   *   since the last call, it throws the cause, which is an error from {@link HiddenNode.connect},
+   *   `BACKLOG_EXCEEDED`, or the reason why a connection closed with unsent data.
    */
   async flushed(timeoutMs = 5000): Promise<void> {
     const deadline = this.#clock.now() + timeoutMs;
@@ -427,8 +442,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Graceful shutdown: {@link HiddenNode.deregister}, {@link HiddenNode.flushed}, {@link HiddenNode.close}. Lost
-   * messages are in the log only.
+   * Shuts down gracefully by calling {@link HiddenNode.deregister}, {@link HiddenNode.flushed} and
+   * {@link HiddenNode.close}. Lost messages are logged, but do not make it throw.
    */
   async drain(timeoutMs = 5000): Promise<void> {
     await this.deregister();
@@ -463,7 +478,10 @@ export class HiddenNode implements AsyncDisposable {
       this.#creation = registration.creation;
   }
 
-  /** Another node has assigned our name. With the same name, our pids stay valid: no other node has had our creation. */
+  /**
+   * Adopts a name that was assigned to us. If the name is unchanged, we keep our creation and our pids stay
+   * valid, because no other node has had that creation.
+   */
   #named(name: string, creation: number): void {
     const before = this.#self;
     if (name === before.text) return;
@@ -497,7 +515,10 @@ export class HiddenNode implements AsyncDisposable {
     for (const wake of waiting) wake();
   }
 
-  /** Peers close the connection when ticks are missing, and code that blocks the event loop delays them. */
+  /**
+   * Warns when the event loop was blocked. That delays our ticks, and peers close the connection if ticks
+   * stop arriving.
+   */
   #checkLate(lateMs: number): void {
     if (lateMs < LATE_MS) return;
     this.#logger.warn({ node: this.name, lateMs: Math.round(lateMs) }, "event loop blocked");

@@ -12,30 +12,32 @@ export interface NodeTls {
   /** For incoming connections. Requires a certificate. */
   readonly accept: TlsSide;
   /**
-   * Whether the certificate of an incoming node must be for the host in its name. Otherwise a node with any certificate
-   * and the cookie can use any name. @default false, as OTP without an allow list
+   * Whether a connecting node's certificate must match the host in its name. Without this check, a node with
+   * any trusted certificate and the cookie can use any name.
+   * @default false, as in OTP without an allow list
    */
   readonly checkNames?: boolean;
 }
 
 /**
- * Receives every signal before the node does, for instance a bridge. All calls are synchronous and on the message path:
- * do not throw, and avoid promises and copies.
+ * A hook that sees every signal before the node's own processes do. The bridge uses it to forward signals.
+ * All calls are synchronous and on the hot path, so do not throw, and avoid promises and copies.
  */
 export interface SignalRouter {
-  /** @returns true when the signal was handled; false passes it to the node's own processes */
+  /** @returns true if the signal was handled, or false to pass it on to the node's own processes */
   route(connection: Connection, signal: Signal): boolean;
-  /** A node is connected; no signal has been received yet. */
+  /** Called when a node has connected, before its first signal. */
   up(connection: Connection): void;
   /** The connection is closed. Nothing more can be sent or received on it. */
   down(connection: Connection, reason: IsthmusError): void;
-  /** The peer reads again, after {@link Connection.blocked} was true. */
+  /** Called when the peer is reading again after {@link Connection.blocked} was true. */
   writable(connection: Connection): void;
 }
 
 /**
- * A name that another node assigns, as for `erl -sname undefined`. When the connection with that node is lost, the name is, too: other
- * connections are closed, and the next node that we connect to assigns another name.
+ * A name that another node assigns, as with `erl -sname undefined`. The name is valid only while we are
+ * connected to that node. If it disconnects, our other connections are closed, and the next node that we
+ * connect to assigns a new name.
  */
 export interface DynamicName {
   /** The node that assigns the name, `name@host`. */
@@ -47,34 +49,39 @@ export interface DynamicName {
 /** A node's name and cookie, how it connects to others, and its limits. */
 export interface NodeOptions {
   /**
-   * The node name, `name@host`. A host with a dot makes a long name; all nodes of a cluster must use the same kind. Or
-   * a node that assigns the name when we connect to it (dynamic node name): then other nodes cannot connect to us, and
-   * `listen`, `epmd` and `creation` do not apply.
+   * The node name, `name@host`. If the host contains a dot, this is a long name, and all nodes in a cluster
+   * must use the same kind of name.
+   *
+   * Alternatively, pass a {@link DynamicName} to have another node assign the name when we connect to it.
+   * Other nodes then cannot connect to us, and `listen`, `epmd` and `creation` do not apply.
    */
   readonly name: string | DynamicName;
   /**
-   * The cluster's cookie: a string, a {@link Cookie}, several (the first is used to connect, all are accepted, so that
-   * you can change the cookie node by node), or a function of the peer's name.
+   * The cluster's cookie, as a string or a {@link Cookie}. To rotate the cookie node by node, pass several.
+   * The first is used for outgoing connections, and all are accepted. You can also pass a function that
+   * returns the cookies for a peer's name.
    */
   readonly cookie: string | Cookie | readonly Cookie[] | ((peer: string) => readonly Cookie[]);
   /** Where to listen; `false` if no node needs to connect to this one. @default all addresses, any free port */
   readonly listen?: { readonly host?: string; readonly port?: number } | false;
   /**
-   * The epmd to register with; `false` for none (peers then need a static port). @default 127.0.0.1, `ERL_EPMD_PORT` or
-   * 4369
+   * The epmd to register with, or `false` to not register. Without epmd, peers need to know our port.
+   * @default 127.0.0.1, on port `ERL_EPMD_PORT` or 4369
    */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
   /** How to find the ports of other nodes. @default epmd on the node's host, on the same epmd port */
   readonly resolver?: NodeResolver;
   /**
-   * Which nodes may connect; others get `not_allowed`. Return undefined to refuse a node without a warning in the log.
-   * @default all that know the cookie
+   * Decides which nodes may connect. Refused nodes get `not_allowed`. Return undefined instead of false to
+   * refuse a node without logging a warning.
+   * @default every node that knows the cookie
    */
   readonly allow?: (peer: string) => boolean | undefined;
   /**
-   * Called when a node that we connect to still has a connection with our name. True replaces that one, false keeps it, and
-   * the attempt fails with `HANDSHAKE_ALREADY_CONNECTED`.
-   * @default replaces it unless another living node has our name: then the attempt fails with `NODE_NAME_TAKEN`
+   * Called when a node that we connect to still has a connection under our name. Return true to replace that
+   * connection. If you return false, it is kept and our attempt fails with `HANDSHAKE_ALREADY_CONNECTED`.
+   * @default the connection is replaced, unless another running node has our name. In that case the attempt
+   *   fails with `NODE_NAME_TAKEN`.
    */
   readonly replaces?: (peer: string) => boolean;
   readonly tls?: NodeTls;
@@ -83,26 +90,29 @@ export interface NodeOptions {
    * @default 60
    */
   readonly tickTimeSeconds?: number;
-  /** `net_tickintensity`: number of ticks in that time. 4 to 1000. @default 4 */
+  /** `net_tickintensity`: the number of ticks per tick time, from 4 to 1000. @default 4 */
   readonly tickIntensity?: number;
   /** Time limit of each connection step in milliseconds. @default 7000 */
   readonly setupTimeoutMs?: number;
   /** Creation of the node when epmd does not assign one. 4 to 2^32-1. @default random */
   readonly creation?: number;
   /**
-   * Capability flags to announce. `PUBLISHED` makes the node visible; it needs a `router` that answers `global` of the other nodes.
-   * @default all that this node supports
+   * The capability flags to announce. `PUBLISHED` makes the node visible, and requires a `router` that
+   * answers the `global` servers of other nodes.
+   * @default all flags that this node supports
    */
   readonly flags?: bigint;
   readonly limits?: Partial<ConnectionLimits>;
   /** The limit for unauthenticated incoming connections. Beyond it, the oldest is closed. @default 128 */
   readonly maxPendingHandshakes?: number;
   /**
-   * The limit for concurrent outgoing connection attempts, which a peer can trigger with a request whose answer goes to a third
-   * node. Beyond it, signals fail with `NO_CONNECTION`. It does not apply to `connect`. @default 1000
+   * The maximum number of concurrent outgoing connection attempts. A peer can trigger an attempt by sending a
+   * request whose answer goes to a third node. Over the limit, signals fail with `NO_CONNECTION`. The limit
+   * does not apply to `connect`.
+   * @default 1000
    */
   readonly maxDialling?: number;
-  /** Operations that wait for one node to be connected. @default 10000 */
+  /** The maximum number of operations that may wait for the connection to one node. @default 10000 */
   readonly maxQueuedPerNode?: number;
   /** Limits of local processes, and the output of remote functions. */
   readonly processes?: ProcessTableOptions;

@@ -46,8 +46,8 @@ export interface PeersOptions extends DiallerOptions {
 /** Delay before we dial again after the peer has answered that its own attempt has priority. */
 const PRIORITY_RETRY_MS = 500;
 /**
- * How long our attempt waits for an incoming handshake that we gave way to. The limit exists because the caller has not proved its
- * name yet, and must not be able to keep us from connecting.
+ * How long our own attempt waits for an incoming handshake from the same node. The wait is limited because
+ * the caller has not authenticated yet, and must not be able to keep us from connecting.
  */
 const GIVE_WAY_MS = 1000;
 /** How many failed connection attempts are remembered. */
@@ -75,12 +75,12 @@ export class Peers implements ConnectionSink {
   readonly signal: ConnectionSink["signal"];
   #options: PeersOptions;
   readonly #states = new Map<Atom, PeerState>();
-  /** The error codes of nodes to which the last attempt to connect failed. */
+  /** For each node that we last failed to connect to, the error code of that attempt. */
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
   /** Incoming handshakes in progress, by the name that the caller claims. Each is aborted when its handshake ends. */
   readonly #incoming = new Map<Atom, AbortController>();
-  /** Nodes whose blocked attempts have been logged since they were last connected. */
+  /** The nodes for which "peer cannot connect back" has been logged since they were last connected. */
   readonly #blocked = new Set<string>();
   readonly #dialler = new Dialler(
     () => this.#options,
@@ -195,7 +195,7 @@ export class Peers implements ConnectionSink {
               clock: options.clock,
             });
       if (stream !== socket) {
-        // it has completed TLS, so move it behind the idle connections that are closed first
+        // The peer has completed TLS, so move it behind the idle connections, which are evicted first.
         this.handshaking.delete(socket);
         this.handshaking.add(socket);
       }
@@ -226,7 +226,7 @@ export class Peers implements ConnectionSink {
       if (assigned !== undefined) this.#names.refused(assigned);
       const reason = normalize(error, claimed?.text ?? "a peer");
       const peer = claimed?.text ?? reason.context["peer"];
-      // these are normal: port probes, simultaneous attempts, and nodes that connect before we are ready
+      // Port probes, simultaneous attempts, and nodes that connect before we are ready are all normal.
       const isExpected =
         socket.bytesRead === 0 ||
         reason.code === "HANDSHAKE_NOK" ||
@@ -303,12 +303,12 @@ export class Peers implements ConnectionSink {
   #decide(peer: string): AcceptDecision {
     const options = this.#options;
     if (peer === options.name || !options.allow(peer)) return "not_allowed";
-    // the cookie is not verified yet: invented names must not stay in the atom table
+    // The cookie has not been verified yet, so a made-up name must not stay in the atom table.
     const node = internWeakly(peer);
     const state = this.#states.get(node);
     if (state?.t === "up") return "alive";
     if (state?.isHandshaking !== true) return "ok";
-    // our own attempt is aborted only after the peer has shown the cookie
+    // Our own attempt is aborted only after the peer has proved that it knows the cookie.
     return simultaneousDecision(options.name, peer);
   }
 

@@ -5,7 +5,9 @@ import type { HiddenNode } from "./node.ts";
 /** How long the other node has to answer. */
 const ANSWER_TIMEOUT_MS = 2000;
 
-/** A log event for the other node, which cannot notice that its name is used twice. */
+/**
+ * Builds a log event for the other node, which cannot find out by itself that its name is being used twice.
+ */
 function warning(name: string, peer: string): Term {
   const format =
     "Another node with the name ~ts has tried to connect to ~ts. Stop one of them, or give it another name.";
@@ -14,11 +16,12 @@ function warning(name: string, peer: string): Term {
 }
 
 /**
- * Finds out whether another running node is connected to `peer` under our name. Only the peer can reach that node, so we connect under a
- * temporary name and have the peer ask it.
- * @param warns whether the other node gets a warning in its log
+ * Finds out whether another running node is connected to `peer` under our name. Only the peer can reach that
+ * node, so we connect under a temporary name and have the peer ask it.
+ * @param warns whether the other node should log a warning
  * @param start starts a node with a temporary name
- * @returns false too if the peer cannot be asked, because it is not a BEAM or does not allow other names
+ * @returns whether there is such a node. It is also false if we cannot ask the peer, because it is not a BEAM
+ *   or does not allow other names.
  */
 export async function hasTwin(
   peer: string,
@@ -31,10 +34,10 @@ export async function hasTwin(
   try {
     await using asking = await start();
     const { erpc } = asking.processes;
-    // a call to a node that is not connected would make the peer look for it
+    // Check first, because calling a node that is not connected would make the peer try to connect to it.
     const connected = await erpc.call(peer, "erlang", "nodes", [atom("connected")], ask);
     if (!Array.isArray(connected) || !connected.includes(twin)) return false;
-    // net_adm:ping disconnects the name when it fails, which could close our new connection
+    // Avoid `net_adm:ping`. It disconnects the name on failure, which could close our new connection.
     const question = tuple(atom("is_auth"), internWeakly(peer));
     const called = tuple(atom("net_kernel"), twin);
     const answer = await erpc.call(peer, "gen_server", "call", [called, question, ANSWER_TIMEOUT_MS], ask);

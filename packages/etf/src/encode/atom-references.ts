@@ -4,24 +4,27 @@ import type { Atom } from "../terms/atom.ts";
 const MAX_ATOMS = 255;
 /** Slots in the hash table, a power of two. */
 const PLACES = 512;
-/** A slot holds an atom's number in its lowest eight bits. The other bits number the message, so old slots need no clearing. */
+/**
+ * A hash table slot holds an atom's index in its lowest eight bits. The other bits hold a message counter,
+ * which goes up to this value, so that the table need not be cleared for each message.
+ */
 const MAX_LIST = 2 ** 23 - 1;
 
 /**
- * The atoms of one message, by the numbers that ATOM_CACHE_REF has in its terms. They belong in its distribution header.
- * Reused for each message.
+ * Collects the atoms of one message for its distribution header. The message's terms refer to them by index
+ * with ATOM_CACHE_REF. One instance is reused for every message.
  */
 export class AtomReferences {
-  /** By number. Undefined for a number that is not in use. */
+  /** The atoms by index. An unused index holds undefined. */
   readonly atoms: (Atom | undefined)[] = new Array(MAX_ATOMS + 1).fill(undefined);
   readonly #places = new Int32Array(PLACES);
   #list = 1;
   #next = 0;
   #end = 0;
 
-  /** Removes all atoms. The first `reserved` numbers are set by the caller. */
+  /** Removes all atoms. The first `reserved` indexes are left for the caller to fill. */
   start(reserved = 0): void {
-    // faster than fill() for the few of most messages
+    // Most messages have only a few atoms, and for those a loop is faster than `fill()`.
     for (let i = 0; i < this.#end; i++) this.atoms[i] = undefined;
     this.#next = reserved;
     this.#end = reserved;
@@ -30,12 +33,15 @@ export class AtomReferences {
     this.#list = 1;
   }
 
-  /** Lets {@link AtomReferences.refer} use the reserved numbers that the caller has not set. */
+  /** Lets {@link AtomReferences.refer} use the reserved indexes that the caller did not fill. */
   release(): void {
     this.#next = 0;
   }
 
-  /** The number of `a`, always the same; -1 when there are too many atoms, and `a` must be written in full. */
+  /**
+   * Returns the index of `a`, and assigns one on first use. Returns -1 if the header is full, in which case
+   * the atom must be written out in full.
+   */
   refer(a: Atom): number {
     const places = this.#places;
     const { atoms } = this;
@@ -54,7 +60,7 @@ export class AtomReferences {
     return next;
   }
 
-  /** One more than the highest number in use. */
+  /** The highest index in use, plus one. */
   get length(): number {
     while (this.#end > 0 && this.atoms[this.#end - 1] === undefined) this.#end--;
     return this.#end;

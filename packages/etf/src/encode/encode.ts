@@ -7,12 +7,14 @@ import { TermWriter, type TermWriterOptions } from "./term-writer.ts";
 /** Compression, and which OTP release's format to write. */
 export interface EncodeOptions {
   /**
-   * Compress the term with zlib when this makes it shorter: true for level 6, or a level from 1 to 9. Default false.
+   * Compresses the term with zlib if that makes it smaller. Pass true for level 6, or a level from 1 to 9.
+   * The default is false.
    */
   readonly compressed?: boolean | number;
   /**
-   * Use the format of `term_to_binary/1` of this release: up to OTP 25, Latin-1 atoms and short ports where possible.
-   * Every release reads both formats. Default: the newest format.
+   * Produces the format that `term_to_binary/1` has in this OTP release. Up to OTP 25, that means Latin-1
+   * atoms and short ports where possible. Every release can read both formats. The default is the newest
+   * format.
    */
   readonly otpRelease?: number;
   /** Maximum nesting (`ETF_DEPTH_LIMIT`). Default 1 000 000. */
@@ -22,7 +24,10 @@ export interface EncodeOptions {
 const VERSION = 131;
 const COMPRESSED = 80;
 const LOCAL_EXT = 121;
-/** Size of the memory that encoded terms share, as in Node's own pool. A larger term has its own. */
+/**
+ * The size of the buffer that small encoded terms share, like Node's own buffer pool. A larger term gets its
+ * own buffer.
+ */
 const SHARED_BYTES = 8 * 1024;
 const LAST_OLD_RELEASE = 25;
 
@@ -37,7 +42,7 @@ export function encode(term: Term, options?: EncodeOptions): Buffer {
   if (options?.otpRelease !== undefined || options?.maxDepth !== undefined) {
     return finish(new TermWriter(writerOptions(options)), term, options);
   }
-  // removed while in use, because a getter in the term could call encode again
+  // Take the shared writer while we use it, because a getter in the term could call `encode` again.
   const writer = shared ?? new TermWriter({ slabBytes: SHARED_BYTES });
   shared = undefined;
   const bytes = finish(writer, term, options);
@@ -72,7 +77,7 @@ function compress(plain: Buffer, level: number): Buffer {
     );
   }
   const packed = deflateSync(plain.subarray(1), { level });
-  // like a BEAM, compresses only when this makes the term shorter
+  // Like a BEAM, use the compressed form only if it is smaller.
   if (packed.length + 6 >= plain.length) return plain;
   const head = Buffer.from([VERSION, COMPRESSED, 0, 0, 0, 0]);
   head.writeUInt32BE(plain.length - 1, 2);

@@ -1,5 +1,7 @@
-// This file is long, because the encoder and its output are one class: a function call for each byte would cost more
-// than writing it.
+// The encoder for the external term format, and the buffer that it writes to.
+//
+// This file is long because both are one class. A function call for each byte would cost more than writing
+// the byte.
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
 import type { Term } from "../term.ts";
@@ -17,17 +19,25 @@ import type { AtomReferences } from "./atom-references.ts";
 export interface TermWriterOptions {
   /** Size of a memory slab in bytes. Default 64 KiB. */
   readonly slabBytes?: number;
-  /** Maximum nesting (`ETF_DEPTH_LIMIT`). Default 1 000 000, which only a term that contains itself reaches. */
+  /**
+   * The maximum nesting depth (`ETF_DEPTH_LIMIT`). The default is 1,000,000, which in practice only a cyclic
+   * term reaches.
+   */
   readonly maxDepth?: number;
   /**
-   * Write atoms in Latin-1 (ATOM_EXT) where possible, as `term_to_binary/1` before OTP 26. Not allowed in distribution.
+   * Writes atoms in Latin-1 (ATOM_EXT) where possible, as `term_to_binary/1` did before OTP 26. This is not
+   * allowed on a distribution connection.
    */
   readonly latin1Atoms?: boolean;
-  /** Write ports below 2^28 as NEW_PORT_EXT, as OTP 25 and older. Nodes without V4_NC cannot read other ports. */
+  /**
+   * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. Nodes without V4_NC cannot
+   * read any other ports.
+   */
   readonly shortPorts?: boolean;
   /**
-   * Do not copy binaries and byte ranges of this size or more: the output refers to them, and {@link
-   * TermWriter.takeParts} returns them. Do not change them until the output is sent. Default: everything is copied.
+   * Binaries and byte ranges of this size or more are attached instead of copied. The output refers to them,
+   * and {@link TermWriter.takeParts} returns them, so do not change them until the output has been sent. By
+   * default everything is copied.
    */
   readonly attachBytes?: number;
   /**
@@ -38,9 +48,9 @@ export interface TermWriterOptions {
   readonly onLargeCopy?: (copy: Buffer) => void;
 }
 
-/** Bytes in the output that were not copied. */
+/** A part of the output that refers to the caller's bytes instead of being copied into the slab. */
 interface Attachment {
-  /** Their position; a mark. */
+  /** Its position in the output, as a mark. */
   at: number;
   readonly bytes: Buffer;
 }
@@ -58,15 +68,15 @@ const SMALL_BIG_LIMIT = 1n << 2040n;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const MIN_SAFE = -MAX_SAFE;
 /**
- * Ranges up to this length are copied by a loop: `TypedArray.set` needs a view, which costs as much as 130
- * bytes.
+ * Ranges up to this length are copied in a loop, because `TypedArray.set` needs a view, and creating one
+ * costs as much as copying 130 bytes.
  */
 const LOOP_COPY_BYTES = 128;
-/** Copying by words is faster from this length on. */
+/** From this length on, it is faster to copy 32-bit words than single bytes. */
 const WORD_COPY_BYTES = 16;
-/** Larger sources are not copied by words, because the last source stays referenced. */
+/** Larger sources are not copied word by word, because the writer keeps the last source alive. */
 const MAX_VIEWED_BYTES = 64 * 1024;
-/** Binaries up to this length are copied by a loop: `TypedArray.set` costs as much. */
+/** Binaries up to this length are copied in a loop, which is as fast as `TypedArray.set` for so few bytes. */
 const LOOP_BINARY_BYTES = 10;
 /** ASCII strings up to this length are written by a loop. */
 const LOOP_STRING_LENGTH = 32;
@@ -80,7 +90,10 @@ const NIL: readonly Term[] = [];
 const FUN_SIZE: readonly Term[] = [];
 const EMPTY: readonly Term[] = [];
 
-/** A container that is being written, while one of its elements is. Pooled. */
+/**
+ * A stack frame that saves our position in a container while one of its elements is written. Frames are
+ * reused.
+ */
 class Container {
   items = EMPTY;
   index = 0;
@@ -95,11 +108,12 @@ class Container {
 }
 
 /**
- * Output for terms and frames in slabs of memory. {@link TermWriter.take} returns views whose bytes are not overwritten before {@link
- * TermWriter.reuse}, so a socket can use them without a copy. A slab stays in memory as long as one of its views.
+ * Writes terms and frames into large buffers, called slabs. {@link TermWriter.take} returns views of a slab,
+ * which are not overwritten until you call {@link TermWriter.reuse}, so a socket can send them without a
+ * copy. A slab stays in memory as long as any of its views does.
  *
- * Positions from {@link TermWriter.mark} count from the first byte that was not taken. They are valid until the next `take`, also
- * when the bytes move to another slab.
+ * A mark ({@link TermWriter.mark}) is a position that counts from the first byte not yet taken. It stays
+ * valid until the next `take`, even if the bytes move to another slab.
  *
  * @example
  * ```ts
@@ -122,9 +136,15 @@ export class TermWriter {
   #slab: DataView;
   #source: Uint8Array | undefined;
   #words: DataView = NO_WORDS;
-  /** Writes atoms as ATOM_CACHE_REF where possible. Only for messages with a matching distribution header. */
+  /**
+   * If set, atoms are written as ATOM_CACHE_REF where possible. The message must then be sent with a matching
+   * distribution header.
+   */
   atomReferences: AtomReferences | undefined;
-  /** Whether binaries of terms are copied whatever their length, because their owner may change them. Byte ranges are not. */
+  /**
+   * Whether to copy the binaries in terms even if they are large, because their owner may change them. This
+   * does not affect byte ranges passed to `copy`.
+   */
   copiesBinaries = false;
   #start: number;
   readonly #slabBytes: number;
@@ -208,10 +228,12 @@ export class TermWriter {
     return this.position - this.#start + this.#attachedBytes;
   }
 
-  /** Index of a mark in {@link TermWriter.bytes}, until more is written. */
+  /**
+   * Converts a mark to an index in {@link TermWriter.bytes}. The index is valid only until more is written.
+   */
   indexOf(mark: number): number {
     let index = this.#start + mark - this.#attachedBytes;
-    // marks are usually near the end
+    // Search backwards, because marks are usually near the end.
     for (let i = this.#attached.length - 1; i >= 0; i--) {
       const { at, bytes } = this.#attached[i] as Attachment;
       if (at < mark) break;
@@ -276,7 +298,10 @@ export class TermWriter {
     this.position = at + length;
   }
 
-  /** Whether `source` can be copied by words. For a source that is copied only once, the view would cost more. */
+  /**
+   * Whether `source` can be copied word by word. This needs a DataView, which pays off only if the same
+   * source is copied from more than once.
+   */
   #hasWords(source: Uint8Array): boolean {
     if (source !== this.#source) {
       if (source.buffer.byteLength > MAX_VIEWED_BYTES) return false;
@@ -307,7 +332,7 @@ export class TermWriter {
     return taken;
   }
 
-  /** Lets the bytes of all earlier output be overwritten. Only when nothing uses them any more. */
+  /** Allows all earlier output to be overwritten. Call it only when nothing uses that output any more. */
   reuse(): void {
     if (this.length > 0 || this.bytes.length > MAX_REUSED_BYTES) return;
     this.#start = 0;
@@ -359,7 +384,10 @@ export class TermWriter {
     return at + size;
   }
 
-  /** Where to write `n` bytes that follow those before `at`: there, or in a larger slab. */
+  /**
+   * Makes room for `n` bytes at index `at`, and returns where to write them. The index changes if the output
+   * has to move to a larger slab.
+   */
   #room(n: number, at: number): number {
     if (at + n <= this.bytes.length) return at;
     this.position = at;
@@ -421,10 +449,10 @@ export class TermWriter {
   }
 
   /**
-   * Appends one term, without a version byte. When it throws, the output has an incomplete term: remove it with {@link
-   * TermWriter.truncate}.
-   * @throws IsthmusError `ETF_NUMBER_UNSAFE`, `ETF_UNREPRESENTABLE`, `ETF_DUPLICATE_KEY`,
-   * `ETF_DEPTH_LIMIT`, `ETF_SIZE_LIMIT`
+   * Appends one term, without a version byte. If it throws, the output ends with an incomplete term, which
+   * you must remove with {@link TermWriter.truncate}.
+   * @throws IsthmusError `ETF_NUMBER_UNSAFE`, `ETF_UNREPRESENTABLE`, `ETF_DUPLICATE_KEY`, `ETF_DEPTH_LIMIT`,
+   *   `ETF_SIZE_LIMIT`
    */
   term(term: Term): void {
     let items: readonly Term[] = [term];
@@ -500,7 +528,8 @@ export class TermWriter {
         depth++;
         items = opened;
         length = opened.length;
-        // V8 gives arrays of numbers another hidden class, which would slow down every element access in this loop
+        // Arrays of numbers get their own loop. V8 gives them a different hidden class, which would slow down
+        // every element access here.
         index = typeof opened[0] === "number" ? this.#numbers(opened, length) : 0;
         tail = openedTail;
         continue;
@@ -518,7 +547,7 @@ export class TermWriter {
         continue;
       }
       if (depth === 0) {
-        // the pool must not keep written terms in memory
+        // Clear the frames, so that the reused stack does not keep written terms alive.
         outer.items = EMPTY;
         for (let one = outer.inner; one !== undefined && one.items !== EMPTY; one = one.inner) {
           one.items = EMPTY;
@@ -540,7 +569,7 @@ export class TermWriter {
     let index = 0;
     let at = this.position;
     for (let end = 0; index === end && index < length; ) {
-      // makes room for many at once
+      // Reserve space for a batch of numbers at once.
       end = Math.min(length, index + 64);
       at = this.#room(11 * (end - index), at);
       for (; index < end; index++) {
@@ -553,7 +582,10 @@ export class TermWriter {
     return index;
   }
 
-  /** Writes the most frequent items without parts. @returns the index of the first other item */
+  /**
+   * Writes a run of the most common scalars: numbers, atoms, binaries and strings.
+   * @returns the index of the first item of any other kind
+   */
   #leaves(items: readonly Term[], index: number, length: number): number {
     let at = this.position;
     for (; index < length; index++) {
@@ -569,7 +601,7 @@ export class TermWriter {
     return index;
   }
 
-  /** Needs room for 11 bytes. */
+  /** The caller must have reserved 11 bytes. */
   #number(n: number, at: number): number {
     const slab = this.#slab;
     const integer = n | 0;
@@ -636,7 +668,7 @@ export class TermWriter {
     this.position = end;
   }
 
-  /** Needs room for 9 bytes. */
+  /** The caller must have reserved 9 bytes. */
   #float(value: number, at: number): number {
     if (!Number.isFinite(value)) {
       throw etfError("ETF_UNREPRESENTABLE", `Erlang has no number ${value}. Use an atom instead.`);
@@ -671,7 +703,7 @@ export class TermWriter {
     return at + this.bytes.write(text, at, size, "utf8");
   }
 
-  /** @param bits for BIT_BINARY_EXT, -1 for none */
+  /** @param bits the number of bits in the last byte of a BIT_BINARY_EXT, or -1 for a binary */
   #binary(tag: number, data: Uint8Array, bits: number, at: number): number {
     const length = data.length;
     if (length > MAX_U32) {
@@ -702,7 +734,10 @@ export class TermWriter {
     return at;
   }
 
-  /** Writes lists of up to 65535 bytes as STRING_EXT, as a BEAM does. @returns -1 for others */
+  /**
+   * Writes a list of up to 65535 bytes as STRING_EXT, as a BEAM does.
+   * @returns the new position, or -1 if it is any other kind of list
+   */
   #byteList(list: readonly Term[], at: number): number {
     const length = list.length;
     if (length > 65535) return -1;
@@ -730,7 +765,7 @@ export class TermWriter {
     return at;
   }
 
-  /** A tag and a 32-bit length. Needs room for 5 bytes. */
+  /** Writes a tag and a 32-bit length. The caller must have reserved 5 bytes. */
   #head(tag: number, length: number, at: number): number {
     const slab = this.#slab;
     slab.setUint8(at, tag);
@@ -810,7 +845,7 @@ export class TermWriter {
 
   #grow(n: number): void {
     const used = this.position - this.#start;
-    // doubles while small parts add up, but not for one large part
+    // The slab doubles when many small writes fill it, but is not doubled for a single large write.
     const size = Math.max(this.#slabBytes, used + Math.max(n + (used >>> 1), used) + 1024);
     const slab = Buffer.allocUnsafeSlow(size);
     slab.set(this.bytes.subarray(this.#start, this.position));
@@ -822,7 +857,10 @@ export class TermWriter {
   }
 }
 
-/** The term that a value of `@isthmus/client` stands for, as the only item to write. Undefined for other objects. */
+/**
+ * If `value` came from `@isthmus/client`, returns its term as a one-item list for the encoder's loop. Returns
+ * undefined for any other object.
+ */
 function ofClient(value: object): Term[] | undefined {
   const term = clientValues.toTerm?.(value);
   return term === undefined ? undefined : [term];
@@ -842,7 +880,10 @@ function isLatin1(text: string): boolean {
   return true;
 }
 
-/** The keys of a JavaScript `Map` can be different objects, but equal terms. */
+/**
+ * Flattens a JavaScript `Map` into keys and values. It checks for duplicates, because keys that are different
+ * objects can be equal terms.
+ */
 function flattened(map: ReadonlyMap<Term, Term>): Term[] {
   const flat: Term[] = [];
   for (const [key, value] of map) flat.push(key, value);
