@@ -153,7 +153,7 @@ function run(stream: Duplex, makeMachine: () => Machine, options: RunOptions): P
         fail(
           handshakeError(
             "HANDSHAKE_TIMEOUT",
-            `The peer sent no complete message within ${timeoutMs} ms. Check that node and the network, or raise timeoutMs. If you started the node with & in a terminal, jobs may say Stopped: start it with < /dev/null.`,
+            `The peer sent no complete message within ${timeoutMs} ms. Check that node and the network. If you started the node with & in a terminal, jobs may say Stopped: start it with < /dev/null.`,
             { context: { timeoutMs } },
           ),
         ),

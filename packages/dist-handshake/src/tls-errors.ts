@@ -147,7 +147,7 @@ export function tlsMissing(cause: unknown): IsthmusError {
 export function tlsTimeout(timeoutMs: number, isSilent: boolean): IsthmusError {
   const message = isSilent
     ? `The peer has sent nothing within ${timeoutMs} ms: it does not speak TLS on this port, or it hangs. Start it with -proto_dist inet_tls, or connect without TLS.`
-    : `The TLS handshake was not complete within ${timeoutMs} ms. Check that node and the network, or raise timeoutMs.`;
+    : `The TLS handshake was not complete within ${timeoutMs} ms. Check that node and the network.`;
   return handshakeError("HANDSHAKE_TIMEOUT", message, { context: { timeoutMs } });
 }
 

@@ -143,7 +143,7 @@ function networkError(cause: Error, where: string, connected: boolean, context: 
 function tooLate(where: string, timeoutMs: number, context: Context): Error {
   return epmdError(
     "EPMD_TIMEOUT",
-    `${where} did not answer within ${timeoutMs} ms. Check that host and the network, or raise timeoutMs.`,
+    `${where} did not answer within ${timeoutMs} ms. Check that host and the network.`,
     { context: { ...context, timeoutMs } },
   );
 }

@@ -151,7 +151,7 @@ function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
     lines.push(`only at mirrors of nodes of ${to}: no route exports it at the bridge`);
   if (maxBytes !== undefined) lines.push(`up to ${maxBytes} bytes`);
   if (rate !== undefined)
-    lines.push(`up to ${rate.perSecond} a second, ${rate.burst} at once, from all of ${from}`);
+    lines.push(`up to ${rate.perSecond} per second from all of ${from}, in bursts of up to ${rate.burst}`);
   if (subject !== "rpc") return lines;
   const nodes = new Set(cases.flatMap((one) => (one.question.isAtMirror ? [] : [one.question.toNode])));
   if (isAtMirror)

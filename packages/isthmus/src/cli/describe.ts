@@ -60,7 +60,7 @@ export function describeRule(rule: PolicyRule, i: number): string {
     rule.funs && "funs too",
     rule.records && "records as tuples for older releases",
     rule.maxBytes && `at most ${rule.maxBytes} bytes`,
-    rule.rate && `at most ${rule.rate.perSecond} a second, ${rule.rate.burst} at once`,
+    rule.rate && `at most ${rule.rate.perSecond} per second, in bursts of up to ${rule.rate.burst}`,
     rule.mode === "log" && "only tried: the rules after it decide",
     rule.audit && "logged",
     rule.trace && "with trace tokens",
@@ -152,7 +152,7 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     }
     const exported = registeredName(as ?? name);
     if (node !== undefined && !exported.includes("*") && !messages.has("call"))
-      lines.push(...calls(exported, node));
+      lines.push(...(config.pool === undefined ? calls(exported, node) : poolCalls(exported)));
   }
   for (const mirror of mirrors) {
     const { from, to, nodes, ports, max } = mirror;
@@ -192,11 +192,21 @@ function calls(exported: string, node: string): string[] {
   ];
 }
 
+/** A caller that named one bridge of a pool would fail whenever that bridge restarts. */
+function poolCalls(exported: string): string[] {
+  const name = atom(exported);
+  return [
+    `                 GenServer.call(Isthmus.Pool.via_bridge(${inspectTerm(name, { syntax: "elixir" })}), request)`,
+    `                 gen_server:call(isthmus_pool:via_bridge(${inspectTerm(name)}), Request)`,
+  ];
+}
+
 /** The trunk, and the settings of the bridge process itself. */
 function describeOperation({
   trunk,
   addresses,
   availability,
+  pool,
   admin,
   stateFile,
   tracing,
@@ -220,6 +230,7 @@ function describeOperation({
   }
   const process = [
     availability && `  is active    while it holds the lease ${availability.name} (${availability.lease})`,
+    pool && "  is active    together with the other bridges of its pool",
     admin && `  serves       its state at http://${admin.host}:${admin.port}`,
     tracing &&
       `  traces       ${Number(((tracing.sample ?? DEFAULT_SAMPLE) * 100).toPrecision(6))} % of the calls, ${tracing.otlp ? `to ${new URL(tracing.otlp.url).origin}` : "for the console only"}`,

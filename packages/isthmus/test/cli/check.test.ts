@@ -93,6 +93,19 @@ cluster audit
 `);
   });
 
+  it("tells the callers of a pool to let the pool choose the bridge", async () => {
+    const file = write(`pool: {}
+clusters:
+  shop: { node: to_billing@127.0.0.1, cookie: the-cookie-of-shop }
+  billing: { node: to_shop@127.0.0.1, cookie: the-cookie-of-billing }
+routes:
+  - { from: shop, to: billing, name: Billing.Orders, nodes: billing1@127.0.0.1 }
+`);
+    const { stdout } = await isthmus(["check", file]);
+    expect(stdout).toContain("GenServer.call(Isthmus.Pool.via_bridge(Billing.Orders), request)");
+    expect(stdout).toContain("gen_server:call(isthmus_pool:via_bridge('Elixir.Billing.Orders'), Request)");
+  });
+
   it("lists all problems on standard error, and exits with status 3", async () => {
     const file = write("clusters:\n  shop: { node: bridge, cokie: s3cret }\n");
     const { status, stdout, stderr } = await isthmus(["check", file]);
@@ -159,7 +172,7 @@ describe("isthmus check, of a policy", () => {
     expect(text.slice(text.indexOf("policy,"))).toBe(`policy, the first rule that matches decides
   no-casts: deny shop -> any cluster; names ord*; operations cast
   policy[1]: allow shop -> billing; processes by pid; operations exit; from nodes admin@*
-  policy[2]: allow any cluster -> billing; functions orders:lookup/1; run on billing2@10.0.1.22; at most 100 bytes; at most 5 a second, 5 at once
+  policy[2]: allow any cluster -> billing; functions orders:lookup/1; run on billing2@10.0.1.22; at most 100 bytes; at most 5 per second, in bursts of up to 5
   policy[3]: allow any cluster -> any cluster; names logger; funs too; logged
 
 warnings
@@ -190,7 +203,7 @@ warnings
     expect(await answer("shop -> billing call orders:lookup/1")).toMatchObject({
       allowed: true,
       text: expect.stringContaining(
-        "policy[2] decides\n  up to 100 bytes\n  up to 5 a second, 5 at once, from all of shop\n  on billing2@10.0.1.22\n",
+        "policy[2] decides\n  up to 100 bytes\n  up to 5 per second from all of shop, in bursts of up to 5\n  on billing2@10.0.1.22\n",
       ),
     });
   });
