@@ -11,8 +11,9 @@ export interface NamedProcess {
 }
 
 /**
- * A process to call or monitor: a pid, a local process, or a registered name. A plain string or atom is a local name.
- * Names are written as in Elixir, `MyApp.Orders` or `orders`; an atom is taken as it is.
+ * A process to call or monitor, given as a pid, a local process or a registered name. A plain string or atom
+ * is a name on this node. Write strings as you would in Elixir, such as `MyApp.Orders` or `orders`. An atom
+ * is used unchanged.
  */
 export type ProcessAddress = Pid | Process | string | Atom | NamedProcess;
 
@@ -44,12 +45,12 @@ export function resolveAddress(address: Address, self: Atom): Pid | Reference | 
   return { name: nameAtom(address.name), node: address.node === undefined ? self : toAtom(address.node) };
 }
 
-/** As {@link resolveAddress}, without aliases. */
+/** Like {@link resolveAddress}, for an address that cannot be an alias. */
 export function resolveProcess(address: ProcessAddress, self: Atom): Pid | ResolvedName {
   return resolveAddress(address, self) as Pid | ResolvedName;
 }
 
-/** An address for error texts: `<a@host.5.0>`, `MyApp.Orders on a@host`. */
+/** Formats an address for error messages, such as `<a@host.5.0>` or `MyApp.Orders on a@host`. */
 export function addressText(address: Pid | Reference | ResolvedName): string {
   if (address instanceof Pid) return `<${address.node.text}.${address.id}.${address.serial}>`;
   if (address instanceof Reference) return `an alias of ${address.node.text}`;

@@ -4,7 +4,7 @@ import type { Connection } from "../net/connection.ts";
 
 /** The functions of a node that its processes use. */
 export interface ProcessContext {
-  /** Changes when a node with a dynamic name gets a new one. */
+  /** The node's name. It changes when a node with a dynamic name is assigned a new one. */
   readonly self: Atom;
   /** The creation in all our pids, ports and references. */
   readonly creation: number;

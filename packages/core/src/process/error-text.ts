@@ -1,4 +1,7 @@
-/** Prints terms for errors and logs. A crash of Elixir code reads as Elixir prints it, so that you can find it in that node's log. */
+/**
+ * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you
+ * can find it in that node's log.
+ */
 import { Atom, atom, ExportFun, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { changesetErrors, isChangeset, isJsError, placeholder, textOf } from "./term-shape.ts";
 
@@ -7,7 +10,10 @@ const EXCEPTION = atom("__exception__");
 const STRUCT = atom("__struct__");
 const MESSAGE = atom("message");
 
-/** The exceptions that Elixir makes of Erlang's errors. `?` is the value in the error, or the function that raised it. */
+/**
+ * The exceptions that Elixir shows for Erlang errors. `?` is replaced with the value in the error, or with
+ * the function that raised it.
+ */
 const EXCEPTIONS: Readonly<Record<string, string>> = {
   badarg: "(ArgumentError) argument error",
   badarith: "(ArithmeticError) bad argument in arithmetic expression",
@@ -29,7 +35,10 @@ export interface ErrorSettings {
   readonly showValuesInErrors?: boolean | undefined;
 }
 
-/** Prints a term with its values, for the log of its own node. At most 200 characters, and the place in the source. */
+/**
+ * Prints a term including its values, for this node's own log. The text is cut to 200 characters, and
+ * followed by the source location if there is one.
+ */
 export function describe(term: Term): string {
   return describeSafely(term, { showValuesInErrors: true });
 }
@@ -73,12 +82,15 @@ class Printer {
     this.#isNumeric = isNumeric;
   }
 
-  /** ` (email can't be blank; age is invalid)`, or nothing. */
+  /**
+   * The changeset errors as a suffix for the message, such as ` (email can't be blank; age is invalid)`. It
+   * is empty if there are none.
+   */
   get errors(): string {
     return this.#errors.length === 0 ? "" : ` (${this.#errors.join("; ")})`;
   }
 
-  /** In Erlang's syntax, unless the term has something of Elixir's in it. */
+  /** Prints a term in Erlang syntax, or in Elixir syntax if it contains an Elixir module or struct. */
   source(term: Term): string {
     const text = this.#print(term, "erlang");
     return text.includes("'Elixir.") || text.includes("%Ecto.") ? this.elixir(term) : text;
@@ -92,7 +104,7 @@ class Printer {
     this.#errors = [];
     const replace = (part: Term): string | undefined => {
       if (isChangeset(part)) {
-        // its fields would fill the whole message, and its errors are what the reader needs
+        // A changeset's fields would fill the whole message, and the reader only needs its errors.
         changesetErrors(part, "", this.#errors);
         return "%Ecto.Changeset{...}";
       }
@@ -101,7 +113,8 @@ class Printer {
         return isNumbers ? `[${part.slice(0, MAX_LENGTH).join(", ")}]` : undefined;
       }
       if (isJsError(part)) return inspectTerm(part, { syntax, maxLength: MAX_LENGTH });
-      // the text of an exception is its author's, also deep inside an exit reason
+      // An exception's message was written by a developer, so we show it even when it is nested in an exit
+      // reason.
       const message = isException(part) ? textOf(part.get(MESSAGE)) : "";
       return message === "" ? placeholder(part) : exceptionText(part, this);
     };
@@ -109,7 +122,10 @@ class Printer {
   }
 }
 
-/** The calls of a stack, `{Module, Function, ArityOrArguments, Location}`; none of another term. */
+/**
+ * Returns the frames of a stack trace, each `{Module, Function, ArityOrArguments, Location}`. The result is
+ * empty if the term is not a stack trace.
+ */
 function callsIn(stack: Term | undefined): Tuple[] {
   return Array.isArray(stack) ? stack.filter((call) => call instanceof Tuple && call.size === 4) : [];
 }
@@ -143,7 +159,7 @@ function functionOf({ elements }: Tuple): string {
   return functionText(module, name, Array.isArray(args) ? args.length : Number(args));
 }
 
-/** A function as its language writes it: `MyApp.Catalog.price/1`, `lists:max/1`. */
+/** Formats a function in the syntax of its language, such as `MyApp.Catalog.price/1` or `lists:max/1`. */
 export function functionText(module: Atom, name: Atom, arity: number): string {
   const syntax = isElixir(module) ? "elixir" : "erlang";
   return inspectTerm(new ExportFun(module, name, arity), { syntax }).replace(/^(&|fun )/, "");
@@ -153,7 +169,10 @@ function isElixir(module: Term | undefined): boolean {
   return module instanceof Atom && module.text.startsWith("Elixir.");
 }
 
-/** ` (lib/my_app/orders.ex:18)`; nothing when the stack has no place in a source. */
+/**
+ * The first source location in a stack trace, such as ` (lib/my_app/orders.ex:18)`, or an empty string if
+ * there is none.
+ */
 function placeOf(calls: readonly Tuple[]): string {
   for (const { elements } of calls) {
     const [file, line] = (Array.isArray(elements[3]) ? elements[3] : []).map(

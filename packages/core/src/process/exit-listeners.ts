@@ -10,7 +10,10 @@ export class ExitListeners {
     return () => this.#listeners.delete(run);
   }
 
-  /** Calls and removes all. @param failed called with what a callback throws; the others still run */
+  /**
+   * Calls all the callbacks and removes them.
+   * @param failed called with the error if a callback throws. The remaining callbacks still run.
+   */
   notify(reason: Term, failed: (error: unknown) => void): void {
     const listeners = [...this.#listeners];
     this.#listeners.clear();

@@ -20,7 +20,10 @@ export class ExitReason implements BodySource {
     out.copy(this.#bytes, 1, this.#bytes.length);
   }
 
-  /** A process must be able to exit with any reason, so one that cannot be encoded is replaced by a text. */
+  /**
+   * A process must be able to exit with any reason, so a reason that cannot be encoded is replaced with
+   * `{js_error, Message}`.
+   */
   #encode(): Buffer {
     try {
       return encode(this.term);
@@ -34,8 +37,9 @@ export class ExitReason implements BodySource {
 export type RaiseClass = "throw" | "error" | "exit";
 
 /**
- * Fails as Erlang's `throw/1`, `error/1` or `exit/1`. Use it in functions of `ProcessTable.expose`, and in handlers of
- * processes and servers, whose process then exits with this reason.
+ * Raises an exception like Erlang's `throw/1`, `error/1` or `exit/1`. Use it in functions passed to
+ * `ProcessTable.expose`, and in the handlers of processes and servers. In a handler, it makes the process
+ * exit with this reason.
  * @throws IsthmusError `RAISED`, always
  */
 export function raise(raiseClass: RaiseClass, reason: Term): never {
@@ -44,7 +48,10 @@ export function raise(raiseClass: RaiseClass, reason: Term): never {
   });
 }
 
-/** Class and reason of a thrown value: those of {@link raise}, otherwise the error `{js_error, Message}`. */
+/**
+ * Converts a thrown value to an Erlang class and reason. An error from {@link raise} keeps its own, and
+ * anything else becomes the error `{js_error, Message}`.
+ */
 export function raisedBy(error: unknown): { readonly class: RaiseClass; readonly reason: Term } {
   if (isIsthmusError(error) && error.code === "RAISED") {
     const { class: raiseClass, reason } = (error as IsthmusError).context;
@@ -68,7 +75,7 @@ export function crashReason(error: unknown): Term {
 
 /** `{js_error, Message}` with at most 1000 characters of the message. */
 function jsError(error: unknown): Term {
-  // an error of another realm is not an instance of Error here
+  // Do not use `instanceof`, which fails for an error from another realm.
   const { message = error } = Object(error) as Partial<Error>;
   return tuple(JS_ERROR, String(message).slice(0, 1000).toWellFormed());
 }

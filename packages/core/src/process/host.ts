@@ -11,7 +11,7 @@ export interface ProcessHost {
   readonly registry: Registry;
   readonly outbound: Outbound;
   readonly loop: LocalLoop;
-  /** Number of nested handler calls. */
+  /** How many handlers are running at the moment, counting nested calls. */
   running: number;
   /** Large messages that have arrived and are being decoded. */
   readonly decoding: ReadonlySet<Signal>;

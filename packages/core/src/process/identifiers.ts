@@ -1,13 +1,16 @@
 import { type Pid, Reference } from "@isthmus/etf";
 import type { ProcessContext } from "./context.ts";
 
-/** Foreign nodes without V4_NC may read only 15 bits of a pid's id and 13 of its serial, so ours stay within. */
+/**
+ * Foreign nodes without V4_NC may read only 15 bits of a pid's ID and 13 bits of its serial, so our pids stay
+ * within those limits.
+ */
 const IDS = 2 ** 15;
 const SERIALS = 2 ** 13;
 /** The first word of a reference that can be an alias has 18 bits. */
 const WORD0 = 2 ** 18;
 
-/** The number of a local pid, `id + serial * 2^15`; -1 when it cannot be one of ours. */
+/** Packs a local pid into one number, `id + serial * 2^15`. Returns -1 if the pid cannot be one of ours. */
 export function pidNumber(pid: Pid): number {
   return pid.id < IDS && pid.serial < SERIALS ? pid.id + pid.serial * IDS : -1;
 }
@@ -17,7 +20,7 @@ export function pidParts(number: number): { readonly id: number; readonly serial
   return { id: number % IDS, serial: Math.floor(number / IDS) };
 }
 
-/** Assigns pid numbers in order, from 1 to 2^28, then again from 1; skips numbers in use. */
+/** Assigns pid numbers in order from 1 to 2^28 and then wraps around, skipping numbers that are in use. */
 export class PidNumbers {
   #last = 0;
 
@@ -29,7 +32,7 @@ export class PidNumbers {
   }
 }
 
-/** Makes references for monitors, aliases and requests: three words, of which the last is 0. */
+/** Creates references for monitors, aliases and requests. Each has three words, and the last word is 0. */
 export class References {
   readonly #context: Pick<ProcessContext, "self" | "creation">;
   #last = 0;
@@ -45,7 +48,7 @@ export class References {
     return new Reference(self, creation, [number % WORD0, Math.floor(number / WORD0), 0]);
   }
 
-  /** The number of one of our references; 0 for any other. */
+  /** Returns the number of a reference that we created, or 0 for any other reference. */
   number(ref: Reference): number {
     const { self, creation } = this.#context;
     const words = ref.words;
@@ -54,7 +57,7 @@ export class References {
   }
 }
 
-/** The number of a reference that is one of ours. */
+/** Returns the number of a reference, which the caller must know to be one of ours. */
 export function referenceNumber(ref: Reference): number {
   return (ref.words[0] as number) + (ref.words[1] as number) * WORD0;
 }

@@ -57,7 +57,10 @@ export class Inbound implements LocalSignals {
     else process.links.linkArrived(from);
   }
 
-  /** Always acknowledged, except for the old UNLINK without id. */
+  /**
+   * An unlink is acknowledged even if the process does not exist. Only the old UNLINK, which has no ID, is
+   * not.
+   */
   unlink(id: number | bigint | undefined, from: Pid, to: Pid): void {
     this.#registry.find(to)?.links.unlinkArrived(from);
     if (id !== undefined) this.#outbound.unlinkAck(id, to, from);

@@ -10,15 +10,15 @@ const DEFAULT_MAILBOX_LIMIT = 10_000;
 
 export interface InboxOptions {
   readonly clock: Clock;
-  /** Called with the seq_trace token of each received message; undefined for none. */
+  /** Called with the seq_trace token of each received message, or with undefined if it has none. */
   readonly received: (token: Term | undefined) => void;
-  /** The process must exit, because its mailbox is full. */
+  /** Called when the process must exit because its mailbox is full. */
   readonly exit: () => void;
-  /** The first message since the mailbox was empty was dropped. */
+  /** Called when a message is dropped. It is not called again until the mailbox has been emptied. */
   readonly overflowed: (waiting: number) => void;
 }
 
-/** The mailbox of one process, and what happens when it is full: {@link SpawnOptions.mailboxOverflow}. */
+/** Wraps the mailbox of one process, and applies {@link SpawnOptions.mailboxOverflow} when it is full. */
 export class Inbox {
   readonly #options: InboxOptions;
   readonly #mailbox: Mailbox;
@@ -64,7 +64,10 @@ export class Inbox {
     return message;
   }
 
-  /** A message has arrived on `connection`. */
+  /**
+   * Called after a message has arrived on `connection`. In "pause" mode, pauses that connection if the
+   * mailbox is full.
+   */
   holdUp(connection: Connection): void {
     if (this.size < this.#pauseAt || this.#paused.has(connection)) return;
     this.#paused.add(connection);

@@ -2,9 +2,10 @@ import type { Pid } from "@isthmus/etf";
 import { Link, type Owner, type Relations } from "./relations.ts";
 
 /**
- * The links of one process (distribution protocol, Link Protocol). A peer pid is unknown, linked, or unlinking with an id.
- * The methods return what must be sent. Both ends agree when all signals have arrived, except when both act at once
- * and one is a foreign node with the old UNLINK.
+ * The links of one process, following "Link Protocol" in the distribution protocol's documentation. Each peer
+ * pid is either unknown, linked, or being unlinked with an ID. The methods return what the caller must send.
+ * Once all signals have arrived, both ends agree on the state, unless they acted at the same time and one of
+ * them is a foreign node that uses the old UNLINK.
  */
 export class Links {
   readonly #relations: Relations;
@@ -16,12 +17,12 @@ export class Links {
     this.#owner = owner;
   }
 
-  /** This process links. @returns whether to send LINK */
+  /** Links this process to `peer`. @returns whether to send LINK */
   link(peer: Pid): boolean {
     const link = this.#find(peer);
     if (link === undefined) this.linkArrived(peer);
     else if (link.unlinking === 0) return false;
-    // a late acknowledgement is then ignored
+    // Linking again cancels the pending unlink, and its late acknowledgement will be ignored.
     else link.unlinking = 0;
     return true;
   }
@@ -30,7 +31,10 @@ export class Links {
     this.#relations.add(new Link(this.#owner, peer));
   }
 
-  /** This process unlinks. @returns the id for UNLINK_ID; 0 when there is no link and nothing to send */
+  /**
+   * Starts to unlink this process from `peer`.
+   * @returns the ID for UNLINK_ID, or 0 if there is no link and so nothing to send
+   */
   unlink(peer: Pid): number {
     const link = this.#find(peer);
     if (link?.unlinking !== 0) return 0;
@@ -44,7 +48,7 @@ export class Links {
     if (link?.unlinking === 0) this.#relations.remove(link);
   }
 
-  /** UNLINK_ID_ACK arrived, or the peer does not send it. */
+  /** Completes an unlink. Called when UNLINK_ID_ACK arrives, or directly if the peer will not send one. */
   ackArrived(peer: Pid, id: number | bigint): void {
     const link = this.#find(peer);
     if (link !== undefined && link.unlinking !== 0 && BigInt(id) === BigInt(link.unlinking))

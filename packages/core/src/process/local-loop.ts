@@ -1,9 +1,9 @@
-/** Signals that are delivered in one turn of the event loop. */
+/** The maximum number of signals that are delivered in one turn of the event loop. */
 const BATCH = 1000;
 
 /**
- * Signals between local processes, in order. They are delivered after the sender's code has returned, so that handlers
- * are not nested, and two processes that answer each other do not overflow the stack.
+ * Delivers signals between local processes, in order. Delivery waits until the sender's code has returned, so
+ * that handlers are not nested and two processes that keep answering each other do not overflow the stack.
  */
 export class LocalLoop {
   readonly #failed: (error: unknown) => void;

@@ -42,7 +42,7 @@ import { TraceToken } from "./trace-token.ts";
 
 /** A local process, with the methods that deliver signals to it. Programs use it as {@link Process}. */
 export class LocalProcess implements Process {
-  /** See {@link pidNumber}. */
+  /** The pid packed into one number (see {@link pidNumber}). */
   readonly number: number;
   trapExit: boolean;
   readonly copyBinaries: boolean;
@@ -98,7 +98,8 @@ export class LocalProcess implements Process {
   }
 
   get pid(): Pid {
-    // a node gets its creation, and perhaps its name, after its first processes exist, and new ones later
+    // A node's first processes exist before it has its creation, and perhaps its name, and both can change
+    // later. So the pid is rebuilt whenever they differ.
     const { self, creation } = this.#host.context;
     if (this.#pid?.node !== self || this.#pid.creation !== creation) {
       const { id, serial } = pidParts(this.number);
@@ -266,7 +267,11 @@ export class LocalProcess implements Process {
 
   // Delivery of signals to the process.
 
-  /** Delivers a message. @param token its seq_trace token @param connection where it came from, unless an alias received it */
+  /**
+   * Delivers a message.
+   * @param token the message's seq_trace token
+   * @param connection the connection that it came from. It is not passed for a message to an alias.
+   */
   deliver(message: Term, token?: Term, connection?: Connection): void {
     if (this.#replies?.take(message) === true) return;
     const handler = this.#onMessage;
@@ -279,14 +284,14 @@ export class LocalProcess implements Process {
     else this.#call(handler, message, connection);
   }
 
-  /** A message has arrived on `connection`. */
+  /** Called after a message has arrived on `connection`, so that a full mailbox can apply backpressure. */
   holdUp(connection: Connection): void {
     this.#inbox?.holdUp(connection);
   }
 
   aliasMessageArrived(alias: Alias, message: Term, token?: Term): void {
     if (alias.once) {
-      // the alias of a monitor ends with it
+      // If the alias belongs to a monitor, removing the monitor also removes the alias.
       if (this.#monitorOf(alias.ref) === undefined) this.unalias(alias.ref);
       else this.demonitor(alias.ref);
     }
@@ -299,7 +304,7 @@ export class LocalProcess implements Process {
     if (this.links.exitArrived(from)) this.#linkBroken(from, reason);
   }
 
-  /** `exit/2`. */
+  /** Handles an exit signal sent with `exit/2`. */
   exit2Arrived(from: Pid, reason: Term): void {
     if (reason === KILL) this.end(KILLED);
     else if (this.trapExit) this.deliver(tuple(EXIT, from, reason));
@@ -311,7 +316,7 @@ export class LocalProcess implements Process {
     this.#host.registry.relations.add(new Watcher(this, pid, ref, via));
   }
 
-  /** Ends the monitor of `pid` with `reason`, as if this process had exited. */
+  /** Fires the monitor that `pid` holds on this process with `reason`, as if this process had exited. */
   endWatch(ref: Reference, pid: Pid, reason: Term): void {
     const { relations } = this.#host.registry;
     const watcher = relations.watcher(pid.node, ref);
@@ -321,8 +326,10 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * @param from the sending node. References can be guessed, so it must be the node of the monitored process
-   * @param error why the reason could not be read
+   * Handles a DOWN signal.
+   * @param from the sending node. It must be the node of the monitored process, because references can be
+   *   guessed.
+   * @param error why the reason could not be decoded
    */
   downArrived(ref: Reference, reason: Term, from: Atom, error?: IsthmusError): void {
     const monitor = this.#monitorOf(ref);
@@ -336,7 +343,7 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * A relation has ended, because the connection with its node is lost.
+   * Handles a link or monitor that has ended because its node disconnected.
    * @returns a function that notifies this process
    */
   relationLost(relation: Relation, error: IsthmusError): () => void {
@@ -373,7 +380,10 @@ export class LocalProcess implements Process {
     this.#exitListeners?.notify(reason, failed);
   }
 
-  /** Calls `run` when the process exits; at once when it has exited. @returns a function that removes the callback */
+  /**
+   * Calls `run` when the process exits, or immediately if it already has.
+   * @returns a function that removes the callback
+   */
   whenExited(run: (reason: Term) => void): () => void {
     if (!this.alive) {
       run(this.exitReason as Term);
@@ -405,7 +415,11 @@ export class LocalProcess implements Process {
     );
   }
 
-  /** Ends the call of a process on `node` that monitors this one with `ref`. @returns false when there is none */
+  /**
+   * Makes a call to this process fail with `reason`. The caller is the process on `node` that monitors this
+   * one with `ref`.
+   * @returns false if there is no such caller
+   */
   endCall(ref: Reference, node: Atom, reason: Term): boolean {
     const watcher = this.#host.registry.relations.watcher(node, ref);
     if (watcher?.owner !== this) return false;
@@ -413,7 +427,7 @@ export class LocalProcess implements Process {
     return true;
   }
 
-  /** The process starts to handle a message with this token. */
+  /** Adopts the seq_trace token of the message that the process is about to handle. */
   #received(token: Term | undefined): void {
     if (token === undefined && this.#trace === undefined) return;
     this.#trace ??= new TraceToken();
@@ -452,7 +466,7 @@ export class LocalProcess implements Process {
     if (alias !== undefined && alias !== "explicit") this.#host.registry.removeAlias(ref, this);
   }
 
-  /** Runs a callback; the process exits when it throws, as with its handler. */
+  /** Runs a callback. If it throws, the process exits, just as it does when its handler throws. */
   #call<T>(
     run: (value: T, process: Process, connection?: Connection) => unknown,
     value: T,
@@ -469,7 +483,10 @@ export class LocalProcess implements Process {
     }
   }
 
-  /** The process does not wait for a promise of its handler, but exits when it is rejected. */
+  /**
+   * The process does not wait for a promise that its handler returns, but it exits if that promise is
+   * rejected.
+   */
   #crashOnRejection(result: unknown): void {
     promiseOf(result)?.catch((error: unknown) => this.#crash(error));
   }

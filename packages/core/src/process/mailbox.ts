@@ -31,12 +31,15 @@ class Traced {
 
 /** The messages that a process has not received yet, up to a limit. */
 export class Mailbox {
-  /** Number of messages that were dropped because it was full, and of those that a receive has reported. */
+  /**
+   * The number of messages that were dropped because the mailbox was full. `#reported` counts those that a
+   * `receive` has already reported.
+   */
   dropped = 0;
   #reported = 0;
   readonly #clock: Clock;
   readonly #limit: number;
-  /** Called with the token of each received message; undefined for none. */
+  /** Called with the token of each received message, or with undefined if it has none. */
   readonly #received: (token: Term | undefined) => void;
   #messages: (Term | Traced)[] = [];
   #head = 0;
@@ -53,8 +56,8 @@ export class Mailbox {
   }
 
   /**
-   * Passes the message to a waiting receive, or keeps it. @returns false when it was dropped because the mailbox is
-   * full
+   * Passes the message to a waiting `receive`, or stores it.
+   * @returns false if the message was dropped because the mailbox is full
    */
   put(message: Term, token?: Term): boolean {
     for (const waiter of this.#waiters) {
@@ -72,7 +75,10 @@ export class Mailbox {
     return true;
   }
 
-  /** @throws what `match` throws; rejects with IsthmusError `RECEIVE_TIMEOUT`, `MAILBOX_FULL`, or the signal's reason */
+  /**
+   * @throws whatever `match` throws. Also rejects with IsthmusError `RECEIVE_TIMEOUT` or `MAILBOX_FULL`, or
+   *   with the signal's reason.
+   */
   receive(options: ReceiveOptions): Promise<Term> {
     const { match, timeoutMs, signal } = options;
     return new Promise((resolve, reject) => {
@@ -159,7 +165,7 @@ export class Mailbox {
     try {
       return waiter.match(message);
     } catch (error) {
-      // only the receive with this `match` fails; the message is offered to the next one
+      // Only the `receive` whose `match` threw fails. The message is offered to the next one.
       waiter.reject(error);
       return false;
     }

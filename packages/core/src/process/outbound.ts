@@ -45,7 +45,7 @@ export interface OutboundOptions {
   readonly context: ProcessContext;
   readonly loop: LocalLoop;
   readonly local: () => LocalSignals;
-  /** Called when a node could not be connected; signals for it are lost. */
+  /** Called when connecting to a node has failed. The signals that were waiting for it are lost. */
   readonly lost: (node: Atom, error: IsthmusError) => void;
   /** The maximum number of messages that wait for one node to be connected. Other signals do not count. */
   readonly maxQueuedPerNode: number;
@@ -57,9 +57,9 @@ type Write = (connection: Connection) => void;
 interface Queue {
   readonly writes: Write[];
   messages: number;
-  /** Messages beyond the limit. */
+  /** The number of messages that were dropped because the queue was full. */
   dropped: number;
-  /** Messages of calls, which report their failure themselves. */
+  /** How many of the messages are calls. Their loss is not logged, because the caller gets an error. */
   calls: number;
 }
 
@@ -76,7 +76,10 @@ class EncodedBody implements BodySource {
   }
 }
 
-/** A message of the program, which may use its binaries again when the call returns. */
+/**
+ * The body of an application's message. Its binaries are copied, because the application may reuse them as
+ * soon as `send` returns.
+ */
 class MessageBody extends TermBody {
   override writeTo(out: TermWriter): void {
     out.copiesBinaries = true;
@@ -89,11 +92,13 @@ class MessageBody extends TermBody {
 }
 
 /**
- * Sends signals of local processes to any process: over the connection when it is open; after it was made, in order; or
- * through the local loop.
+ * Sends the signals of local processes. A signal for a connected node is written immediately, a signal for
+ * another node is queued in order until that node is connected, and a signal for a local process goes through
+ * the local loop.
  *
- * Signals that end links and monitors, and answers, do not cause a connection. Signals that a BEAM treats as protocol
- * errors are not sent (EXIT, UNLINK, UNLINK_ID and its acknowledgement to a pid with an old creation).
+ * Answers, and signals that end links and monitors, never open a connection. We also drop signals that a BEAM
+ * would treat as a protocol error, which are EXIT, UNLINK, UNLINK_ID and its acknowledgement when they are
+ * addressed to a pid with an old creation.
  */
 export class Outbound {
   readonly #context: ProcessContext;
@@ -118,25 +123,31 @@ export class Outbound {
     return this.#context.self;
   }
 
-  /** Whether signals wait for a node to be connected. */
+  /** Whether any signals are waiting for a node to be connected. */
   get waiting(): boolean {
     return this.#queues.size > 0;
   }
 
-  /** Why messages were lost since the last call of this method; undefined when none were. */
+  /** Returns why messages were lost since the last call of this method, or undefined if none were. */
   takeLoss(): IsthmusError | undefined {
     const loss = this.#loss;
     this.#loss = undefined;
     return loss;
   }
 
-  /** The last request to `node` has no answer: its loss counts as that of a message. */
+  /**
+   * Notes that the last request to `node` expects no answer, so that its loss is reported like that of a
+   * message.
+   */
   unanswered(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.messages++;
   }
 
-  /** The last message to `node` was a call: if it is lost, its caller gets the error. */
+  /**
+   * Notes that the last message to `node` was a call. If it is lost, its caller gets the error, so it is not
+   * logged.
+   */
   countAsCall(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.calls++;
@@ -178,8 +189,9 @@ export class Outbound {
   }
 
   /**
-   * Drops the message when the peer does not support aliases (foreign nodes). @throws IsthmusError a code of
-   * `@isthmus/etf`
+   * Sends a message to an alias. The message is dropped if the peer is a foreign node without support for
+   * aliases.
+   * @throws IsthmusError a code of `@isthmus/etf`
    */
   sendAlias(from: Pid, alias: Reference, message: Term, token?: Tuple): void {
     const node = alias.node;
@@ -199,7 +211,10 @@ export class Outbound {
     });
   }
 
-  /** Whether messages to aliases on `node` arrive: false for a connected node without support for them. */
+  /**
+   * Whether `node` can receive messages sent to an alias. It is false only for a connected node that is known
+   * not to support them.
+   */
   supportsAliases(node: Atom): boolean {
     const connection = node === this.#self ? undefined : this.#context.connection(node);
     return connection === undefined || connection.signals.aliases;
@@ -223,7 +238,10 @@ export class Outbound {
     else this.#whenConnected(to.node, ({ signals }) => signals.link(from, to));
   }
 
-  /** @param settled called when no acknowledgement will come: the peer does not send it, or is an old incarnation */
+  /**
+   * @param settled called if no acknowledgement will come, because the peer does not send any or because `to`
+   *   belongs to an old incarnation of its node
+   */
   unlink(id: number, from: Pid, to: Pid, settled: () => void): void {
     if (to.node === this.#self) {
       this.#loop.push(() => this.#local().unlink(id, from, to));
@@ -241,7 +259,7 @@ export class Outbound {
     else this.#ifCurrent(to, ({ signals }) => signals.unlinkAck(id, from, to));
   }
 
-  /** The exit of a linked process. */
+  /** Tells `to` that the linked process `from` has exited. */
   exit(from: Pid, to: Pid, reason: ExitReason, token?: Tuple): void {
     if (to.node === this.#self) this.#loop.push(() => this.#local().exit(from, to, reason.term));
     else
@@ -287,7 +305,7 @@ export class Outbound {
       return;
     }
     const { ref, from, groupLeader, module, function: name, args, options } = request;
-    // a copy, because an array from @isthmus/client may stand for a tuple
+    // Copy the array, because an array from @isthmus/client may represent a tuple.
     const body = new EncodedBody([...args]);
     const mfa = { module, function: name, arity: args.length };
     this.#whenConnected(node, (connection) => {
@@ -317,20 +335,22 @@ export class Outbound {
     if (node !== this.#self) this.#whenConnected(node, () => undefined);
   }
 
-  /** No token is sent when the peer cannot read its label, as in a BEAM. */
+  /** Like a BEAM, we leave out the token if the peer cannot read its label. */
   #tokenFor({ signals }: Connection, token: Tuple | undefined): TermBody | undefined {
     if (token === undefined || !(signals.traceLabels || hasSmallLabel(token))) return undefined;
     return this.#token.of(token);
   }
 
-  /** Only when `to` belongs to the current incarnation of its node. */
+  /** Writes a signal only if `to` belongs to the current incarnation of its node. */
   #ifCurrent(to: Pid, write: Write): void {
     this.#ifConnected(to.node, (connection) => {
       if (connection.hasCreation(to.creation)) write(connection);
     });
   }
 
-  /** The open connection; undefined while earlier signals wait, because these must be sent first. */
+  /**
+   * Returns the open connection, or undefined while earlier signals are still queued and must be sent first.
+   */
   #open(node: Atom): Connection | undefined {
     return this.#queues.size > 0 && this.#queues.has(node) ? undefined : this.#context.connection(node);
   }
@@ -341,7 +361,7 @@ export class Outbound {
     else this.#enqueue(node, write);
   }
 
-  /** Only when the node is connected, or being connected for earlier signals. */
+  /** Writes a signal only if the node is connected, or is already being connected for earlier signals. */
   #ifConnected(node: Atom, write: Write): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) {
@@ -384,7 +404,7 @@ export class Outbound {
       return;
     }
     if (dropped > 0) this.#report(node, dropped, queueFull(node, this.#maxQueued));
-    // no callbacks of programs run here, so the list does not grow during the loop
+    // No application callbacks run here, so the list cannot grow during the loop.
     for (const write of queue.writes) write(connection);
     this.#queues.delete(node);
   }

@@ -5,11 +5,15 @@ import type { ReceiveOptions } from "./mailbox.ts";
 
 /** What to do with a message when the mailbox is full. */
 export type MailboxOverflow =
-  /** The message is lost. The next `receive`, or the `for await` loop, fails with `MAILBOX_FULL` and their number. */
+  /**
+   * The message is dropped. The next `receive`, or the `for await` loop, fails with a `MAILBOX_FULL` error
+   * that says how many messages were lost.
+   */
   | "drop"
   /**
-   * Applies backpressure: the sender's connection is paused until half of the mailbox has been received. That delays everything
-   * from that node, so do not call it from the receive loop. Messages of local processes are kept without limit.
+   * Applies backpressure by pausing the sender's connection until the mailbox is half empty. This delays
+   * everything from that node, including replies, so do not call that node from the receive loop. Messages
+   * from local processes are queued without limit.
    */
   | "pause"
   /** The process exits with reason `mailbox_full`. */
@@ -18,10 +22,12 @@ export type MailboxOverflow =
 /** A new process's name, its handler or mailbox, and how it treats exits. */
 export interface SpawnOptions {
   /**
-   * Called for each message, in order and synchronously. The process then has no mailbox and cannot `receive`. This is
-   * the fast way: only the decoded message is allocated. When it throws or its promise is rejected, the process exits,
-   * as on a BEAM ({@link raise} chooses the reason; other errors become `{js_error, Message}`). Promises are not
-   * awaited.
+   * Called synchronously for each message, in order. A process with this handler has no mailbox and cannot
+   * `receive`. This is the fastest way to handle messages, because only the decoded message is allocated.
+   *
+   * If the handler throws or its promise is rejected, the process exits, as it would on a BEAM. Use
+   * {@link raise} to choose the reason. Other errors become `{js_error, Message}`. The process does not wait
+   * for the promise before it handles the next message.
    */
   readonly onMessage?: (message: Term, process: Process) => unknown;
   /** Called once, when the process has exited. */
@@ -31,14 +37,15 @@ export interface SpawnOptions {
   /** See {@link Process.trapExit}. @default false */
   readonly trapExit?: boolean;
   /**
-   * Binaries in a message are views of the received chunk. They stay valid, but keep the whole chunk (up to 64 KiB, or
-   * the size of the message) in memory. True copies each message first: use it for processes that keep small parts of
-   * messages.
+   * By default, the binaries in a message are views of the received chunk. They stay valid, but keep the
+   * whole chunk in memory (up to 64 KiB, or the size of the message). Set this to true to copy each message
+   * first, which is useful if the process keeps small parts of messages.
    * @default false
    */
   readonly copyBinaries?: boolean;
   /**
-   * Messages of other nodes are not decoded: `onMessage` gets a `TermReader` at the message, and the connection.
+   * Leaves messages from other nodes encoded. `onMessage` gets a `TermReader` positioned at the message, and
+   * the connection.
    * @internal
    */
   readonly encoded?: boolean;
@@ -55,15 +62,19 @@ export interface Down {
   /** What was monitored. */
   readonly target: Pid | { readonly name: Atom; readonly node: Atom };
   readonly reason: Term;
-  /** Why there is no connection, when `reason` is `noconnection`; why the reason cannot be read, when it is `unknown`. */
+  /**
+   * If `reason` is `noconnection`, this says why there is no connection. If it is `unknown`, this says why
+   * the real reason could not be decoded.
+   */
   readonly error?: IsthmusError | undefined;
 }
 
 /**
- * How long the alias of a monitor is active:
- * - `explicit`: until {@link Process.unalias};
- * - `demonitor`: also no longer than the monitor;
- * - `reply`: also for one message only, which removes the monitor.
+ * How long a monitor's alias stays active:
+ * - `explicit`: until you call {@link Process.unalias}.
+ * - `demonitor`: also ends when the monitor is removed or fires.
+ * - `reply`: like `demonitor`, but the first message to the alias also removes both the alias and the
+ *   monitor.
  */
 export type AliasMode = "explicit" | "demonitor" | "reply";
 
@@ -86,14 +97,15 @@ export interface AliasOptions {
 }
 
 /**
- * A local process with a pid, which other processes can send to, link to and monitor. Use `ProcessTable.spawn`.
+ * A local process with a pid, which other processes can send to, link to and monitor. Create one with
+ * `ProcessTable.spawn`.
  *
- * It follows the rules of Erlang: signals from one process to another arrive in order, also while the connection is
- * being made, and there is no confirmation. Signals between local processes arrive later in the same turn. Their terms
- * are not copied, so do not change them afterwards.
+ * It follows Erlang's rules. Signals from one process to another arrive in order, even while the connection
+ * is still being made, and delivery is not confirmed. Signals between local processes arrive later in the
+ * same turn of the event loop. Their terms are not copied, so do not change a term after sending it.
  *
- * `for await` receives messages until the process exits, or until some were lost because it is too slow. Methods throw
- * `PROCESS_DEAD` after the process has exited.
+ * `for await` receives messages until the process exits. It throws if messages were lost because the loop was
+ * too slow. After the process has exited, its methods throw `PROCESS_DEAD`.
  */
 export interface Process extends AsyncIterable<Term> {
   readonly pid: Pid;
@@ -105,11 +117,12 @@ export interface Process extends AsyncIterable<Term> {
   readonly exited: Promise<Term>;
   /** Whether exits of linked processes arrive as messages `{'EXIT', Pid, Reason}` instead of ending this process. */
   trapExit: boolean;
-  /** The process that receives text of `io:format`. */
+  /** The process that receives the output of `io:format`. */
   readonly groupLeader: Pid;
   /**
-   * The seq_trace token `{Flags, Label, Serial, From, LastSerial}` of sent messages. It is the token of the message
-   * that was received last. Set it to start a trace, or to undefined to end it (kernel `seq_trace:set_token/1`).
+   * The seq_trace token, `{Flags, Label, Serial, From, LastSerial}`, that is attached to sent messages. It is
+   * taken from the last message received. Set it to start a trace, or set it to undefined to end one, as with
+   * `seq_trace:set_token/1`.
    */
   traceToken: Tuple | undefined;
   readonly mailboxSize: number;
@@ -125,13 +138,17 @@ export interface Process extends AsyncIterable<Term> {
   send(to: Address, message: Term): void;
 
   /**
-   * Receives the first matching message in the mailbox, or waits for it.
-   * @throws IsthmusError `RECEIVE_TIMEOUT`, `PROCESS_DEAD`, `MAILBOX_FULL` once after messages were lost (`context.lost`
-   * is their number; the others are still there), `OPTION_INVALID` for a process with `onMessage`
+   * Receives the first matching message in the mailbox, or waits for one.
+   * @throws IsthmusError `RECEIVE_TIMEOUT`, `PROCESS_DEAD`, or `OPTION_INVALID` for a process with
+   *   `onMessage`. After messages were lost, it throws `MAILBOX_FULL` once, with their number in
+   *   `context.lost`. The remaining messages can still be received.
    */
   receive<T extends Term = Term>(options?: ReceiveOptions<T>): Promise<T>;
 
-  /** Links two processes: when one exits, the other gets its reason; `noproc` for a process that does not exist. */
+  /**
+   * Links this process to another. When one of them exits, the other gets an exit signal with its reason. If
+   * `to` does not exist, the reason is `noproc`.
+   */
   link(to: Pid): void;
   /** Removes a link. Afterwards no exit signal of that process arrives. */
   unlink(from: Pid): void;
@@ -145,8 +162,8 @@ export interface Process extends AsyncIterable<Term> {
   demonitor(ref: Reference, options?: { readonly flush?: boolean }): void;
 
   /**
-   * Sends a message `{nodedown, Node}` when the connection to `node` is lost or cannot be made. One message for each
-   * call.
+   * Sends this process `{nodedown, Node}` when `node` disconnects or cannot be reached. Each call results in
+   * one such message.
    */
   monitorNode(node: string | Atom): void;
   /** Reverts one {@link Process.monitorNode}. */
@@ -157,9 +174,16 @@ export interface Process extends AsyncIterable<Term> {
   /** @returns whether it was an active alias of this process */
   unalias(alias: Reference): boolean;
 
-  /** Exits. Linked and monitoring processes get `reason`; `normal` does not end linked processes. @default normal */
+  /**
+   * Exits the process. Linked and monitoring processes get `reason`. Linked processes do not exit if it is
+   * `normal`.
+   * @default normal
+   */
   exit(reason?: Term): void;
-  /** `exit/2`: sends an exit signal. `kill` cannot be trapped; processes that do not trap exits ignore `normal`. */
+  /**
+   * Sends an exit signal, like `exit/2`. `kill` cannot be trapped. A process that does not trap exits ignores
+   * `normal`.
+   */
   exitOther(to: Pid, reason: Term): void;
 
   /** Sets the group leader of a process. */

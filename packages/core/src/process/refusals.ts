@@ -4,7 +4,10 @@ import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 
-/** The reference of a call or reply is among the first tokens: `{'$gen_call', {Pid, [[alias | Ref] | Label]}, Request}`. */
+/**
+ * How many tokens to search for the reference of a call or reply. It is always near the start, as in
+ * `{'$gen_call', {Pid, [[alias | Ref] | Label]}, Request}`.
+ */
 const FIRST_TOKENS = 10;
 const REFUSED = /^(ETF_.+_LIMIT|ETF_TAG_UNKNOWN|FRAGMENT_LIMIT)$/;
 const SMALL_TUPLE = 104;
@@ -20,7 +23,10 @@ export function refusalOf(error: unknown): IsthmusError {
   throw error;
 }
 
-/** @throws IsthmusError `FRAGMENT_LIMIT` for a message of which only the first bytes were kept; {@link Signal.refusal} */
+/**
+ * @throws IsthmusError `FRAGMENT_LIMIT` if only the first bytes of the message were kept, or the error in
+ *   {@link Signal.refusal}
+ */
 export function checkComplete({ bodyStart, bodyEnd, missingBytes, refusal }: Signal): void {
   if (missingBytes === 0) return;
   if (refusal !== undefined) throw refusal;
@@ -39,7 +45,10 @@ export function isCall({ bytes, bodyStart, bodyEnd }: Signal): boolean {
   return bytes[from] === SMALL_TUPLE && bytes[from + 1] === 2;
 }
 
-/** The references at the start of a message: there a call names its monitor, and a reply its request. */
+/**
+ * Returns the references near the start of a message. That is where a call has its monitor's reference, and a
+ * reply has the reference of its request.
+ */
 export function firstReferences({ bytes, bodyStart, bodyEnd, atomRefs }: Signal): Reference[] {
   const found: Reference[] = [];
   const reader = new TermReader();

@@ -14,11 +14,14 @@ export interface Alias {
   readonly onMessage: ((message: Term) => void) | undefined;
 }
 
-/** The local processes, by pid number, name and alias; and their relations. */
+/** Finds local processes by pid number, name or alias, and holds their links and monitors. */
 export class Registry {
   readonly references: References;
   readonly relations: Relations;
-  /** Servers of OTP that every node has, and that a program may replace by registering their name. */
+  /**
+   * Built-in versions of the OTP servers that every node has. An application can replace one by registering
+   * its name.
+   */
   readonly standIns = new Map<Atom, () => LocalProcess>();
   readonly #context: ProcessContext;
   readonly #maxProcesses: number;
@@ -76,7 +79,7 @@ export class Registry {
     return this.#names.get(name);
   }
 
-  /** Who gets the signals to this name. */
+  /** The process that receives signals sent to this name, which may be a built-in server. */
   receiver(name: Atom): LocalProcess | undefined {
     return this.#names.get(name) ?? this.standIns.get(name)?.();
   }

@@ -6,16 +6,20 @@ import { referenceNumber } from "./identifiers.ts";
 import type { LocalProcess } from "./local-process.ts";
 import type { AliasMode, Down } from "./process.ts";
 
-/** What a local process has with a process on any node, or with a node. */
+/** A link or monitor between a local process and a process on any node, or a monitor on a node. */
 export type Relation = Link | Monitor | Watcher | NodeMonitor;
 
-/** Unique for all relations of this node: each kind has keys of another form. */
+/**
+ * A key that is unique among all of this node's relations. Each kind of relation uses a different key format.
+ */
 type Key = string | number;
 
 /** The local end of a relation. */
 export type Owner = Pick<LocalProcess, "number" | "relations" | "relationLost">;
 
-/** An active link (`unlinking` is 0), or one that waits for the peer's acknowledgement of its removal. */
+/**
+ * A link. It is active if `unlinking` is 0, and otherwise is waiting for the peer to acknowledge its removal.
+ */
 export class Link {
   readonly owner: Owner;
   readonly peer: Pid;
@@ -66,18 +70,18 @@ export class Monitor {
     return this.target.node;
   }
 
-  /** The pid or name that signals to the other node have. */
+  /** The pid or name to use in signals to the other node. */
   get address(): Pid | Atom {
     return this.target instanceof Pid ? this.target : this.target.name;
   }
 }
 
-/** A process that monitors a local one. */
+/** A monitor that some process holds on a local process. */
 export class Watcher {
   readonly owner: Owner;
   readonly pid: Pid;
   readonly ref: Reference;
-  /** The pid or registered name that it used. */
+  /** The pid or registered name by which the local process is monitored. */
   readonly via: Pid | Atom;
   readonly key: Key;
 
@@ -94,12 +98,12 @@ export class Watcher {
   }
 }
 
-/** A local process wants `{nodedown, Node}`. */
+/** A local process's request for a `{nodedown, Node}` message. */
 export class NodeMonitor {
   readonly owner: Owner;
   readonly node: Atom;
   readonly key: Key;
-  /** Number of messages that it gets. */
+  /** How many `nodedown` messages the process will get, one for each `monitorNode` call. */
   times = 1;
 
   constructor(owner: Owner, node: Atom) {
@@ -114,8 +118,9 @@ export class NodeMonitor {
 }
 
 /**
- * All relations of the local processes. Each can be found from both ends: from its process, in `LocalProcess.relations`,
- * and from the other node. Only this class changes either, so that none stays behind at one end.
+ * Holds all the links and monitors of local processes. Each is indexed twice, by its process (in
+ * `LocalProcess.relations`) and by the other node. Only this class changes the two indexes, so that they stay
+ * consistent.
  */
 export class Relations {
   readonly #context: Pick<ProcessContext, "self">;
@@ -136,13 +141,13 @@ export class Relations {
     return this.#nodes.get(node)?.size ?? 0;
   }
 
-  /** The monitor with this reference by a process of `node`. */
+  /** Finds the monitor with this reference that a process on `node` holds. */
   watcher(node: Atom, ref: Reference): Watcher | undefined {
     const found = this.#nodes.get(node)?.get(referenceKey(ref));
     return found instanceof Watcher ? found : undefined;
   }
 
-  /** Does nothing when it exists already. */
+  /** Adds a relation, unless it already exists. */
   add(relation: Relation): void {
     const { owner, node, key } = relation;
     let known = this.#nodes.get(node);

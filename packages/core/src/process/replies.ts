@@ -11,12 +11,12 @@ export interface PendingReply {
 }
 
 /**
- * The calls of one process. Their replies mostly come to an alias, and are taken here when they come to the pid: foreign nodes have no
- * aliases.
+ * The pending calls of one process. Replies usually arrive at an alias, but foreign nodes have no aliases and
+ * reply to the pid. This class intercepts those replies.
  */
 export class Replies {
   readonly #references: References;
-  /** By the number of the reference in the reply's tag. */
+  /** The pending calls, keyed by the number of the reference in the reply's tag. */
   readonly #expected = new Map<number, PendingReply>();
 
   constructor(references: References) {

@@ -21,31 +21,38 @@ import { Registry } from "./registry.ts";
 import { Link, Monitor, NodeMonitor } from "./relations.ts";
 
 /**
- * Limits of the terms in messages. Their depth is what `@isthmus/etf` can also encode; `decode` has less, for programs that walk
- * terms with recursion.
+ * The default limits for terms in messages. The depth is the most that `@isthmus/etf` can also encode.
+ * `decode` has a lower default, to protect programs that walk terms recursively.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
 
 const BINARY_EXT = 109;
 const BINARY_HEADER_BYTES = 5;
 
-/** In place of an exit reason that cannot be decoded. */
+/** Replaces an exit reason that cannot be decoded. */
 const UNKNOWN = atom("unknown");
 
 /** Limits of a process table. */
 export interface ProcessLimits {
-  /** Living processes, including those that peers spawn; as `+P` of a BEAM. @default 262144 */
+  /**
+   * The maximum number of live processes, including those that peers spawn, like a BEAM's `+P` flag.
+   * @default 262144
+   */
   readonly maxProcesses: number;
-  /** Messages that wait for one node while it is being connected. @default 10000 */
+  /** The maximum number of messages that may wait for one node while it is being connected. @default 10000 */
   readonly maxQueuedPerNode: number;
   /**
-   * Links and monitors in both directions between local processes and one node. Beyond it the connection is closed with
-   * `RELATION_LIMIT`. Once all nodes together have ten times as many, the limit for each drops to a hundredth. @default 1000000
+   * The maximum number of links and monitors, in both directions, between local processes and one node. If a
+   * node exceeds it, its connection is closed with `RELATION_LIMIT`. Once all nodes together have ten times
+   * this many, the limit for each node drops to a hundredth.
+   * @default 1000000
    */
   readonly maxRelationsPerNode: number;
   /**
-   * Limits of the terms in messages, exit reasons and arguments. A signal that exceeds them is refused, and the connection stays open.
-   * @default as `DEFAULT_TERM_LIMITS` of `@isthmus/etf`, but a depth of 1000000 and integers of 16 MiB
+   * Limits for the terms in messages, exit reasons and arguments. A signal that exceeds them is refused, and
+   * the connection stays open.
+   * @default `DEFAULT_TERM_LIMITS` from `@isthmus/etf`, except that the depth may be 1000000 and integers may
+   *   have 16 MiB
    */
   readonly terms?: TermReaderOptions;
 }
@@ -65,7 +72,7 @@ export interface RuntimeServices {
   readonly spawnRequested: (request: SpawnRequest) => void;
 }
 
-/** The reason of an exit, and why it could not be read. */
+/** An exit reason, with the error if the real reason could not be decoded. */
 interface ExitedWith {
   readonly reason: Term;
   readonly error?: IsthmusError;
@@ -97,7 +104,7 @@ export class Runtime implements ProcessHost {
     this.outbound = new Outbound({
       context,
       loop: this.loop,
-      // the two depend on each other
+      // This is a function because `Inbound` and `Outbound` depend on each other.
       local: () => this.#inbound,
       lost: (node, error) => {
         for (const notify of this.#dropNode(node, error)) this.loop.push(notify);
@@ -141,10 +148,10 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Delivers a signal to a local process, synchronously.
-   * @throws IsthmusError when the signal violates the protocol, so that the connection must be closed: `CONTROL_MALFORMED`,
-   * `RELATION_LIMIT`, a code of `@isthmus/etf`; or when it is beyond a limit: see {@link Runtime.refuse}. Never throws what handlers
-   * throw.
+   * Delivers a signal to a local process, synchronously. Errors thrown by handlers are never passed on.
+   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal
+   *   violates the protocol, in which case the connection must be closed. It also throws if the signal
+   *   exceeds a limit (see {@link Runtime.refuse}).
    */
   signal(connection: Connection, signal: Signal): void {
     try {
@@ -156,8 +163,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * A signal could not be delivered because of `error`. If its term is valid, only this signal is dropped, and its caller gets an answer.
-   * @throws `error` when the term is not valid, so that the connection must be closed
+   * Handles a signal that could not be delivered because of `error`. If its term is valid, only this signal
+   * is dropped, and a waiting caller is told.
+   * @throws `error` if the term is invalid, in which case the connection must be closed
    */
   refuse(connection: Connection, signal: Signal, error: unknown): void {
     const refusal = refusalOf(error);
@@ -218,7 +226,7 @@ export class Runtime implements ProcessHost {
       case SIGNAL.DOWN: {
         const process = this.registry.find(this.#checkLocal(signal));
         if (process === undefined) return;
-        // the result of a function that was called
+        // The result of a remote function call arrives as an exit reason, so it may be large.
         if (this.#needsTurns(signal)) {
           this.#decodeInTurns(connection, signal, process.copyBinaries);
           return;
@@ -249,7 +257,8 @@ export class Runtime implements ProcessHost {
       context: { node: node.text },
     });
     for (const notify of this.#dropNode(node, error)) {
-      // when a handler closed the connection, no other handler may run inside it
+      // If a handler closed the connection, defer the notification so that other handlers do not run inside
+      // it.
       if (this.running > 0) this.loop.push(notify);
       else notify();
     }
@@ -271,7 +280,7 @@ export class Runtime implements ProcessHost {
         this.context.logger.info({ node: connection.peer.text, to: to.text }, "message to a missing process");
       return undefined;
     }
-    // it knows only the messages of its own protocol
+    // A process that reads encoded messages understands only its own protocol, so a call to it fails at once.
     if (process.encoded && isCall(signal)) {
       firstReferences(signal).some((ref) => process.endCall(ref, connection.peer, NOPROC));
       return undefined;
@@ -336,8 +345,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time depends on the number of
-   * terms and not of bytes, so a message that is mostly one binary is decoded at once like a small one.
+   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time
+   * depends on the number of terms rather than the number of bytes, so a message that is mostly one binary is
+   * decoded immediately, like a small one.
    */
   #needsTurns({ body, bytes, bodyStart, bodyEnd, missingBytes }: Signal): boolean {
     if (body !== undefined || missingBytes > 0 || bodyEnd - bodyStart <= LONG_TERM_BYTES) return false;
@@ -345,8 +355,8 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Decodes a body with perhaps millions of terms in several turns of the event loop, and then delivers the signal. Its connection is
-   * not read meanwhile, so that signals stay in order.
+   * Decodes a body that may have millions of terms over several turns of the event loop, and then delivers
+   * the signal. The connection is paused in the meantime, so that signals stay in order.
    */
   #decodeInTurns(connection: Connection, long: Signal, copy: boolean): void {
     const signal = long.detach();
@@ -414,7 +424,7 @@ export class Runtime implements ProcessHost {
     return this.#reader.term();
   }
 
-  /** The term in these bytes of a signal. */
+  /** Decodes the term in a range of a signal's bytes. */
   #part({ bytes, atomRefs }: Signal, start: number, end: number): Term {
     this.#reader.reset(bytes, start, end, atomRefs);
     return this.#reader.term();
@@ -428,7 +438,7 @@ export class Runtime implements ProcessHost {
     );
   }
 
-  /** The receiving pid, which must be of this node; it may have an old creation. */
+  /** Returns the receiving pid after checking that it belongs to this node. It may have an old creation. */
   #checkLocal(signal: Signal): Pid {
     const to = signal.to as Pid;
     if (to.node !== this.context.self) throw malformed(signal, `it is for a process of ${to.node.text}`);
@@ -437,7 +447,7 @@ export class Runtime implements ProcessHost {
 
   #checkRelations(peer: Atom): void {
     const { maxRelationsPerNode } = this.#limits;
-    // a peer that knows the cookie can also invent nodes
+    // A peer that knows the cookie can connect under many made-up names, so the total is limited too.
     const isCrowded = this.registry.relations.remote >= maxRelationsPerNode * 10;
     const limit = isCrowded ? Math.ceil(maxRelationsPerNode / 100) : maxRelationsPerNode;
     if (this.registry.relations.count(peer) < limit) return;
@@ -450,7 +460,7 @@ export class Runtime implements ProcessHost {
 
   #dropNode(node: Atom, error: IsthmusError): (() => void)[] {
     const lost = this.registry.relations.dropNode(node);
-    // a lost link may end its process, and `nodedown` comes last
+    // Links come first, because a broken link may end its process. `nodedown` comes last.
     const notifications = [Link, Monitor, NodeMonitor]
       .flatMap((kind) => lost.filter((relation) => relation instanceof kind))
       .map((relation) => relation.owner.relationLost(relation, error));

@@ -1,6 +1,9 @@
 /**
- * Spans of OpenTelemetry in seq_trace tokens, whose label is `{isthmus, Traceparent}`. All copies of `@opentelemetry/api` 1.x in a
- * program meet in one global. Reading it, instead of importing one of them, also works in a bundle, and needs no package without it.
+ * Carries OpenTelemetry spans in seq_trace tokens, with the label `{isthmus, Traceparent}`.
+ *
+ * All copies of `@opentelemetry/api` 1.x in a program share one global object. We read that object instead of
+ * importing the package. This also works in a bundle, and programs without OpenTelemetry need no extra
+ * dependency.
  */
 import { atom, type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 
@@ -31,10 +34,13 @@ function contexts(): ContextManager | undefined {
   return (globalThis as { [API]?: { context?: ContextManager } })[API]?.context;
 }
 
-/** The label of what is sent while {@link withActiveSpan} runs. */
+/** The label to attach to everything that is sent while {@link withActiveSpan} runs. */
 let label: Tuple | undefined;
 
-/** Messages and spawn requests that `send` sends before it returns carry the active span of the program, if it has one. */
+/**
+ * Runs `send`, and attaches the program's active span, if there is one, to the messages and spawn requests
+ * that it sends synchronously.
+ */
 export function withActiveSpan<T>(send: () => T): T {
   const span = contexts()?.active().getValue(SPAN) as { spanContext(): SpanContext } | undefined;
   if (span === undefined) return send();
@@ -49,7 +55,9 @@ export function withActiveSpan<T>(send: () => T): T {
   }
 }
 
-/** The token of {@link withActiveSpan}. Without flags, no tracer of a BEAM sees it. */
+/**
+ * The token to send inside {@link withActiveSpan}. Its flags are 0, so a BEAM's tracer does not report it.
+ */
 export function spanToken(from: Pid): Tuple | undefined {
   return label && tuple(0, label, 1, from, 0);
 }
@@ -60,9 +68,9 @@ export function hasSpans(): boolean {
 }
 
 /**
- * Runs a handler with the span of its sender as the active one. Without one, none is active: else it would be the span in which
- * the socket was opened.
- * @param serials how many the signal takes: a BEAM counts a spawn request twice
+ * Runs a handler with the sender's span as the active span. If the sender has none, the active span is
+ * cleared, because it would otherwise be the span in which the socket was opened.
+ * @param serials how far the signal advances the token's serial. A BEAM counts a spawn request twice.
  */
 export function withSpanOf(token: Term | undefined, run: () => void, serials = 1): void {
   const manager = contexts();
@@ -76,9 +84,10 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 }
 
 /**
- * A token stays in a process, and wanders on with messages that have nothing to do with it. So its span is that of the sender only if
- * the sender has set the label, and not received it: then the serial is 1, and none precedes it. A process that saves and restores a
- * received token repeats the 0, but not the 1.
+ * Returns the sender's span, if the token really names it. A token stays in a process and spreads with
+ * unrelated messages, so we trust the label only if the sender set it itself. In that case the serial is 1
+ * and the previous serial is 0. A process that saves and restores a received token also sends a previous
+ * serial of 0, but with a higher serial.
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];
@@ -91,7 +100,7 @@ function senderSpan(token: Term | undefined, serials: number): RemoteSpan | unde
   return new RemoteSpan({ traceId, spanId, traceFlags: Number.parseInt(flags as string, 16) });
 }
 
-/** A span of another program: it can be a parent, and records nothing here. */
+/** A span that belongs to another program. It can be a parent, but records nothing here. */
 class RemoteSpan {
   readonly #context: SpanContext & { readonly isRemote: true };
 

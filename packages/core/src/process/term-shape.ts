@@ -9,7 +9,7 @@ const STRUCT = atom("__struct__");
 const CHANGESET = atom("Elixir.Ecto.Changeset");
 const ERRORS = atom("errors");
 const CHANGES = atom("changes");
-/** Limits for the errors of a changeset, whose size the other node chooses. */
+/** Limits for printing a changeset's errors, because the other node controls its size. */
 const MAX_ERRORS = 20;
 const MAX_NESTING = 5;
 const MAX_ERROR_LENGTH = 120;
@@ -19,7 +19,7 @@ export function placeholder(term: Term): string | undefined {
   const kind = kindOf(term);
   if (kind === "binary") return "<string>";
   if (kind === "integer" || kind === "float" || kind === "bitstring") return `<${kind}>`;
-  // a charlist, whose length would tell something about it
+  // Collapse a charlist, because even its length would reveal something about it.
   return Array.isArray(term) && term.length > 0 && term.every(Number.isInteger)
     ? "[<integer>, ...]"
     : undefined;
@@ -31,8 +31,8 @@ export function isJsError(term: Term): boolean {
 }
 
 /**
- * The `context` of an error that has terms in it. They can all be read, but only atoms are enumerable, so `JSON.stringify`,
- * `util.inspect` and loggers leave the others out.
+ * Builds the `context` of an error that carries terms. Every term can be read, but only atoms are enumerable,
+ * so `JSON.stringify`, `util.inspect` and loggers leave the others out.
  */
 export function contextWith(
   terms: Readonly<Record<string, unknown>>,
@@ -40,7 +40,7 @@ export function contextWith(
 ): Readonly<Record<string, unknown>> {
   for (const [name, value] of Object.entries(terms)) {
     if (value instanceof Atom) visible[name] = value;
-    // a getter, so that even `showHidden` of util.inspect does not print it
+    // Use a getter, so that `util.inspect` does not print the value even with `showHidden`.
     else if (value !== undefined)
       Object.defineProperty(visible, name, { get: () => value, configurable: true });
   }
@@ -57,7 +57,7 @@ export function changesetErrors(changeset: TermMap, path = "", found: string[] =
     if (found.length >= MAX_ERRORS) break;
     const [message, options] = error instanceof Tuple ? error.elements : [];
     const values = new Map(pairsOf(options).map(([name, value]) => [name.text, value]));
-    // the validation's own limits, as in "should be at least %{count} character(s)"
+    // Fill in only the validation's own limits, as in "should be at least %{count} character(s)".
     const text = textOf(message).replaceAll(
       /%\{(count|number)\}/g,
       (all, name) => `${values.get(name) ?? all}`,

@@ -13,7 +13,7 @@ export class TraceToken {
     return this.#token;
   }
 
-  /** The process received a message with this token, or the program sets it; undefined for none. */
+  /** Adopts the token of a received message, or a token that the application sets. Undefined clears it. */
   received(token: Term | undefined): void {
     const [flags, , serial] = token instanceof Tuple && token.size === 5 ? token.elements : [];
     if (typeof flags !== "number" || typeof serial !== "number") {
@@ -25,7 +25,9 @@ export class TraceToken {
     if (serial > this.#clock) this.#clock = serial;
   }
 
-  /** The token for a signal that `from` sends now; undefined for none. */
+  /**
+   * Returns the token for a signal that `from` is about to send, or undefined if the process has no token.
+   */
   next(from: Pid): Tuple | undefined {
     if (this.#token === undefined) return undefined;
     const [flags, label] = this.#token.elements as [Term, Term];
