@@ -22,19 +22,20 @@ const EXIT_CLASS = atom("exit");
 const NOTSUP = atom("notsup");
 const SIGNAL = atom("signal");
 
-/** One node's part of a multicall. */
+/** The result of a multicall on one node. */
 export type MulticallResult =
   | { readonly node: string; readonly ok: true; readonly value: Term }
   /** `error` is what `call` would have rejected with. */
   | { readonly node: string; readonly ok: false; readonly error: unknown };
 
 /**
- * Calls functions on other nodes, as OTP's `erpc` (which spawns a process there for each call) and `rpc`. What they
- * print with `io:format` goes to this node's group leader.
+ * Calls functions on other nodes, like OTP's `erpc` and `rpc`. Each call spawns a process on the other node.
+ * Whatever the function prints with `io:format` goes to this node's group leader.
  *
- * A call rejects with `RPC_FAILED` when the function raised: `context.class` is `"throw"`, `"error"` or `"exit"`,
- * `context.reason` the term, `context.stack` Erlang's stack trace. Other codes: `CALL_TIMEOUT` (the function keeps
- * running), `NO_CONNECTION`, `REPLY_MALFORMED`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the signal's reason.
+ * If the function raises an exception, the call rejects with `RPC_FAILED`. In that error, `context.class` is
+ * `"throw"`, `"error"` or `"exit"`, `context.reason` is the term, and `context.stack` is the Erlang stack
+ * trace. A call can also reject with `CALL_TIMEOUT` (the function keeps running), `NO_CONNECTION`,
+ * `REPLY_MALFORMED`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
  */
 export class RemoteCalls {
   readonly #runtime: Runtime;
@@ -62,7 +63,10 @@ export class RemoteCalls {
     );
   }
 
-  /** `rpc:call/5`: as {@link RemoteCalls.call}, but through the server `rex` on nodes without SPAWN_REQUEST. */
+  /**
+   * `rpc:call/5`. It works like {@link RemoteCalls.call}, but falls back to the `rex` server on nodes without
+   * SPAWN_REQUEST.
+   */
   rpc(
     node: string | Atom,
     module: string | Atom,
@@ -88,7 +92,10 @@ export class RemoteCalls {
     outbound.unanswered(on);
   }
 
-  /** {@link RemoteCalls.call} on several nodes at once; results in the order of the nodes. Never rejects. */
+  /**
+   * Runs {@link RemoteCalls.call} on several nodes at once, and returns the results in the order of `nodes`.
+   * It never rejects.
+   */
   async multicall(
     nodes: readonly (string | Atom)[],
     module: string | Atom,
@@ -192,9 +199,9 @@ export class RemoteCalls {
 }
 
 /**
- * The result of a call, from the exit reason of the spawned process.
- * @param result the reference that marks it
- * @throws IsthmusError as {@link RemoteCalls}
+ * Extracts a call's result from the exit reason of the spawned process.
+ * @param result the reference that the result is tagged with
+ * @throws IsthmusError the errors described in {@link RemoteCalls}
  */
 function resultOf(settings: ErrorSettings, what: string, result: Reference, reason: Term): Term {
   const parts = reason instanceof Tuple ? reason.elements : [];
@@ -215,7 +222,7 @@ function resultOf(settings: ErrorSettings, what: string, result: Reference, reas
   );
 }
 
-/** For callers without types. */
+/** Checks at run time, for callers that do not use TypeScript. */
 function checkArguments(module: Atom, name: Atom, args: unknown): void {
   if (!Array.isArray(args))
     throw coreError(

@@ -6,8 +6,9 @@ import { describe } from "../process/error-text.ts";
 import { raisedBy } from "../process/exit-reason.ts";
 
 /**
- * A function that other nodes may call; it may return a promise. {@link raise} makes an Erlang throw, error or exit.
- * Any other error becomes `error:{js_error, Message}`. `undefined` becomes `ok`.
+ * A function that other nodes may call. It may return a promise, and `undefined` is sent as `ok`. Use
+ * {@link raise} to fail with an Erlang throw, error or exit. Any other error becomes
+ * `error:{js_error, Message}`.
  */
 export type ExposedFunction = (...args: Term[]) => Term | undefined | PromiseLike<Term | undefined>;
 
@@ -19,7 +20,10 @@ export type Outcome =
 
 const KEY = /^(.+):(.+)\/(\d{1,3})$/su;
 
-/** The functions that other nodes may call, by `module:function/arity`. All others are undefined for them. */
+/**
+ * The functions that other nodes may call, keyed by `module:function/arity`. Calling any other function fails
+ * with `undef`.
+ */
 export class Exposed {
   readonly #functions = new Map<string, ExposedFunction>();
 
@@ -71,7 +75,10 @@ export class Exposed {
     }
   }
 
-  /** Calls a function for which no one waits: its failure is logged, as a BEAM does. @returns the exit reason of its process */
+  /**
+   * Calls a function whose result nobody is waiting for. A failure is logged, as it is on a BEAM.
+   * @returns the exit reason for its process
+   */
   runUnwatched(logger: Logger, module: Atom, name: Atom, args: readonly Term[]): Term | Promise<Term> {
     const ended = (outcome: Outcome): Term => {
       const reason = exitReasonOf(outcome);

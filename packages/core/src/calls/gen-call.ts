@@ -54,7 +54,8 @@ export class PendingCall {
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       const { clock } = host.context;
       const late = (arrived = [...host.decoding]): void => {
-        // perhaps one of them is the answer; what arrives now is late
+        // A message that arrived in time but is still being decoded may be the answer, so wait for it.
+        // Messages that arrive from now on do not extend the wait.
         if (arrived.some((message) => host.decoding.has(message))) {
           this.#timer = clock.after(DECODING_MS, () => late(arrived), { keepAlive: true });
           return;
@@ -80,7 +81,7 @@ export class PendingCall {
     );
   }
 
-  /** Marks the call as answered or failed. @returns false when it was before */
+  /** Marks the call as answered or failed. @returns false if it was already settled */
   settle(): boolean {
     if (this.#settled) return false;
     this.#settled = true;
@@ -92,12 +93,13 @@ export class PendingCall {
 }
 
 /**
- * `gen_server:call`: calls a gen_server, a gen_statem, or any process that answers `$gen_call`. Monitors the process
- * and receives the answer through an alias, so that a late answer is dropped.
+ * `gen_server:call`. Calls a gen_server, a gen_statem, or any process that answers `$gen_call`. It monitors
+ * the process and receives the answer through an alias, so that a late answer is dropped.
  *
- * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `CALL_EXIT` (`context.reason`: the exit reason), `REPLY_MALFORMED`,
- * `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the signal's reason. Without a connection it rejects with
- * the error of `HiddenNode.connect`; with `NO_CONNECTION` when the connection is lost during the call.
+ * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `CALL_EXIT` (with the exit reason in `context.reason`),
+ * `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
+ * If connecting fails, it rejects with the error from `HiddenNode.connect`. If the node disconnects during
+ * the call, it rejects with `NO_CONNECTION`.
  */
 export function genCall(
   process: LocalProcess,
@@ -140,7 +142,7 @@ export function genCall(
         );
       },
     });
-    // a foreign node without aliases answers to the pid
+    // A foreign node that does not support aliases replies to the pid.
     process.expectReply(ref, {
       arrived: answered,
       refused: (error) => {

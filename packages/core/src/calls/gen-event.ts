@@ -26,7 +26,10 @@ export class EventManagers {
   readonly #table: Pick<ProcessTable, "spawn" | "send" | "outbound">;
   readonly #context: Pick<ProcessContext, "self" | "showValuesInErrors">;
 
-  /** @param self the name of the node, or where its present name is found @param table its processes */
+  /**
+   * @param self the node's name, or an object that provides its current name
+   * @param table the node's processes
+   */
   constructor(
     self: string | Atom | Pick<ProcessContext, "self" | "showValuesInErrors">,
     table: Pick<ProcessTable, "spawn" | "send" | "outbound">,
@@ -65,8 +68,8 @@ export class EventManagers {
   }
 
   /**
-   * `gen:call` with the caller's pid as label. Each request has its own process, so that a late answer
-   * is dropped. All releases support the plain reference as tag.
+   * Makes a `gen:call` with the caller's pid as the label. Each request uses its own process, so that a late
+   * answer is dropped. The tag is a plain reference, which every release supports.
    */
   async #request(manager: ProcessAddress, request: Term, options: CallOptions = {}): Promise<Term> {
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;

@@ -28,8 +28,8 @@ export function isCast(message: Term): message is Tuple {
 }
 
 /**
- * Sends `{Tag, Reply}` to the alias in the tag, so that a late reply is dropped; or to the caller's pid when there is
- * no alias, or the caller's node does not support aliases.
+ * Sends `{Tag, Reply}` to the alias in the tag, so that a late reply is dropped. If there is no alias, or the
+ * caller's node does not support aliases, the reply goes to the caller's pid.
  */
 export function reply(process: LocalProcess, outbound: Outbound, from: CallFrom, value: Term): void {
   const alias = tagAlias(from.tag);

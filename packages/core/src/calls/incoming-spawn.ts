@@ -14,7 +14,7 @@ const LINK = atom("link");
 export const MONITOR: Atom = atom("monitor");
 const BADOPT = atom("badopt");
 
-/** Options of spawn that have no effect here. */
+/** Spawn options that we accept but ignore. */
 const IGNORED: ReadonlySet<string> = new Set([
   "priority",
   "fullsweep_after",
@@ -30,8 +30,8 @@ const LINK_FLAG = 1;
 const MONITOR_FLAG = 2;
 
 /**
- * Answers spawn requests, which `erpc`, `rpc` and `spawn/4` of other nodes send. A function that is not exposed is
- * undefined: the spawned process exits with `undef`, as on a BEAM without that module.
+ * Handles the spawn requests that other nodes send for `erpc`, `rpc` and `spawn/4`. If the function is not
+ * exposed, the spawned process exits with `undef`, as it would on a BEAM without that module.
  */
 export class IncomingSpawn {
   readonly #runtime: Runtime;
@@ -65,7 +65,7 @@ export class IncomingSpawn {
     }
     if ((flags & LINK_FLAG) !== 0) process.links.linkArrived(from);
     if ((flags & MONITOR_FLAG) !== 0) process.watchArrived(from, ref, process.pid);
-    // must be sent before any signal of the new process
+    // The reply must be sent before any signal from the new process.
     outbound.spawnReply(ref, from, flags, process.pid);
     const reason = this.#run(request, flags !== 0);
     if (reason instanceof Promise) void reason.then((late) => process.end(late));

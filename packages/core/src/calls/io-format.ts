@@ -3,9 +3,10 @@ import { Atom, atom, BitString, Float, ImproperList, type Term } from "@isthmus/
 
 import { flatText, prettyText } from "./pretty-print.ts";
 
-// `io_lib:format/2` (stdlib `io_lib_format.erl`): a BEAM sends format and arguments to a group leader on another node.
+// An implementation of `io_lib:format/2` (see `io_lib_format.erl` in stdlib). We need it because a BEAM sends
+// the format and its arguments, rather than the finished text, to a group leader on another node.
 
-/** Limit of width and precision, which a peer chooses. */
+/** The maximum field width and precision. They need a limit because the peer chooses them. */
 const MAX_FIELD = 100_000;
 
 const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([\s\S]?)/gu;
@@ -64,12 +65,18 @@ interface Field {
   readonly order: number;
 }
 
-/** A function cannot run here, so it orders as `k` does. */
+/**
+ * The key order for the `K` modifier. We cannot run an ordering function, so one is treated like the `k`
+ * modifier.
+ */
 function orderOf(value: Term): number {
   return value === atom("reversed") ? -1 : Number(value !== atom("undefined"));
 }
 
-/** `~p` and `~P`: the width is the length of a line, and the precision the column in which the term starts. */
+/**
+ * Formats `~p` and `~P`. For these, the width is the line length and the precision is the column in which the
+ * term starts.
+ */
 function pretty(control: string, field: Field, next: () => Term, before: string): string {
   const { width = 80, precision = columnAfter(before) + 1, unicode, strings, order } = field;
   if (width < 0) throw misfit("a line has a negative length");
@@ -160,7 +167,7 @@ function textOf(value: Atom | boolean): string {
  */
 export function charsText(chars: Term, latin1: boolean): string {
   const parts: string[] = [];
-  // without recursion: each append to an iolist makes it deeper
+  // Avoid recursion, because each append to an iolist nests it one level deeper.
   const pending = [chars];
   for (let item = pending.pop(); item !== undefined; item = pending.pop()) {
     if (typeof item === "number") parts.push(codePoint(item));
@@ -197,7 +204,7 @@ function real(value: Term): number {
   throw misfit("expected a float");
 }
 
-/** OTP rounds from so many significant digits, and writes zeros behind them. */
+/** OTP starts from this many significant digits when it rounds, and pads with zeros after them. */
 const SIGNIFICANT = 21;
 
 function signOf(value: number): string {
@@ -210,7 +217,8 @@ function fixed(value: number, decimals: number): string {
     .split("e");
   const shift = Number(exponent) - (SIGNIFICANT - 1) + decimals;
   const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.max(0, -shift))];
-  // zeros as text: a peer chooses how many, and so long a number is slow to print
+  // Append the zeros as text. The peer chooses how many there are, and such a large bigint would be slow to
+  // print.
   const text = `${(all + scale / 2n) / scale}${"0".repeat(Math.max(0, shift))}`.padStart(decimals + 1, "0");
   return `${signOf(value)}${text.slice(0, -decimals)}.${text.slice(-decimals)}`;
 }
@@ -220,7 +228,10 @@ function exponential(value: number, count: number): string {
   return signOf(value) + text.replace("e", `${"0".repeat(Math.max(0, count - SIGNIFICANT))}e`);
 }
 
-/** `~g`: `count` significant digits, in fixed notation from 0.1 to 10000 if they are enough for it. */
+/**
+ * Formats `~g` with `count` significant digits. Values from 0.1 to 10000 use fixed notation if there are
+ * enough digits for it.
+ */
 function general(value: number, count: number): string {
   const size = Math.abs(value);
   const whole = size < 1 ? 0 : String(Math.trunc(size)).length;
@@ -234,14 +245,20 @@ function digits({ precision = 6 }: Field, least: number): number {
   return precision;
 }
 
-/** `~c`: repeated as often as the precision, or else the width, says. */
+/**
+ * Formats `~c`. The character is repeated as many times as the precision says, or the width if there is no
+ * precision.
+ */
 function character(char: string, { width, precision, pad }: Field): string {
   const count = precision ?? Math.abs(width ?? 1);
   if (Math.abs(width ?? count) < count) throw misfit("a precision is larger than its width");
   return adjusted(char.repeat(count), width, pad);
 }
 
-/** `~w`: stars when the text is longer than the precision, or else the width. */
+/**
+ * Formats `~w`. Text that is longer than the precision, or the width if there is no precision, is replaced
+ * with asterisks.
+ */
 function written(text: string, { width, precision, pad }: Field): string {
   if (precision === undefined) return adjusted(text, width, pad);
   const most = Math.min(precision, Math.abs(width ?? precision));
@@ -249,7 +266,10 @@ function written(text: string, { width, precision, pad }: Field): string {
   return adjusted(isTooLong ? "*".repeat(most) : text, width ?? precision, pad);
 }
 
-/** Pads on the left, or on the right for a negative width; stars when the text is too long. */
+/**
+ * Pads text on the left, or on the right if the width is negative. Text that is too long is replaced with
+ * asterisks.
+ */
 function adjusted(text: string, width: number | undefined, pad: string): string {
   if (width === undefined) return text;
   const size = Math.abs(width);
@@ -259,7 +279,7 @@ function adjusted(text: string, width: number | undefined, pad: string): string 
   return width < 0 ? text + padding : padding + text;
 }
 
-/** `~s`: cut or filled up to the precision, and then to the width. */
+/** Formats `~s`. The text is truncated or padded to the precision, and then padded to the width. */
 function string(text: string, { width, precision, pad }: Field): string {
   if (width === undefined && precision === undefined) return text;
   const size = Math.abs(width ?? (precision as number));

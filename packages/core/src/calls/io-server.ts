@@ -16,8 +16,8 @@ const LATIN1 = "latin1";
 /** Receives the text that processes with this group leader print. */
 export interface IoSink {
   /**
-   * Receives text in the order printed; a call may end within a line. What it throws is an error for the printing
-   * process.
+   * Receives text in the order in which it was printed. The text may end in the middle of a line. If this
+   * method throws, the printing process gets an error.
    */
   write(text: string): void;
 }
@@ -26,8 +26,8 @@ export interface IoSink {
 export type IoServerOptions = Pick<SpawnOptions, "name">;
 
 /**
- * A process that implements the Erlang I/O protocol, for use as a group leader: text of `io:format`, `io:put_chars` and
- * `io:write` goes to `sink`. Reading returns `eof`.
+ * Starts a process that implements the Erlang I/O protocol, for use as a group leader. The output of
+ * `io:format`, `io:put_chars` and `io:write` goes to `sink`. Read requests get `eof`.
  */
 export function serveIo(runtime: Runtime, sink: IoSink, options: IoServerOptions = {}): LocalProcess {
   const server = runtime.spawn({

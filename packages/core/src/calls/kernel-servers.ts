@@ -26,8 +26,9 @@ export function startNetKernel(runtime: Runtime): void {
 }
 
 /**
- * `logger_proxy`: logs the events of remote processes with our group leader. Their node leaves them to us. Also `auth`, which prints
- * why another node has refused a request of ours.
+ * Starts `logger_proxy`. When a remote process has our group leader, its node forwards its log events to this
+ * server instead of logging them. The same process also stands in for `auth`, which prints why another node
+ * has refused one of our requests.
  */
 export function startLoggerProxy(runtime: Runtime): void {
   const { logger } = runtime.context;

@@ -12,23 +12,25 @@ import {
   Tuple,
 } from "@isthmus/etf";
 
-// Terms as `~p`, `~w`, `~P` and `~W` print them (stdlib `io_lib_pretty`, `io_lib:write`).
+// Prints terms the way `~p`, `~w`, `~P` and `~W` do. It follows `io_lib_pretty` and `io_lib:write` in stdlib.
 
 /** How a term is printed. */
 export interface PrintOptions {
-  /** Containers and their elements beyond it are `...`; -1 for no limit. */
+  /** The maximum depth, or -1 for no limit. Anything beyond it is printed as `...`. */
   readonly depth: number;
-  /** Whether printable lists and binaries are text. */
+  /** Whether printable lists and binaries are shown as strings. */
   readonly strings: boolean;
   /** Whether characters beyond Latin-1 are printed. */
   readonly unicode: boolean;
-  /** The keys of maps: 1 ascending, -1 descending. @default as they were received */
+  /**
+   * The order of map keys: 1 for ascending, -1 for descending. @default the order in which they were received
+   */
   readonly order?: number;
 }
 
-/** A printed term. What has no `parts` is never broken into lines. */
+/** A term that is ready for layout. A term without `parts` is never split across lines. */
 interface Printed {
-  /** On one line. */
+  /** The term printed on a single line. */
   readonly flat: string;
   readonly length: number;
   readonly parts?: Parts;
@@ -41,12 +43,15 @@ interface Parts {
   readonly rest?: Printed | undefined;
 }
 
-/** A term of a list, a tuple or a map is broken after this many columns, unless its tag is short. */
+/**
+ * The indentation styles for tagged tuples, in the order in which they are tried. -1 aligns the elements
+ * after the tag, and 4 indents them by four columns if the tag is long.
+ */
 const TAG_INDENTS = [-1, 4];
 const PAIR_INDENT = 4;
 /** Deeper terms are printed on one line. */
 const MAX_LEVELS = 500;
-/** Characters of a binary that count as one element. */
+/** When a binary is printed as a string, this many characters count as one element for the depth limit. */
 const CHARS = 4;
 const LATIN1 = /^[^\u0100-\u{10ffff}]*$/u;
 
@@ -60,15 +65,15 @@ export function flatText(term: Term, options: PrintOptions): string {
 }
 
 /**
- * The term in lines of `lineLength` characters.
- * @param column where it starts; the first column is 1
+ * Prints a term in lines of `lineLength` characters.
+ * @param column the column in which the term starts, counting from 1
  */
 export function prettyText(term: Term, options: PrintOptions, lineLength: number, column: number): string {
   if (options.depth === 0) return "...";
   try {
     return layOut(print(term, options.depth, options), lineLength, column);
   } catch (error) {
-    // too deep for recursion, and for any reader
+    // The term is too deep for recursion, and a nice layout would not help a reader anyway.
     if (error instanceof RangeError) return inspectTerm(term, { compact: true, numeric: !options.strings });
     throw error;
   }
@@ -91,11 +96,11 @@ function layOut(printed: Printed, lineLength: number, column: number): string {
 /** Breaks a printed term into lines. Columns start at 1; `indent` is the number of spaces of the next line. */
 class Lines {
   readonly #length: number;
-  /** Characters in a line without its indentation. */
+  /** The maximum number of characters in a line, not counting its indentation. */
   readonly #most: number;
-  /** Indentation after a long tag; -1 for below the element after the tag. */
+  /** The indentation after a long tag, or -1 to align with the first element after the tag. */
   readonly #tagIndent: number;
-  /** Whether to throw {@link TooFar} when half of the line is indentation. */
+  /** Whether to throw {@link TooFar} when the indentation takes up half of the line. */
   readonly #isStrict: boolean;
 
   constructor(length: number, most: number, tagIndent: number, isStrict: boolean) {
@@ -105,7 +110,10 @@ class Lines {
     this.#isStrict = isStrict;
   }
 
-  /** @param closing brackets that must fit behind the term @param used characters before it in its line */
+  /**
+   * @param closing the number of closing brackets that must fit after the term
+   * @param used the number of characters before the term on its line
+   */
   text(printed: Printed, column: number, indent: number, closing: number, used: number): string {
     const { flat, parts } = printed;
     if (parts === undefined || this.#fits(printed.length, column, closing, used)) return flat;
@@ -162,7 +170,7 @@ class Lines {
 
   #item(item: Printed, column: number, indent: number, closing: number, used: number): [string, number] {
     if (isPlain(item) && this.#fits(item.length, column, closing, used)) return [item.flat, item.length];
-    // the next element starts a line
+    // Report the full line width, so that the next element starts on a new line.
     return [this.text(item, column, indent, closing, used), this.#length];
   }
 
@@ -227,7 +235,7 @@ function text(flat: string): Printed {
   return { flat, length: LATIN1.test(flat) ? flat.length : [...flat].length };
 }
 
-/** Whether a term has no elements that could be in lines of their own. */
+/** Whether a term has no elements that could go on separate lines. */
 function isPlain({ parts }: Printed): boolean {
   return (
     parts === undefined || (parts.kind === "pair" && parts.items.every((item) => item.parts === undefined))
@@ -248,7 +256,9 @@ function container(parts: Parts, open: string, close: string): Printed {
   return { flat: flat + close, length: length + close.length, parts };
 }
 
-/** @param depth 1 or more, or negative for no limit: then it counts the levels */
+/**
+ * @param depth the remaining depth, 1 or more. A negative value means no limit, and counts the levels so far.
+ */
 function print(term: Term, depth: number, options: PrintOptions): Printed {
   if (depth < -MAX_LEVELS) throw new RangeError("The term is too deep.");
   if (Array.isArray(term)) return printList(term as readonly Term[], undefined, depth, options);
@@ -277,7 +287,10 @@ function print(term: Term, depth: number, options: PrintOptions): Printed {
   );
 }
 
-/** The shorter of both notations; from 2^53 on always that with an exponent. */
+/**
+ * Prints a float in plain or scientific notation, whichever is shorter. From 2^53 on, it always uses
+ * scientific notation.
+ */
 function floatText(value: number): string {
   if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
   const withPoint = (digits: string): string => (digits.includes(".") ? digits : `${digits}.0`);
@@ -288,7 +301,10 @@ function floatText(value: number): string {
   return isShort ? plain : scientific;
 }
 
-/** The first elements, as far as the depth allows: each costs one level for those behind it, too. */
+/**
+ * Prints as many elements as the depth allows. As in OTP, each element reduces the depth for those that
+ * follow it.
+ */
 function elements(
   terms: readonly Term[],
   depth: number,
@@ -327,7 +343,7 @@ function printMap(map: TermMap, depth: number, options: PrintOptions): Printed {
   const { order } = options;
   const pairs = order ? [...map].sort(([a], [b]) => order * compareTermsExact(a, b)) : [...map];
   const count = depth < 0 ? pairs.length : Math.min(pairs.length, depth - 1);
-  // `io_lib:write` does not look whether there are more
+  // `io_lib:write` prints the dots without checking whether there are more entries.
   const hasMore = count < pairs.length || (!options.strings && count === depth - 1);
   const items = pairs.slice(0, count).map((pair): Printed => {
     const [key, value] = pair.map((part) => print(part, depth - 1, options)) as [Printed, Printed];
@@ -359,7 +375,10 @@ function printBinary(
   return { flat, length: flat.length, parts: { kind: "binary", items } };
 }
 
-/** A binary as text; with a depth only its first characters. */
+/**
+ * Prints a binary as a string, or returns undefined if it is not printable. With a depth limit, only its
+ * first characters are shown.
+ */
 function binaryText(bytes: Uint8Array, depth: number, { unicode }: PrintOptions): string | undefined {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const isText = unicode && isUtf8(bytes);
@@ -367,7 +386,7 @@ function binaryText(bytes: Uint8Array, depth: number, { unicode }: PrintOptions)
   const most = depth < 0 ? chars.length : Math.min(chars.length, CHARS * (depth - 1));
   let count = 0;
   while (count < most && isPrintable(chars[count] as string)) count++;
-  // what is not UTF-8 may be Latin-1
+  // A binary that is not valid UTF-8 may still be Latin-1.
   if (count < most && !isText && chars[count] === "\ufffd")
     return binaryText(bytes, depth, { depth, strings: true, unicode: false });
   if (count < most && (depth < 0 || count < depth - 1)) return undefined;

@@ -32,16 +32,19 @@ export interface ProcessTableOptions extends Partial<ProcessLimits> {
 
 /** {@link CallOptions}, and which local process makes the call. */
 export interface TableCallOptions extends CallOptions {
-  /** The calling process; its messages and calls to one process arrive in order. @default an internal one */
+  /**
+   * The calling process. Its messages and calls to any one process arrive in order.
+   * @default an internal process
+   */
   readonly as?: Process;
 }
 
 /**
- * The processes of a node, and the OTP services on top of them: calls, servers, rpc, io. `net_kernel` (for
+ * A node's processes, and the OTP services built on them: calls, servers, rpc and io. `net_kernel` (for
  * `net_adm:ping`), `rex` and `logger_proxy` are always registered.
  *
- * Other nodes can send to, link to and monitor every process, but can call only functions of {@link
- * ProcessTable.expose}.
+ * Other nodes can send to, link to and monitor every process, but can call only the functions that you pass
+ * to {@link ProcessTable.expose}.
  */
 export class ProcessTable {
   /** `erpc` and `rpc`: calls functions on other nodes. */
@@ -75,7 +78,10 @@ export class ProcessTable {
     runtime.registry.standIns.set(atom("user"), () => this.#user());
   }
 
-  /** The default group leader, which writes to {@link ProcessTableOptions.io}. Others also reach it as `user`. */
+  /**
+   * The default group leader, which writes to {@link ProcessTableOptions.io}. Other nodes can also reach it
+   * under the name `user`.
+   */
   get groupLeader(): Pid {
     return this.#user().pid;
   }
@@ -87,16 +93,18 @@ export class ProcessTable {
 
   /**
    * Delivers a signal to a local process, synchronously.
-   * @throws IsthmusError when it violates the protocol, so that the connection must be closed: `CONTROL_MALFORMED`,
-   * `RELATION_LIMIT`, a code of `@isthmus/etf`. The limits of terms have codes that end in `_LIMIT`
+   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal
+   *   violates the protocol, in which case the connection must be closed. If a term only exceeds a limit, the
+   *   code ends in `_LIMIT`.
    */
   signal(connection: Connection, signal: Signal): void {
     this.#runtime.signal(connection, signal);
   }
 
   /**
-   * Tells the caller that {@link ProcessTable.signal} threw `error`, when the signal is only beyond a limit.
-   * @throws `error` when the connection must be closed
+   * Handles an `error` that {@link ProcessTable.signal} threw. If the signal only exceeded a limit, it is
+   * dropped and its sender's call fails.
+   * @throws `error` if the connection must be closed
    * @internal
    */
   refuse(connection: Connection, signal: Signal, error: unknown): void {
@@ -104,14 +112,14 @@ export class ProcessTable {
   }
 
   /**
-   * The connection with `node` is lost: sends `noconnection` to all links, monitors, calls and spawn requests with it,
-   * then `nodedown` to processes that monitor the node.
+   * Handles the disconnection of `node`. All links, monitors, calls and spawn requests that involve it end
+   * with `noconnection`. Then the processes that monitor the node get `nodedown`.
    */
   connectionLost(node: Atom, reason: IsthmusError): void {
     this.#runtime.connectionLost(node, reason);
   }
 
-  /** The signals to other nodes. @internal */
+  /** Sends the signals of local processes. @internal */
   get outbound(): Outbound {
     return this.#runtime.outbound;
   }
@@ -237,7 +245,10 @@ export class ProcessTable {
     return process === undefined ? this.#defaultCaller() : own(process);
   }
 
-  /** The internal caller. It ignores all messages, which are late replies. */
+  /**
+   * The internal process that makes calls by default. It ignores all messages, which can only be late
+   * replies.
+   */
   #defaultCaller(): LocalProcess {
     if (this.#caller?.alive !== true)
       this.#caller = this.#runtime.spawn({ onMessage: () => undefined, trapExit: true });

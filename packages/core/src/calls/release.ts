@@ -2,26 +2,27 @@ import { atom } from "@isthmus/etf";
 import type { Connection } from "../net/connection.ts";
 import type { RemoteCalls } from "./erpc.ts";
 
-/** The first version of `erts` with a fix, for each major version that has the fault. */
+/** For each major version of `erts` that has a bug, the first version with the fix. */
 type Fix = readonly (readonly number[])[];
 
-/** Fragments to an alias that has ended do no harm: OTP 25.3.2.8 and 26.2. */
+/** The versions that can safely receive fragments for an inactive alias: OTP 25.3.2.8 and 26.2. */
 const ALIASES: Fix = [
   [13, 2, 2, 5],
   [14, 2],
 ];
-/** Fragments of a priority message do no harm: OTP 29.0.6. */
+/** The version that can safely receive a fragmented priority message: OTP 29.0.6. */
 export const PRIORITIES: Fix = [[17, 0, 6]];
 
 /**
- * Asks a BEAM for its version when the first large message was sent to it in one frame, because the handshake does not tell
- * (`SignalWriter.fragmentsAliases`, `SignalWriter.fragmentsPriorities`).
+ * Finds out whether a BEAM can safely receive fragmented messages for aliases (see
+ * `SignalWriter.fragmentsAliases` and `SignalWriter.fragmentsPriorities`). The handshake does not reveal its
+ * version, so we ask for it the first time that a large message is sent unfragmented.
  */
 export function learnRelease(connection: Connection, calls: RemoteCalls): void {
   const { signals, peer } = connection;
   if (!connection.isBeam) return;
   signals.onWholeMessage = () => {
-    // after the signal that is being written
+    // Wait until the current signal has been written.
     queueMicrotask(() => {
       calls
         .call(peer, "erlang", "system_info", [atom("version")])
@@ -30,7 +31,8 @@ export function learnRelease(connection: Connection, calls: RemoteCalls): void {
           signals.fragmentsAliases ||= isMended(text);
           signals.fragmentsPriorities = isMended(text, PRIORITIES);
         })
-        // without a version they stay whole, which every release can receive; the peer may answer anything
+        // The peer may answer anything. Without a version, messages stay unfragmented, which is safe with
+        // every release.
         .catch(() => undefined);
     });
   };

@@ -3,7 +3,7 @@ import type { Logger, LogMethod } from "@isthmus/wire";
 import { charsText, formatText } from "./io-format.ts";
 
 const LOG = atom("log");
-/** Of longer texts only the start is logged. */
+/** Longer log messages are truncated to this length. */
 const MAX_TEXT = 64 * 1024;
 const LEVELS: Readonly<Record<string, keyof Logger>> = {
   emergency: "error",
@@ -17,10 +17,11 @@ const LEVELS: Readonly<Record<string, keyof Logger>> = {
 };
 
 /**
- * Logs an event that the `logger` of another node leaves to ours, because our group leader is that of the process:
- * `{log, Level, Format, Args, Meta}`, `{log, Level, Report, Meta}` or `{log, Level, String, Meta}`.
- * @param node where the message came from
- * @returns false for any other message
+ * Logs an event that another node's `logger` forwarded to us because the logging process has our group
+ * leader. The event is `{log, Level, Format, Args, Meta}`, `{log, Level, Report, Meta}` or
+ * `{log, Level, String, Meta}`.
+ * @param node the node that sent the message
+ * @returns false if the message is not a log event
  */
 export function logRemoteEvent(logger: Logger, node: string, message: Term): boolean {
   if (!(message instanceof Tuple) || message.elements[0] !== LOG) return false;
@@ -55,11 +56,11 @@ function formatted(format: Term, args: Term): string {
   }
 }
 
-/** A string, or a report: a map or a list of pairs. */
+/** Formats a log event, which is either a string or a report (a map or a list of pairs). */
 function eventText(event: Term): string {
   if (event instanceof TermMap) {
     const [format, args] = [event.get(atom("format")), event.get(atom("args"))];
-    // of `error_logger`
+    // Reports from `error_logger` carry a format and its arguments.
     if (format !== undefined && Array.isArray(args)) return formatted(format, args);
   }
   try {

@@ -16,8 +16,8 @@ export interface RemoteSpawnOptions extends CallOptions {
   /** Links the new process to ours before it starts. @default false */
   readonly link?: boolean;
   /**
-   * Monitors the new process before it starts: `true` sends a `'DOWN'` message when it exits; a function is called
-   * instead.
+   * Monitors the new process from its start. With `true`, a `'DOWN'` message is sent when it exits. With a
+   * function, that function is called instead.
    * @default no monitor
    */
   readonly monitor?: true | ((down: Down) => void);

@@ -40,7 +40,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
     },
   });
 
-  /** @returns whether it knows the message */
+  /** @returns whether the message was understood */
   const handle = (message: Term): boolean => {
     const from = callerOf(message);
     if (from !== undefined) {
@@ -59,7 +59,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
     return sender instanceof Pid && request !== undefined && plain(sender, request);
   };
 
-  /** Plain messages `{From, Request}`. @returns whether it knows the request */
+  /** Handles a plain `{From, Request}` message. @returns whether the request was understood */
   const plain = (from: Pid, request: Term): boolean => {
     const job = jobOf(request, CALL, CALL);
     if (job !== undefined) {

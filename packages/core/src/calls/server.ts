@@ -17,15 +17,17 @@ export interface ServerContext {
 }
 
 /**
- * The callbacks of a server. They run one at a time, but the server does not wait for a promise before it handles the
- * next message.
+ * The callbacks of a server. They run one at a time, but the server does not wait for a returned promise
+ * before it handles the next message.
  *
- * A callback that throws or rejects is logged, and the server keeps running. For its caller the call ends as if the server had
- * crashed: `GenServer.call` exits with the reason ({@link raise} chooses it; other errors become `{js_error, Message}`).
- * For expected errors, answer `{error, Reason}`.
+ * If a callback throws or rejects, the error is logged and the server keeps running. To the caller, it looks
+ * as if the server had crashed, so `GenServer.call` exits. Use {@link raise} to choose the reason. Other
+ * errors become `{js_error, Message}`. For expected errors, reply with `{error, Reason}`.
  */
 export interface ServerHandlers {
-  /** `gen_server:call`. Returns the answer, or a promise to answer later. To return nothing is an error. */
+  /**
+   * Handles `gen_server:call`. Return the reply, or a promise to reply later. Returning nothing is an error.
+   */
   call?(request: Term, from: CallFrom, context: ServerContext): Term | PromiseLike<Term>;
   /** `gen_server:cast`. */
   cast?(message: Term, context: ServerContext): unknown;
@@ -37,14 +39,14 @@ export interface ServerHandlers {
   terminate?(reason: Term, context: ServerContext): void;
 }
 
-/** Messages that are kept for a suspended server. */
+/** The maximum number of messages that are kept while a server is suspended. */
 const MAX_SUSPENDED = 10_000;
 const UNDEFINED = atom("undefined");
 
 /** The options of `spawn` that also apply to a server's process. */
 export type ServerOptions = Pick<SpawnOptions, "trapExit" | "copyBinaries" | "groupLeader">;
 
-/** Starts a process that others use as a gen_server. */
+/** Starts a process that other processes can use like a gen_server. */
 export function serve(
   runtime: Runtime,
   name: string | Atom | undefined,
@@ -61,11 +63,15 @@ export function serve(
     if (!server.alive) return;
     if (value === undefined)
       throw coreError("REPLY_MALFORMED", "The handler returned nothing. Return a term, or a promise of one.");
-    // a local caller gets the value itself, and the same error as others when it is not a term
+    // Local replies are not encoded, so check this one here. A local caller then gets the same error as a
+    // remote one if the value is not a term.
     if (from.pid.node === node.self) encode(value as Term);
     reply(server, outbound, from, value as Term);
   };
-  /** The caller gets back its own token, not that of a message that came meanwhile. */
+  /**
+   * Replies with the caller's own trace token, rather than the token of a message that arrived in the
+   * meantime.
+   */
   const answerLater = (from: CallFrom, value: unknown, token: Tuple | undefined): void => {
     server.traceToken = token;
     answer(from, value);
@@ -114,7 +120,7 @@ export function serve(
     resume: () => {
       const messages = held ?? [];
       held = undefined;
-      // through the loop, because a message may stop or suspend the server before the next one
+      // Deliver through the loop, because one message may stop or suspend the server before the next.
       for (const [message, token] of messages)
         runtime.loop.push(() => server.alive && server.deliver(message, token));
     },

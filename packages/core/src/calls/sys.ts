@@ -22,8 +22,9 @@ const CALLBACK_FAILED = atom("callback_failed");
 const UNKNOWN = atom("unknown_system_msg");
 
 /**
- * OTP's `sys` for processes of any node: inspect, suspend and stop a gen_server, gen_statem or gen_event. Rejects as
- * `ProcessTable.call` does, and with `SYS_REFUSED` when the process answers with an error.
+ * OTP's `sys` module, which inspects, suspends and stops a gen_server, gen_statem or gen_event on any node.
+ * Its methods reject with the same errors as `ProcessTable.call`, and with `SYS_REFUSED` if the process
+ * answers with an error.
  */
 export class SystemCalls {
   readonly #runtime: Runtime;
@@ -36,9 +37,9 @@ export class SystemCalls {
   }
 
   /**
-   * `sys:get_state/2`: the state of a gen_server, `{State, Data}` of a gen_statem, the handlers of a gen_event. OTP 26
-   * and later answer `{ok, State}`, older releases `State`; so a state `{ok, Any}` of an older release is returned as
-   * `Any`.
+   * `sys:get_state/2`. Returns the state of a gen_server, `{State, Data}` for a gen_statem, or the handlers
+   * of a gen_event. OTP 26 and later reply with `{ok, State}`, and older releases with just `State`. So on an
+   * older release, a state that happens to be `{ok, Any}` is returned as `Any`.
    */
   async getState(of: ProcessAddress, options?: CallOptions): Promise<Term> {
     const answer = await this.#request(of, GET_STATE, options);
@@ -109,7 +110,7 @@ export interface Supervised {
 
 /** Handles a `sys` request as a gen_server does (stdlib `sys.erl`, `do_cmd`). */
 export function handleSystem(server: Supervised, request: Term): { answer: Term; terminate?: Term } {
-  // OTP 26 and later require this form; older releases show it with the `ok`
+  // OTP 26 and later require `{ok, State}`. Older releases will show the `ok` as part of the state.
   if (request === GET_STATE) return { answer: tuple(OK, server.state()) };
   if (request === GET_STATUS) return { answer: status(server) };
   if (request === SUSPEND) {

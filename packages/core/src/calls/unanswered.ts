@@ -6,8 +6,8 @@ import type { LocalProcess } from "../process/local-process.ts";
 import type { Runtime } from "../process/runtime.ts";
 
 /**
- * Handles a message that one of our built-in servers does not understand. A call ends with `noproc`, so that its caller does not wait
- * in vain. Anything else is logged.
+ * Handles a message that one of our built-in servers does not understand. A call fails with `noproc`, so that
+ * the caller does not wait for a timeout. Anything else is logged.
  */
 export function unanswered(runtime: Runtime, server: LocalProcess, message: Term): void {
   const call = requestOf(message);
@@ -18,7 +18,8 @@ export function unanswered(runtime: Runtime, server: LocalProcess, message: Term
     return;
   }
   const { pid, ref } = call;
-  // a router may have kept the monitor for itself
+  // A router may have intercepted the monitor, in which case we have no record of it and send the DOWN
+  // directly.
   if (runtime.registry.relations.watcher(pid.node, ref) !== undefined) server.endWatch(ref, pid, NOPROC);
   else {
     const [name = server.pid] = server.names;
@@ -27,8 +28,8 @@ export function unanswered(runtime: Runtime, server: LocalProcess, message: Term
 }
 
 /**
- * The caller and the reference of its monitor, in any request of OTP: `{Label, {Pid, Tag}, Request}` of `gen:call`, and
- * `{io_request, Pid, Ref, Request}`.
+ * Extracts the caller and its monitor's reference from an OTP request, which is either
+ * `{Label, {Pid, Tag}, Request}` from `gen:call` or `{io_request, Pid, Ref, Request}`.
  */
 function requestOf(message: Term): { readonly pid: Pid; readonly ref: Reference } | undefined {
   if (!(message instanceof Tuple) || message.size < 3) return undefined;

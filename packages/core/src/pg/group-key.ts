@@ -13,23 +13,24 @@ import { coreError } from "../errors.ts";
 
 /** Maximum nesting of a group name. */
 const MAX_NESTING = 500;
-/** Memory that an element of a name takes, about. */
+/** The approximate memory that one element of a group name takes. */
 const ELEMENT_BYTES = 64;
-/** Limits of plain names. */
+/** The size limits for a plain name (see `PgOptions.plainNames`). */
 const PLAIN = { maxBytes: 1024, maxElements: 64 };
 /** Tags of the elements of plain names: atoms, tuples, lists, strings, binaries and integers of up to 255 bytes. */
 const PLAIN_TAGS = new Set([82, 100, 115, 118, 119, 104, 105, 108, 107, 109, 110]);
 
 /**
- * The key of a group in a `Map`. Group names are any terms; equal terms have equal keys, also maps with another order
- * of entries.
- * @throws IsthmusError `OPTION_INVALID` when the name is nested deeper than 500, a code of `@isthmus/etf`
+ * Converts a group name to a `Map` key. A name can be any term. Equal terms get equal keys, even maps whose
+ * entries are in a different order.
+ * @throws IsthmusError `OPTION_INVALID` if the name is nested more than 500 levels deep, or a code of
+ *   `@isthmus/etf`
  */
 export function groupKey(group: Term): string {
   return encode(ordered(group, 0)).toString("latin1");
 }
 
-/** Decodes a key into the name of the group, and the memory that both take, in bytes. */
+/** Decodes a key into the group's name, and estimates how many bytes of memory the key and the name take. */
 export function groupOf(key: string): { readonly name: Term; readonly size: number } {
   const bytes = Buffer.from(key, "latin1");
   const elements = elementTags(bytes, 1, bytes.length).length;
@@ -53,7 +54,7 @@ export function plainKeyOf(reader: TermReader): string | undefined {
   return keyOf(reader);
 }
 
-/** The tags of all parts of a term but small integers and `[]`, which take no memory of their own. */
+/** Lists the tags of all subterms, except for small integers and `[]`, which take no memory of their own. */
 function elementTags(bytes: Buffer, at: number, end: number): number[] {
   const tags: number[] = [];
   for (; at >= 0 && at < end; at = tokenEnd(bytes, at, end)) {
@@ -63,7 +64,7 @@ function elementTags(bytes: Buffer, at: number, end: number): number[] {
   return tags;
 }
 
-/** The term with the entries of all maps in Erlang's term order. */
+/** Returns the term with the entries of all its maps sorted in Erlang's term order. */
 function ordered(term: Term, depth: number): Term {
   if (typeof term !== "object") return term;
   if (depth > MAX_NESTING) {
@@ -76,10 +77,10 @@ function ordered(term: Term, depth: number): Term {
   if (Array.isArray(term)) return term.map(next);
   if (term instanceof Tuple) return new Tuple(term.elements.map(next));
   if (term instanceof ImproperList) return new ImproperList(term.elements.map(next), next(term.tail));
-  // any kind of map
+  // This matches both `Map` and `TermMap`.
   if ("entries" in term && "has" in term) {
     const entries = Array.from(term, ([key, value]): [Term, Term] => [next(key), next(value)]);
-    // unlike a Map, it remembers the order of its keys for the next comparison
+    // Unlike a `Map`, a `TermMap` caches the order of its keys for the next comparison.
     return new TermMap(entries.sort(([a], [b]) => compareTermsExact(a, b)));
   }
   return term;

@@ -13,10 +13,10 @@ export function finish<T>(steps: Steps<T>): T {
   }
 }
 
-/** Members that join or leave in one step. */
+/** The number of members that join or leave in one step. */
 const STEP_MEMBERS = 256;
 
-/** Calls `act` with some of the members in each step. */
+/** Calls `act` with one batch of `pids` per step. */
 export function* inSteps(pids: readonly Pid[], act: (some: readonly Pid[]) => void): Steps {
   for (let i = 0; i === 0 || i < pids.length; i += STEP_MEMBERS) {
     act(pids.slice(i, i + STEP_MEMBERS));
@@ -54,8 +54,9 @@ export class MemberSource {
 }
 
 /**
- * The limits for each source. Members beyond them are ignored. Once all sources together exceed ten times a limit, each gets only a
- * hundredth of it, because a peer that knows the cookie can also invent nodes.
+ * The limits for each source. Members beyond them are ignored. Once all sources together exceed ten times a
+ * limit, each source gets only a hundredth of it, because a peer that knows the cookie can connect under many
+ * made-up names.
  */
 export class SourceLimits {
   readonly maxMembers: number;
@@ -92,7 +93,10 @@ interface Group {
   readonly sources: Set<MemberSource>;
 }
 
-/** The members of all groups, and the sources that announced them. Reports each change after it was made. Pure. */
+/**
+ * The members of all groups, and the sources that announced them. It reports each change after making it, and
+ * does no I/O.
+ */
 export class Groups {
   readonly #groups = new Map<string, Group>();
   readonly #changed: (event: PgEvent, key: string) => void;
@@ -129,7 +133,7 @@ export class Groups {
     return (this.#groups.get(key) as Group).name;
   }
 
-  /** @returns the number of pids beyond the limits */
+  /** Adds members to a group. @returns the number of pids that were ignored because of the limits */
   add(source: MemberSource, key: string, pids: readonly Pid[]): number {
     if (pids.length === 0 || source.isLost) return 0;
     const { limits } = source;
@@ -159,7 +163,7 @@ export class Groups {
     return pids.length - added.length;
   }
 
-  /** Removes one membership of each of `pids`. @returns those that had one */
+  /** Removes one membership for each of `pids`. @returns the pids that were members */
   remove(source: MemberSource, key: string, pids: readonly Pid[]): Pid[] {
     const members = source.groups.get(key);
     if (members === undefined) return [];
@@ -180,8 +184,8 @@ export class Groups {
   }
 
   /**
-   * Removes `pids` from several groups, from each as often as `groups` says. A peer can list many groups cheaply, so this must take no more
-   * steps than there are pids, groups and memberships.
+   * Removes `pids` from several groups. `groups` says how many times to remove them from each. A peer can
+   * list many groups cheaply, so the work must stay linear in the number of pids, groups and memberships.
    */
   *leave(source: MemberSource, groups: ReadonlyMap<string, number>, pids: readonly Pid[]): Steps {
     const leaving = timesOf(pids);
@@ -198,8 +202,8 @@ export class Groups {
   }
 
   /**
-   * Replaces all members of a source: first removes, then adds.
-   * @returns the number of pids beyond the limits
+   * Replaces all the members of a source, by first removing old members and then adding new ones.
+   * @returns the number of pids that were ignored because of the limits
    */
   *replace(source: MemberSource, wanted: ReadonlyMap<string, readonly Pid[]>): Steps<number> {
     for (const key of [...source.groups.keys()]) {

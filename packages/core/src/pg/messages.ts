@@ -32,7 +32,7 @@ export interface Change {
 /** An event, and the key of its group. */
 export type KeyedEvent = readonly [event: PgEvent, key: string];
 
-/** Members that join and then leave each group, by its key. */
+/** For each group key, the members that join and the members that leave. Joins are applied first. */
 type Changes = Map<string, { readonly add: Pid[]; readonly remove: Pid[] }>;
 
 /** A message from the scope process `peer` of another node. */
@@ -44,11 +44,11 @@ export type PgMessage =
       readonly type: "leave";
       readonly peer: Pid;
       readonly pids: readonly Pid[];
-      /** How often each group is listed, by key. Each time, all `pids` leave it once. */
+      /** For each group key, how many times the group is listed. All `pids` leave it that many times. */
       readonly groups: ReadonlyMap<string, number>;
     };
 
-/** Reads the name of a group. @returns its key; undefined when the group is ignored */
+/** Reads a group name. @returns its key, or undefined if the group is to be ignored */
 export type KeyReader = (reader: TermReader) => string | undefined;
 
 /**
@@ -68,7 +68,8 @@ export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMess
     const key = keyOf(reader);
     reader.offset = end;
     if (key === undefined) return;
-    // one change for each group: a Map gets slow when the same key is added and deleted again and again
+    // Merge the changes for each group, because a `Map` gets slow when the same key is added and deleted
+    // repeatedly.
     const known = changes.get(key);
     if (known === undefined) changes.set(key, { add, remove });
     else {
@@ -119,19 +120,22 @@ export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMess
   return { type: "update", peer, changes };
 }
 
-/** Asks for all members and for later changes. OTP 25 crashes on a version, so version 0 is not sent. */
+/**
+ * Builds the message that asks a peer for its members and all later changes. Version 0 is sent without a
+ * version field, because that field crashes OTP 25.
+ */
 export function discover(self: Pid, version: number): Tuple {
   return version === 0 ? tuple(DISCOVER, self) : tuple(DISCOVER, self, version);
 }
 
-/** All members of our node. */
+/** Builds the message that lists all of our node's members. */
 export function allGroups(self: Pid, version: number, groups: (readonly [Term, readonly Pid[]])[]): Tuple {
   if (version > 0) return tuple(GEN_CAST, tuple(LOCAL_DATA, self, version, new TermMap(groups)));
   const list = groups.map(([group, pids]) => tuple(group, pids));
   return tuple(GEN_CAST, tuple(SYNC, self, list));
 }
 
-/** The messages about members that join and leave a group. */
+/** Builds the messages that announce a change to one group. */
 export function changed(self: Pid, version: number, { group, add, remove }: Change): Tuple[] {
   if (add.length + remove.length === 0) return [];
   if (version > 0) return [tuple(UPDATE, self, [tuple(group, add, remove)])];
@@ -185,7 +189,7 @@ function tupleOf(reader: TermReader, size: number, read: () => Steps): Steps {
   return read();
 }
 
-/** Reads a proper list, or a map, whose elements or entries `read` reads. */
+/** Reads a proper list or a map, and calls `read` for each element or entry. */
 function* elements(reader: TermReader, tag: typeof LIST | typeof MAP, read: () => Steps | undefined): Steps {
   const { bytes, offset, end } = reader;
   if (bytes[offset] === tag && end - offset >= 5) {

@@ -9,27 +9,35 @@ export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
   /**
-   * Memberships that another node may announce; further ones are ignored and logged. Once all nodes together have
-   * announced ten times as much, the limit for each drops to a hundredth. The same holds for `maxNameBytesPerNode`.
+   * The maximum number of memberships that another node may announce. Further ones are ignored and logged.
+   * Once all nodes together have announced ten times this many, the limit for each drops to a hundredth. The
+   * same rule applies to `maxNameBytesPerNode`.
    * @default 100000
    */
   readonly maxMembersPerNode?: number;
   /**
-   * Memory for the group names that another node may announce, in bytes; further ones are ignored and logged. @default
-   * 33554432
+   * The maximum memory, in bytes, for the group names that another node announces. Further groups are ignored
+   * and logged.
+   * @default 33554432
    */
   readonly maxNameBytesPerNode?: number;
   /**
-   * Ignore groups of other nodes whose name has more than 1024 bytes or 64 elements, or anything but atoms, integers, binaries,
-   * tuples and lists. For programs that show the groups to nodes which need not trust these. @default false
+   * Ignores a group from another node if its name has more than 1024 bytes or 64 elements, or contains
+   * anything other than atoms, integers, binaries, tuples and lists. Use this if you pass groups on to nodes
+   * that do not trust the nodes that announced them.
+   * @default false
    */
   readonly plainNames?: boolean;
   /**
-   * How often nodes without an answer are asked again, in milliseconds, 10 or more. A BEAM does not notify hidden nodes
-   * when it starts a scope. @default 1000
+   * How often to look for the scope again on nodes that have not answered, in milliseconds (at least 10). We
+   * have to poll because a BEAM does not notify hidden nodes when it starts a scope.
+   * @default 1000
    */
   readonly discoverIntervalMs?: number;
-  /** Whether a node must not see a member. Call {@link PgScope.refresh} after this has changed. @default it sees all */
+  /**
+   * Returns true to hide a member from a node. Call {@link PgScope.refresh} when the answer changes.
+   * @default every node sees all members
+   */
   readonly hides?: (node: Atom, member: Pid) => boolean;
   /** @default warnings and errors go to stderr */
   readonly logger?: Logger;

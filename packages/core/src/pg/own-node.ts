@@ -2,8 +2,8 @@ import { ProcessTable } from "../calls/process-table.ts";
 import { coreError } from "../errors.ts";
 
 /**
- * Refuses a node that another version of this package has started. Its messages would have that version's classes, and `pg`
- * would ignore them all without a word.
+ * Refuses a node that was started by another version of this package. Its messages would use that version's
+ * classes, and `pg` would silently ignore all of them.
  * @throws IsthmusError `OPTION_INVALID`
  */
 export function checkOwnNode(node: { readonly processes: unknown }): void {

@@ -6,9 +6,9 @@ import type { KeyedEvent } from "./messages.ts";
 
 /** How a monitor delivers its events: to a callback, or through a bounded queue. */
 export interface PgMonitorOptions {
-  /** Called with each event; then the monitor cannot be iterated. */
+  /** Called with each event. If you set this, the monitor cannot be iterated. */
   readonly onEvent?: (event: PgEvent) => void;
-  /** Events that wait for the iterator; beyond it the monitor fails with `MAILBOX_FULL`. @default 10000 */
+  /** The maximum number of unread events. Beyond it, the monitor fails with `MAILBOX_FULL`. @default 10000 */
   readonly maxQueuedEvents?: number;
 }
 
@@ -21,8 +21,8 @@ interface Waiter {
 }
 
 /**
- * Reports processes that join and leave groups, starting with {@link PgMonitor.members}. Iteration returns the events
- * in order, and ends when the monitor or the scope is closed.
+ * Reports processes that join and leave groups. {@link PgMonitor.members} holds the initial state, and
+ * iterating yields the later events in order. Iteration ends when the monitor or the scope is closed.
  */
 export class PgMonitor implements AsyncIterable<PgEvent>, Disposable {
   /** The groups and their members when the monitor was started. */

@@ -27,9 +27,10 @@ interface LocalMember {
 }
 
 /**
- * Joins a scope of OTP's process groups (`pg`) with all connected nodes, now and later. A node can have several scopes
- * with different names.
- * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN` when a process of the node has the scope's name, `NODE_CLOSED`
+ * Joins a scope of OTP's process groups (`pg`), and shares it with every node that is connected now or
+ * connects later. A node can have several scopes with different names.
+ * @throws IsthmusError `OPTION_INVALID`, `NODE_CLOSED`, or `NAME_TAKEN` if a local process already has the
+ *   scope's name
  */
 export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
   // the bridge passes a narrower view of its own node
@@ -38,12 +39,13 @@ export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
 }
 
 /**
- * A scope of process groups, compatible with `pg` of OTP 25 to 29. Each node announces its own members and keeps a list
- * of all. A process leaves its groups when it exits, and the members of a node leave when the node or its scope is
- * lost.
+ * A scope of process groups, compatible with `pg` in OTP 25 to 29. Each node announces its own members and
+ * keeps a list of everyone's. A process leaves its groups when it exits. A node's members leave when the node
+ * disconnects or its scope stops.
  *
- * A group name is any term; the group exists while it has members. JavaScript strings are binaries in Erlang:
- * `"workers"` is `<<"workers">>`. For `workers` use `atom("workers")`. A name can be nested 500 deep.
+ * A group name can be any term, nested up to 500 levels deep, and a group exists as long as it has members.
+ * JavaScript strings are binaries in Erlang, so `"workers"` is `<<"workers">>`. For the atom `workers`, use
+ * `atom("workers")`.
  */
 export class PgScope implements Disposable {
   /** The scope process of this node, registered under the name of the scope. */
@@ -143,11 +145,14 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Adds foreign processes to a group in the name of this node: processes of other nodes, or pids with this node's name
-   * and another creation, as a router has. For programs between nodes that do not know each other. Exits are not
-   * noticed: call {@link PgScope.withdraw}. The members leave when the scope is closed, and on another node when its
-   * connection is lost.
-   * @throws IsthmusError `OPTION_INVALID` for a process of this node, which must join; else as {@link PgScope.join}
+   * Adds processes to a group on their behalf. They may be processes on other nodes, or pids with this node's
+   * name and another creation, such as a router creates. This is for programs that sit between nodes that do
+   * not know each other.
+   *
+   * The scope does not notice when these processes exit, so you must call {@link PgScope.withdraw}. They also
+   * leave when the scope is closed, and another node drops them when it is disconnected from this one.
+   * @throws IsthmusError `OPTION_INVALID` for a local process, which must use `join`, and the errors of
+   *   {@link PgScope.join}
    */
   announce(group: Term, pids: readonly Pid[]): void {
     this.#checkOpen();
@@ -171,20 +176,28 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Sends a node all members that `hides` lets it see now. If its scope is not known yet, looks for it at once.
-   * @param replaces another node's scope process whose members the node should drop at the same moment. That scope must have been
-   * frozen for this node, because a BEAM's scope crashes when a member leaves that it does not have
+   * Sends a node all the members that `hides` now allows it to see. If we have not found its scope yet, we
+   * look for it immediately.
+   * @param replaces the scope process of another node, whose members the node should drop at the same moment.
+   *   That scope must have been frozen for this node, because a BEAM's scope crashes if an unknown member
+   *   leaves.
    */
   refresh(node: Atom, replaces?: Pid): void {
     this.#peers.refresh(node, replaces);
   }
 
-  /** Stops telling a node about changes until the next {@link PgScope.refresh}. It keeps the members that it has. */
+  /**
+   * Stops sending changes to a node until the next {@link PgScope.refresh}. The node keeps the members that
+   * it already knows.
+   */
   freeze(node: Atom): void {
     this.#peers.freeze(node);
   }
 
-  /** Resolves when no change of our members is waiting to be sent to the other nodes. Changes wait when there are many. */
+  /**
+   * Resolves when all changes to our members have been sent to the other nodes. Changes are delayed only when
+   * there are many.
+   */
   sent(): Promise<void> {
     return this.#peers.sent();
   }
@@ -194,12 +207,12 @@ export class PgScope implements Disposable {
     return this.#groups.members(groupKey(group));
   }
 
-  /** As {@link PgScope.members}, by the node that announces them, including this one. */
+  /** Like {@link PgScope.members}, but grouped by the node that announces them, including this node. */
   membersByNode(group: Term): Map<string, Pid[]> {
     return this.#groups.membersByNode(groupKey(group));
   }
 
-  /** As {@link PgScope.members}, only those that this node announces. */
+  /** Like {@link PgScope.members}, but returns only the members that this node announces. */
   localMembers(group: Term): Pid[] {
     return this.#groups.members(groupKey(group), this.#own);
   }

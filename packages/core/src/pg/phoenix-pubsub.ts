@@ -21,8 +21,9 @@ export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
    */
   readonly poolSize?: number;
   /**
-   * An existing scope `Elixir.Phoenix.PubSub`, which all PubSub servers of a node share. It stays open when this server
-   * is closed, and the options of a scope have no effect. @default a new one
+   * An existing `Elixir.Phoenix.PubSub` scope to use, because all PubSub servers on a node share one scope.
+   * It stays open when this server is closed. If you pass it, the other scope options have no effect.
+   * @default a new scope
    */
   readonly pg?: PgScope;
 }
@@ -53,8 +54,10 @@ const FORWARD = atom("forward_to_local");
 const MAX_POOL_SIZE = 1024;
 
 /**
- * Joins a `Phoenix.PubSub` server (version 2, with its default adapter `Phoenix.PubSub.PG2`) of the connected nodes.
- * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN` when this node has the server, or a scope that was not given
+ * Joins the `Phoenix.PubSub` server of the connected nodes. It must be version 2 with the default adapter,
+ * `Phoenix.PubSub.PG2`.
+ * @throws IsthmusError `OPTION_INVALID`, or `NAME_TAKEN` if this node already runs the server, or already has
+ *   the scope and you did not pass it as `pg`
  */
 export function startPhoenixPubSub(node: PgNode, options: PhoenixPubSubOptions): PhoenixPubSub {
   checkOwnNode(node);
@@ -91,7 +94,7 @@ export class PhoenixPubSub implements Disposable {
     const process = node.processes.spawn({ trapExit: true, onMessage: (message) => this.#message(message) });
     this.#process = process;
     try {
-      // direct_broadcast sends to this name
+      // Register the names, because `direct_broadcast` sends to the name rather than to the group.
       for (const group of groups) node.processes.register(group, process);
       this.#pg = pg ?? startPg(node, { ...scope, scope: PHOENIX_PUBSUB_SCOPE });
       for (const group of groups) this.#join(group);
@@ -178,7 +181,10 @@ export class PhoenixPubSub implements Disposable {
     this.#pg.join(group, this.#process);
   }
 
-  /** Joins a group if it belongs to the pool. A broadcast goes to only one of its groups, which the sender's pid selects. */
+  /**
+   * Joins a group if it belongs to the pool. We must be in all of them, because each broadcast goes to only
+   * one, which is chosen by the sender's pid.
+   */
   #follow(group: Term): void {
     if (!(group instanceof Atom) || this.#joined.has(group) || !this.#process.alive) return;
     const prefix = `${this.#group.text}_`;

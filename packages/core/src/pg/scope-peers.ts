@@ -15,7 +15,10 @@ import {
 import { allGroups, changed, discover, type KeyedEvent, type PgMessage, together } from "./messages.ts";
 import type { CompletePgOptions } from "./options.ts";
 
-/** The most memberships that we send to all peers together per millisecond. Further changes are batched for up to `MAX_WAIT_MS`. */
+/**
+ * The maximum number of memberships that we send per millisecond, to all peers together. Further changes are
+ * batched for up to `MAX_WAIT_MS`.
+ */
 const MEMBERS_PER_MS = 100;
 const MAX_WAIT_MS = 1000;
 
@@ -34,19 +37,22 @@ interface Peer {
   readonly source: MemberSource;
   /** Version of the protocol; 0 until the peer uses a newer one. */
   version: number;
-  /** Whether the next message to it must be a full sync. */
+  /** Whether the next message to this peer must be a full sync. */
   waits: boolean;
-  /** How many batched events to skip. It is infinite until the first sync, because OTP 25 to 27 crash when an unknown member leaves. */
+  /**
+   * How many of the pending events to skip, because a sync already covered them. It is infinite until the
+   * first sync, because OTP 25 to 27 crash if an unknown member leaves.
+   */
   skips: number;
-  /** Whether it gets no changes until it is refreshed. */
+  /** Whether changes are withheld from this peer until it is refreshed. */
   isFrozen: boolean;
-  /** Another scope process, whose members it must drop when it gets ours. */
+  /** Another scope process, whose members the peer must drop when it receives ours. */
   replaces: Pid | undefined;
   /** Whether exceeding a limit was logged. */
   logged: boolean;
 }
 
-/** The parts of a scope that talking to its peers needs. */
+/** The parts of a scope that are needed to talk to its peers. */
 export interface ScopePeersOptions extends CompletePgOptions {
   readonly node: ScopeNode;
   /** Our scope process. */
@@ -54,13 +60,13 @@ export interface ScopePeersOptions extends CompletePgOptions {
   readonly groups: Groups;
   /** The members of this node. */
   readonly own: MemberSource;
-  /** Removes the members of a lost peer. */
+  /** Runs the steps that remove the members of a peer that has gone. */
   readonly remove: (steps: Steps<unknown>) => void;
 }
 
 /**
- * Talks to the scope processes of other nodes: receives their members and announces ours. They do not notice a hidden node, so
- * we contact them first. From then on they treat us like any other peer.
+ * Talks to the scope processes of other nodes, to receive their members and announce ours. They do not notice
+ * a hidden node, so we contact them first. From then on they treat us like any other peer.
  */
 export class ScopePeers {
   readonly #options: ScopePeersOptions;
@@ -83,7 +89,7 @@ export class ScopePeers {
     return [...this.#peers.keys()];
   }
 
-  /** Asks a connected node for its members, until it has asked for ours. */
+  /** Asks a connected node for its members. It does nothing once we have sent that node our own members. */
   discover(node: Atom): void {
     const { process, scope } = this.#options;
     const peer = this.#peers.get(node);
@@ -176,7 +182,8 @@ export class ScopePeers {
       const changes = peer.skips > 0 ? yield* together(events.slice(peer.skips)) : all;
       peer.skips = Math.max(0, peer.skips - events.length);
       for (const { group, ...change } of changes) {
-        // what the peer may see can change between two steps, and it gets all members afterwards
+        // The members that the peer may see can change between two steps. It will then get a full sync, so
+        // stop here.
         if (peer.waits || peer.isFrozen) break;
         const [add, remove] = [this.#seen(peer, change.add), this.#seen(peer, change.remove)];
         for (const message of changed(process.pid, peer.version, { group, add, remove }))
@@ -211,7 +218,7 @@ export class ScopePeers {
     }
     // these groups have changed while we were collecting
     for (const [, key] of this.#events.slice(peer.skips)) look(key);
-    // both messages leave in one write, so the node has neither set of members only for an instant
+    // Both messages are sent in one write, so the node is without members only for an instant.
     if (peer.replaces !== undefined) this.#send(peer, allGroups(peer.replaces, peer.version, []));
     peer.replaces = undefined;
     this.#send(peer, allGroups(process.pid, peer.version, [...all.values()]));

@@ -10,28 +10,29 @@ const KEY = Symbol("atom");
 let atoms = 0;
 
 /**
- * An Erlang atom. There is one object per text, so atoms are compared with `===`. Made with {@link atom}.
+ * An Erlang atom. Create one with {@link atom}. Atoms are interned, so you can compare them with `===`.
  *
- * `true` and `false` decode to JavaScript booleans; `atom("true")` exists as well and means the same term.
+ * `true` and `false` decode to JavaScript booleans. `atom("true")` exists as well, and means the same term as
+ * `true`.
  */
 export class Atom {
   declare readonly kind: "atom";
   readonly text: string;
   /** The encoded term, SMALL_ATOM_UTF8_EXT or ATOM_UTF8_EXT; created when first written. @internal */
   wire: Buffer | undefined;
-  /** The same bytes as words, which are copied faster. The last one is filled up. @internal */
+  /** The bytes of `wire`, padded to whole words, which are faster to copy. @internal */
   words: DataView | undefined;
   /**
-   * The first eight of these bytes as one number, which is copied fastest. It is never NaN, because its exponent would not be
-   * UTF-8.
+   * The first eight bytes of `wire` as one float, which is the fastest to copy. It is never NaN, because the
+   * exponent bits of a NaN would not be valid UTF-8.
    * @internal
    */
   head: number;
-  /** Number of these bytes; 0 until `wire` is created. @internal */
+  /** The length of `wire`, or 0 until `wire` has been created. @internal */
   size: number;
-  /** Number of the last map that had this atom as a key, to find duplicate keys. @internal */
+  /** The number of the last map in which this atom was a key. It is used to find duplicate keys. @internal */
   stamp: number;
-  /** A number for hash tables. Few atoms have the same. @internal */
+  /** A number for use in hash tables. It is almost always unique. @internal */
   readonly id: number;
   /** The hash of its text, two words; 0 until `raw/name-hash.ts` computes it. @internal */
   hashA: number;
@@ -43,7 +44,7 @@ export class Atom {
     this.text = text;
     this.wire = undefined;
     this.words = undefined;
-    // a fraction, so that V8 expects one
+    // Start with a fraction, so that V8 stores this field as a double from the beginning.
     this.head = 0.5;
     this.size = 0;
     this.stamp = 0;
@@ -67,8 +68,8 @@ export class Atom {
 defineTerms({ atom: Atom });
 
 /**
- * Atoms of the program stay forever, as on a BEAM. Atoms from a peer are held weakly, so that it cannot fill the memory
- * with invented names.
+ * The atom table. Atoms that the program creates stay forever, as on a BEAM. Atoms from a peer are held
+ * weakly, so that the peer cannot exhaust our memory with made-up names.
  */
 const table = new Map<string, Atom | WeakRef<Atom>>();
 const forgotten = new FinalizationRegistry<string>((text) => {
@@ -77,7 +78,7 @@ const forgotten = new FinalizationRegistry<string>((text) => {
 });
 
 /**
- * The atom with this text. It stays in memory forever, so do not call it with unlimited input.
+ * Returns the atom with this text. It stays in memory forever, so do not call this with unbounded input.
  * @throws IsthmusError `ETF_ATOM_INVALID` for more than 255 characters or a lone surrogate
  */
 export function atom(text: string): Atom {
@@ -91,7 +92,8 @@ export function atom(text: string): Atom {
 }
 
 /**
- * The atom with this valid text, held weakly unless the program has created it. For names that a peer sends.
+ * Returns the atom for a name that a peer sent. The text must already be valid. The atom is held weakly,
+ * unless the program has also created it.
  */
 export function internWeakly(text: string): Atom {
   const entry = table.get(text);
@@ -169,6 +171,6 @@ function countCharacters(text: string): number {
   return count;
 }
 
-/** The atoms `true` and `false`; terms have booleans instead. */
+/** The atoms `true` and `false`. Decoded terms contain JavaScript booleans instead. */
 export const ATOM_TRUE: Atom = /* @__PURE__ */ atom("true");
 export const ATOM_FALSE: Atom = /* @__PURE__ */ atom("false");

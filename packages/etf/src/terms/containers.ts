@@ -32,7 +32,7 @@ export class ImproperList {
   declare readonly kind: "improper";
   /** At least one. */
   readonly elements: readonly Term[];
-  /** Not a list: that would make one longer list. */
+  /** The tail, which must not be a list, because the result would just be a longer list. */
   readonly tail: Term;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` */

@@ -5,9 +5,11 @@ import { TERM, type TermKind } from "./kind.ts";
 const MAX_LENGTH = 10_000;
 
 /**
- * Marks classes as term classes of a kind, and makes text of their objects: as Erlang writes them in `util.inspect`, in
- * templates and as keys, and also in JSON, where an atom is its text and a float its number. There is no common base class,
- * because it would make each `instanceof` slower. The kind is not a field of each object, because that would make decoding slower.
+ * Marks classes as term classes and gives them a text form. `util.inspect`, template strings and object keys
+ * show a term in Erlang syntax. So does JSON, except that an atom becomes its text and a float its number.
+ *
+ * There is no common base class, because that would slow down every `instanceof`. `kind` is on the prototype
+ * rather than on each object, because a field would slow down decoding.
  */
 export function defineTerms(
   classes: {
@@ -21,7 +23,7 @@ export function defineTerms(
       [Symbol.for("nodejs.util.inspect.custom")]: { value: source },
       toJSON: { value: kind === "atom" ? text : kind === "float" ? number : source },
     });
-    // an atom has its text without quotes
+    // `Atom` has its own `toString`, which returns the text without quotes.
     if (!Object.hasOwn(prototype, "toString"))
       Object.defineProperty(prototype, "toString", { value: source });
   }

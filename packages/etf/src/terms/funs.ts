@@ -67,7 +67,7 @@ export class ExportFun {
   declare readonly kind: "export";
   readonly module: Atom;
   readonly function: Atom;
-  /** 0 to 255: OTP 27 crashes on more. */
+  /** From 0 to 255. A larger arity crashes OTP 27. */
   readonly arity: number;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` */

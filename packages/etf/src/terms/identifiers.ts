@@ -61,7 +61,7 @@ export class Port {
   }
 }
 
-/** A reference has one to five words; BEAMs misread one without words. */
+/** A reference has one to five words. A BEAM misreads a reference without any. */
 export const MAX_REFERENCE_WORDS = 5;
 
 /** A reference, as from `make_ref/0`; also the id of a monitor or alias. */

@@ -5,7 +5,7 @@ import type { Pid, Port, Reference } from "./identifiers.ts";
 import type { BitString, Float, LocalTerm } from "./scalars.ts";
 import type { TermMap } from "./term-map.ts";
 
-/** Marks term classes, because any object may have a field `kind`. */
+/** Marks term classes. Checking `kind` is not enough, because any object may have a field with that name. */
 export const TERM: unique symbol = Symbol("term");
 
 /** The Erlang type of a value. `list` includes `[]`, `binary` includes JavaScript strings, `atom` the booleans. */
@@ -69,7 +69,10 @@ export function kindOf(value: unknown): TermKind | undefined {
   }
 }
 
-/** Whether `value` is a term that another copy of this package has made. Every release marks its classes like this one. */
+/**
+ * Whether `value` is a term that was created by another installed copy of this package. Every release marks
+ * its classes in the same way.
+ */
 export function isOfOtherCopy(value: unknown): value is TermObject {
   if (typeof value !== "object" || value === null || TERM in value || !("kind" in value)) return false;
   const marks = Object.getOwnPropertySymbols(Object.getPrototypeOf(value) ?? {});

@@ -3,16 +3,20 @@ import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom } from "./atom.ts";
 import type { TermMap } from "./term-map.ts";
 
-/** Up to this number, each binary is compared with each other. */
+/** Up to this many binary keys are compared pairwise. */
 const PAIRWISE_LIMIT = 8;
 
-/** Number of checked maps. An atom with this stamp is a key of the current map already. */
+/**
+ * Counts the maps that have been checked. An atom with the current stamp has already been seen as a key of
+ * the current map.
+ */
 let stamp = 0;
 
 /**
- * Whether an array of key, value, key, value ... has equal keys (`=:=`). Numbers and containers are sorted instead of
- * hashed, so that a peer cannot make the check slow by its choice of keys.
- * @param map the map of these entries; it gets the computed order of its keys, so that it need not be sorted again
+ * Whether a flat array of alternating keys and values contains duplicate keys (`=:=`). Numbers and containers
+ * are sorted rather than hashed, so that a peer cannot slow down the check by its choice of keys.
+ * @param map the map that holds these entries. The sorted order of its keys is cached on it, so that they
+ *   need not be sorted again.
  */
 export function hasDuplicateKeys(flat: readonly Term[], map: TermMap | undefined): boolean {
   const length = flat.length;

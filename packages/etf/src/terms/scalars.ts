@@ -1,7 +1,10 @@
 import { etfError } from "../errors.ts";
 import { defineTerms } from "./define-terms.ts";
 
-/** A whole float, such as `1.0` or `-0.0`. A plain `number` would be an integer. Other floats are plain numbers. */
+/**
+ * A float with a whole value, such as `1.0` or `-0.0`. It needs a wrapper because a plain `number` with that
+ * value would be an integer. All other floats are plain numbers.
+ */
 export class Float {
   declare readonly kind: "float";
   readonly value: number;
@@ -20,7 +23,7 @@ export class Float {
   }
 }
 
-/** A bit string whose length is not a multiple of eight. Others are binaries. */
+/** A bit string whose length is not a multiple of eight bits. All other bit strings are binaries. */
 export class BitString {
   declare readonly kind: "bitstring";
   /** The bits, most significant first. The unused low bits of the last byte are 0. */
@@ -28,7 +31,10 @@ export class BitString {
   /** Used bits of the last byte, 1 to 7. */
   readonly bits: number;
 
-  /** @param bytes at least one; copied when unused bits are set @throws IsthmusError `ETF_UNREPRESENTABLE` */
+  /**
+   * @param bytes at least one byte. The buffer is copied if any unused bits are set.
+   * @throws IsthmusError `ETF_UNREPRESENTABLE`
+   */
   constructor(bytes: Buffer, bits: number) {
     if (!Number.isInteger(bits) || bits < 1 || bits > 7 || bytes.length === 0) {
       throw etfError(

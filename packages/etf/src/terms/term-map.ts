@@ -5,7 +5,7 @@ import type { Atom } from "./atom.ts";
 import { defineTerms } from "./define-terms.ts";
 import { hasDuplicateKeys } from "./map-keys.ts";
 
-/** In maps up to this size, a search is as fast as an index. */
+/** In maps up to this size, a linear search is as fast as an index. */
 const SCAN_LIMIT = 8;
 
 /**
@@ -16,13 +16,14 @@ export class TermMap implements ReadonlyMap<Term, Term> {
   declare readonly kind: "map";
   /** Key, value, key, value ... in order. @internal */
   readonly flat: readonly Term[];
-  /** Indexes of the keys in {@link TermMap.flat}, in the order of keys; created when needed. @internal */
+  /** The indexes of the keys in {@link TermMap.flat}, sorted by key. Created when needed. @internal */
   order: readonly number[] | undefined;
   private index: Index | undefined;
 
   /**
-   * @param entries pairs with different keys
-   * @param flat internal: key, value, key, value ..., with different keys; it must not be changed afterwards
+   * @param entries key-value pairs without duplicate keys
+   * @param flat for internal use: alternating keys and values without duplicate keys. Do not change the array
+   *   afterwards.
    * @throws IsthmusError `ETF_DUPLICATE_KEY`
    */
   constructor(entries?: Iterable<readonly [Term, Term]>, flat?: readonly Term[]) {
