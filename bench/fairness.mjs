@@ -12,7 +12,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 
-import { digits, disturbance, spread, table } from "./table.mjs";
+import { digits, method, spread, table } from "./table.mjs";
 
 const LOADER = new URL("../test/discovery/typescript.mjs", import.meta.url);
 await import(LOADER.href);
@@ -36,7 +36,23 @@ const { values } = parseArgs({
 });
 const ways = values.ways.split(",");
 const ebin = mkdtempSync(join(tmpdir(), "isthmus-fairness-"));
-const TITLES = { plain: "one cluster, no bridge", bridge: "a bridge", trunk: "two and a trunk" };
+const TITLES = { plain: "one cluster, no bridge", bridge: "a bridge", trunk: "two bridges and a trunk" };
+const ROWS = {
+  nothing: "no node misbehaves",
+  "is frozen": "a node is frozen",
+  "does not read": "a node stops reading",
+  floods: "a node sends a million messages",
+  "forty floods": "40 nodes send 20 MB each",
+  "twelve long messages": "12 nodes send a 100 MB message each",
+  "sends 100 MB": "a node sends a 100 MB message",
+  "a million keys": "a node sends a map with a million keys",
+  "a million atoms": "a node sends a million new atoms",
+  "made-up pids": "a node sends 200,000 invented pids",
+  "chosen creations": "a node sends pids whose hashes collide",
+  garbage: "a node sends broken frames",
+  "a thousand sockets": "1,000 sockets connect and stay silent",
+  "a million monitors": "a node creates a million monitors",
+};
 const DETAILS = ["99 %, ms", "memory, MiB", "lost", "atoms"];
 try {
   execFileSync("erlc", [
@@ -60,10 +76,10 @@ try {
       if (values.details)
         row.push(...rounds[0].details.map((_, i) => spread(rounds.map(({ details }) => details[i]))));
     }
-    rows.push([what, ...row]);
+    rows.push([ROWS[what] ?? what, ...row]);
   }
   const heads = ways.flatMap((way) => [TITLES[way], ...(values.details ? DETAILS : [])]);
-  console.log(`${table(["slowest call, ms", ...heads], rows)}\n\n${values.rounds} rounds; ${disturbance()}`);
+  console.log(`${table(["slowest call, ms", ...heads], rows)}\n\n${method(values.rounds)}`);
 } finally {
   rmSync(ebin, { recursive: true, force: true });
 }
@@ -71,7 +87,11 @@ try {
 async function measure(way, what) {
   const dist = (name) => pathToFileURL(resolve(values.checkout, `packages/${name}/dist/index.js`)).href;
   const scene = await Scene.start({
-    ...{ way, erl: "erl", ebin, count: 1_000_000, env: { ...process.env, HOME: ebin } },
+    way,
+    erl: "erl",
+    ebin,
+    count: 1_000_000,
+    env: { ...process.env, HOME: ebin },
     execArgv: ["--import", LOADER.href],
     modules: { bridge: dist("bridge"), trunk: dist("trunk") },
   });
@@ -101,7 +121,8 @@ async function measure(way, what) {
     return {
       alive: scene.alive,
       failed: scene.alive ? failed : 0,
-      ...{ slowest, halt },
+      slowest,
+      halt,
       details: [most, scene.memory / 2 ** 20, others.broken.length, grown],
     };
   } finally {

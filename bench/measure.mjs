@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { startEpmdServer } from "@isthmus/epmd-client";
-import { digits, disturbance, spread, table } from "./table.mjs";
+import { digits, method, spread, table } from "./table.mjs";
 
 export const HOST = "127.0.0.1";
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -143,10 +143,10 @@ export const ROWS = {
     command: "ask 1 64",
     figures: ["µs, median", "µs, 99 %", "µs of CPU each"],
   },
-  terms: { id: "terms", title: "2 KB terms there and back, 64 under way", command: "ask 64", figures: RATE },
+  terms: { id: "terms", title: "2 KB terms there and back, 64 in flight", command: "ask 64", figures: RATE },
   binaries: {
     id: "binaries",
-    title: "1 MiB there and back, 4 under way",
+    title: "1 MiB there and back, 4 in flight",
     command: "ask 4 1048576",
     figures: RATE,
   },
@@ -211,6 +211,6 @@ function peakMib(pids) {
 
 /** Prints the result, and stops all programs. */
 export function print(text) {
-  console.log(`${text}\n\n${options.rounds} rounds; ${disturbance()}`);
+  console.log(`${text}\n\n${method(options.rounds)}`);
   process.exit();
 }

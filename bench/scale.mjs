@@ -73,7 +73,7 @@ async function scale() {
       },
     },
     nodes: {
-      title: "nodes that share 200 calls under way: a call",
+      title: "nodes that share 200 calls in flight: a call",
       sizes: [1, 10, 100, 1000],
       subject: async (count) => {
         const one = await between(`nodes${count}`);
@@ -133,7 +133,7 @@ async function scale() {
   print(table(["µs of the bridge's CPU", "", "", "", ""], lines));
 }
 
-/** Many nodes in one process. Each line of input asks them to keep so many questions under way, for some milliseconds. */
+/** Many nodes in one process. Each line of input asks them to keep so many requests in flight, for some milliseconds. */
 async function nodes(list) {
   const [ask, up] = [atom("ask"), atom("up")];
   let onAnswer;

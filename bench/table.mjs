@@ -39,6 +39,11 @@ export function disturbance() {
   return `other programs took ${Math.max(0, Math.round(share))} % of the machine's CPU time.`;
 }
 
+/** The line below a table that says how it was measured. */
+export function method(rounds) {
+  return `Measured ${Number(rounds) === 1 ? "once" : `in ${rounds} rounds`}; ${disturbance()}`;
+}
+
 /** CPU time in hundredths of a second: what there was, and what others used than this program and those that it started. */
 function usage() {
   const times = /^cpu +(.*)/.exec(readFileSync("/proc/stat", "latin1"))[1].split(" ").slice(0, 8).map(Number);

@@ -6,7 +6,6 @@
 // With --only, it prints the rows whose title contains that string, and leaves the page alone.
 import { spawn, spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -14,7 +13,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { NameServer } from "./name-server.mjs";
-import { disturbance, spread, table, writeTable } from "./table.mjs";
+import { method, spread, table, writeTable } from "./table.mjs";
 
 const INSIDE = "ISTHMUS_BENCH_INSIDE";
 if (process.env[INSIDE] === undefined) {
@@ -109,18 +108,14 @@ const EVENTS = {
     await sleep(15 * SECONDS);
     rmSync(filler);
   },
-  "the bridge is stopped, and started again": async ({ bridges }) => {
-    await bridges[0].end("SIGTERM");
-    bridges[0].start();
+  "the bridge is stopped, and started again": async ({ bridge }) => {
+    await bridge.end("SIGTERM");
+    bridge.start();
   },
-  "the bridge crashes, and is started again": async ({ bridges }) => {
-    await bridges[0].end("SIGKILL");
-    bridges[0].start();
+  "the bridge crashes, and is started again": async ({ bridge }) => {
+    await bridge.end("SIGKILL");
+    bridge.start();
   },
-  "lease: the active bridge is stopped": async (scene) => takeover(scene, "SIGTERM"),
-  "lease: the active bridge crashes": async (scene) => takeover(scene, "SIGKILL"),
-  "lease: its service is down for 1 s": async ({ leases }) => away(leases, 1),
-  "lease: its service is down for 10 s": async ({ leases }) => away(leases, 10),
 };
 
 const RELEASES = ["billing1@10.0.1.11", "billing2@10.0.1.12", "billing3@10.0.1.13"];
@@ -187,21 +182,6 @@ async function rollingDeploy(nodes) {
     await node.start();
     await sleep(2 * SECONDS);
   }
-}
-
-async function takeover({ bridges }, signal) {
-  const [active] = bridges;
-  await active.end(signal);
-  await bridges[1].until("became active");
-  bridges.reverse();
-  active.start();
-  await active.until("waiting for lease");
-}
-
-async function away(leases, seconds) {
-  leases.isAway = true;
-  await sleep(seconds * SECONDS);
-  leases.isAway = false;
 }
 
 /** A program that can be stopped and started again. */
@@ -329,25 +309,6 @@ class Calls {
   }
 }
 
-/** The API of Kubernetes for one lease. */
-async function startLeases() {
-  let lease;
-  let version = 0;
-  const server = createServer(async (request, response) => {
-    if (server.isAway) return void request.socket.destroy();
-    let body = "";
-    for await (const chunk of request) body += chunk;
-    const write = body && JSON.parse(body);
-    const isStale = write && write.metadata.resourceVersion !== lease?.metadata.resourceVersion;
-    if (write && !isStale)
-      lease = { ...write, metadata: { ...write.metadata, resourceVersion: String(++version) } };
-    response.writeHead(isStale ? 409 : lease ? 200 : 404, { "content-type": "application/json" });
-    response.end(JSON.stringify(lease ?? {}));
-  });
-  await new Promise((resolve) => server.listen(8001, "127.0.0.1", resolve));
-  return server;
-}
-
 const cluster = (node, ...hosts) => ({ node, cookie: "biscuit", discovery: { hosts } });
 const write = (more) => writeFileSync(file, JSON.stringify(configuration(more)), { mode: 0o600 });
 
@@ -362,11 +323,6 @@ function configuration(more) {
     ...more,
   };
 }
-
-const LEASE = {
-  ...{ lease: "kubernetes", name: "bench", namespace: "default", url: "http://127.0.0.1:8001" },
-  ...{ ttl_seconds: 3, secret: "one that both bridges have" },
-};
 
 function run(command, ...args) {
   const { status, stderr } = spawnSync(command, args, { encoding: "utf8" });
@@ -397,36 +353,26 @@ async function measure() {
   const rows = [...(await plainRows(names)), ...(await releaseRows())];
   if (rows.length === 0) throw new Error(`No row's title contains "${values.only}".`);
   const head = ["", "failed calls", "callers get", "for s", "slowest answer, s"];
-  return `${table(head, rows)}\n\n${values.rounds} rounds; ${disturbance()}`;
+  return `${table(head, rows)}\n\n${method(values.rounds)}`;
 }
 
 const selected = (events) => Object.entries(events).filter(([title]) => title.includes(values.only));
 
 async function plainRows(names) {
   if (selected(EVENTS).length === 0) return [];
-  const leases = await startLeases();
   const [service, other] = Object.keys(HOSTS).map((host) => beam(`${host.split(".")[0]}@${host}`, SERVICE));
   await Promise.all([service.start(), other.start()]);
   const calls = new Calls(SERVER_CALL);
   await calls.start();
 
-  const bridges = [new Bridge("one"), new Bridge("two")];
+  const bridge = new Bridge("one");
+  write({ state_file: join(disk, "state") });
+  bridge.start();
+  await bridge.until("isthmus started");
   const rows = [];
-  let isLeased;
-  for (const [title, event] of selected(EVENTS)) {
-    const needsLease = title.startsWith("lease");
-    if (needsLease !== isLeased) {
-      if (isLeased !== undefined) await bridges[0].end("SIGTERM");
-      isLeased = needsLease;
-      write(needsLease ? { high_availability: LEASE } : { state_file: join(disk, "state") });
-      bridges[0].start();
-      await bridges[0].until("isthmus started");
-      if (needsLease) bridges[1].start();
-    }
-    rows.push(await row(title, calls, () => event({ service, other, bridges, names, leases, cut })));
-  }
-  const running = [service, other, ...bridges].filter(({ child }) => child !== undefined);
-  await Promise.all([calls.stop(), ...running.map((program) => program.end("SIGKILL"))]);
+  for (const [title, event] of selected(EVENTS))
+    rows.push(await row(title, calls, () => event({ service, other, bridge, names, cut })));
+  await Promise.all([calls.stop(), ...[service, other, bridge].map((program) => program.end("SIGKILL"))]);
   return rows;
 }
 
