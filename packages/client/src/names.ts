@@ -8,7 +8,7 @@ export function elixirName(name: string): Atom {
   return atom(registeredName(name));
 }
 
-/** The numbers in the names of this thread's clients. */
+/** The numbers that this thread's clients are using in their generated node names. */
 const taken = new Set<number>();
 /** The prefix for socket names that are not files and disappear with their process. Not every system has such names. */
 const LOCKS = { linux: "\0", win32: "\\\\.\\pipe\\" }[process.platform as string];

@@ -77,7 +77,7 @@ function termOf(reply: unknown): Term | undefined {
   try {
     return toTerm(reply);
   } catch {
-    // the program must get ERROR_REPLY, whatever else is wrong with the value
+    // Ignore the failure, so that a conversion error does not hide ERROR_REPLY from the application.
     return undefined;
   }
 }

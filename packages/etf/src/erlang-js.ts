@@ -47,8 +47,9 @@ export interface ErlangJsOptions {
   /** The atom for `null`, as set with `Erlang.set_undefined`. Default `undefined`. */
   readonly undefined?: string;
   /**
-   * Result for whole floats: `"keep"` (default), a {@link Float}, which is encoded as the same float; or `"number"`, as
-   * in `erlang_js`, which is encoded as an integer.
+   * How to decode a float with a whole value. `"keep"`, the default, gives a {@link Float}, which is encoded
+   * as a float again. `"number"` gives a plain number as `erlang_js` does, which is then encoded as an
+   * integer.
    */
   readonly wholeFloats?: "keep" | "number";
   /** Maximum nesting (`ETF_DEPTH_LIMIT`). Default 10 000. */
@@ -72,10 +73,10 @@ const NEW_FUN_EXT = 112;
 const EXPORT_EXT = 113;
 
 /**
- * Makes an adapter for the namespace `Erlang` of `erlang_js`.
+ * Creates an adapter for the `Erlang` namespace of `erlang_js`.
  *
- * It differs from `erlang_js` in three points: integers beyond 2^53 are `bigint`, atoms have their text instead of its
- * UTF-8 bytes, and whole floats stay floats.
+ * The adapter differs from `erlang_js` in three ways. Integers beyond 2^53 are `bigint`, atoms hold their
+ * text instead of its UTF-8 bytes, and whole floats stay floats.
  */
 export function erlangJs(erlang: ErlangJsNamespace, options: ErlangJsOptions = {}): ErlangJsAdapter {
   const maxDepth = options.maxDepth ?? DEFAULT_MAX_DEPTH;
@@ -267,7 +268,7 @@ function openTerm(
     default:
       throw etfError(
         "ETF_CONVERSION",
-        "erlang_js has no native records and local terms. Use the term instead.",
+        "erlang_js cannot represent native records or local terms. Use the term without converting it.",
       );
   }
 }

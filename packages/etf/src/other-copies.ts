@@ -1,9 +1,9 @@
 /**
- * Values that other code in the same program has made.
+ * Support for terms that were created by another copy of this package.
  *
- * A program can contain several copies of this package: two versions, or one that a bundler has included twice. Each copy has
- * its own classes and its own atom table, so `instanceof` and `===` fail between them. `adoptTerm` rebuilds a term of another
- * copy from its public fields, which are the same in all releases.
+ * A program can contain several copies, either because it uses two versions or because a bundler included the
+ * package twice. Each copy has its own classes and its own atom table, so `instanceof` and `===` fail between
+ * them. `adoptTerm` rebuilds such a term from its public fields, which are the same in all releases.
  */
 import { Branch, rebuild } from "./rebuild.ts";
 import type { Term } from "./term.ts";
@@ -70,7 +70,7 @@ function rebuilt(term: TermObject): Term {
     case "local":
       return new LocalTerm(term.bytes);
     default:
-      // a kind that a newer release has added: the encoder refuses it
+      // This kind was added by a newer release. The encoder will refuse it.
       return term;
   }
 }

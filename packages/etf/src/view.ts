@@ -1,4 +1,7 @@
-/** The class that `Buffer.subarray` uses, too, but two and a half times as fast when `buffer` is read once for many views. */
+/**
+ * The class that `Buffer.subarray` uses internally. Calling it directly is two and a half times as fast when
+ * `buffer` is read once for many views.
+ */
 export const BufferView = (
   Buffer as unknown as {
     readonly [Symbol.species]: new (memory: ArrayBufferLike, byteOffset: number, length: number) => Buffer;

@@ -47,8 +47,8 @@ export async function withNode<T>(
 }
 
 /**
- * Connects to a running node for as long as `ask` takes.
- * @param cookieFile the file with its cookie; without one see {@link userCookie}
+ * Connects to a running node, runs `ask`, and disconnects again.
+ * @param cookieFile the file that holds the node's cookie. See {@link userCookie} for the default.
  * @throws IsthmusError the codes of connections and calls
  */
 export async function askNode<T>(

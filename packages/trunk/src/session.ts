@@ -144,9 +144,9 @@ export class Session extends Duplex implements CopyingStream {
   }
 
   /**
-   * Continues over `wire`, and sends again what the peer has not acknowledged.
+   * Resumes the session on `wire`, and resends the frames that the peer has not acknowledged.
    * @param acknowledged the peer's {@link Session.taken}
-   * @throws IsthmusError `TRUNK_PROTOCOL` when that was never sent
+   * @throws IsthmusError `TRUNK_PROTOCOL` if the peer acknowledges more than we have sent
    */
   attach(wire: Wire, acknowledged: number): void {
     this.#release(acknowledged);

@@ -4,7 +4,7 @@ import { bridgeError } from "../errors.ts";
 import { NODE_SHARE } from "../plan/options.ts";
 import { Seal } from "./seal.ts";
 
-/** Old encodings have creations of two bits, and 0 is any creation. */
+/** Indexes start at 4, because old encodings have two-bit creations and 0 means any creation. */
 export const FIRST_INDEX = 4;
 export const LAST_INDEX = 2 ** 32 - 1;
 
@@ -16,55 +16,66 @@ const MAX_FIRST_WORD = 2 ** 18 - 1;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));
 /**
- * The key of a creation in a `Map`, another number in each run of the program. Nodes choose their creations, and the hashes that V8
- * makes of numbers are known: a map whose keys all have the same hash takes seconds.
+ * Scrambles a creation for use as a `Map` key, differently in each run of the program. Nodes choose their own
+ * creations and V8 hashes numbers predictably, so a peer could otherwise make all keys collide, and the map
+ * would take seconds to use.
  */
 function creationKey(creation: number): number {
   return Math.imul(creation ^ MASK, FACTOR | 1);
 }
 
-/** One incarnation of a node of another cluster: an entry of a {@link CreationMap}. */
+/** One incarnation of a node in another cluster. It is an entry in a {@link CreationMap}. */
 export interface RemoteNode<Cluster> {
-  /** The creation word of its proxies. It is never reused. */
+  /** The number that identifies this incarnation in the creation field of its proxies. It is never reused. */
   readonly index: number;
-  /** The creation word of new proxies: `index`, or that of a mirror with the name and creation of its node. */
+  /**
+   * The creation that new proxies get. It is `index`, unless the node's mirror uses the node's own name and
+   * creation.
+   */
   word: number;
   /** Its cluster, and its name and creation there. */
   readonly cluster: Cluster;
   readonly node: Atom;
   readonly creation: number;
-  /** The node name in its proxies: the mirror's while there is one, otherwise the bridge's. */
+  /**
+   * The node name that its proxies carry. This is its mirror's name while it has a mirror, and the bridge's
+   * name otherwise.
+   */
   exportedAs: Atom;
-  /** The names of all the mirrors that it has had. Older proxies still have them. */
+  /** The names of all the mirrors that this node has had, because older proxies still carry them. */
   readonly mirrors: Set<Atom>;
   /** Whether its mirror is running. With full trust, `exportedAs` stays the mirror's name after the mirror has stopped. */
   isMirrored?: boolean;
-  /** Set while a mirror is starting or stopping. Signals that come from this node or mention it wait for this. */
+  /**
+   * Set while the node's mirror is starting or stopping. Signals that come from this node or mention it wait
+   * for this promise.
+   */
   settling?: Promise<unknown> | undefined;
-  /** False with full trust. */
+  /** Whether the numbers in its proxies are encrypted (see {@link Seal}). This is false with full trust. */
   sealed: boolean;
   /**
-   * The minimum and maximum of all exported numbers: by kind, of `high` and then of `low`. A proxy that opens to numbers outside
-   * is a forgery.
+   * For each kind of identifier, the minimum and maximum `high` and then the minimum and maximum `low` that
+   * have been exported. A proxy that decrypts to numbers outside these ranges is a forgery.
    */
   readonly range: Uint32Array;
   /** Whether references of more than three words were exported. OTP 25 cannot read them. */
   longReferences?: boolean;
-  /** Whether its references have two words, as those of AtomVM. Their proxies have three. */
+  /** Whether its references have two words, as AtomVM's do. Their proxies have three. */
   shortReferences?: boolean;
-  /** Whether it was translated since it was last considered for being forgotten. */
+  /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
-  /** The cluster and the node that have mentioned it, while it was never connected. */
+  /** For a node that has never been connected, the cluster and the node whose signal mentioned it. */
   mentionedBy?: readonly (Cluster | Atom | undefined)[] | undefined;
 }
 
 /**
- * Maps creation words of one cluster to node incarnations of others. It grows with node incarnations, not with processes: each
- * proxy contains the sealed numbers of its process (docs/architecture.md, "Translation by creation").
+ * Maps the creations of proxies in one cluster to node incarnations in other clusters. It grows with the
+ * number of incarnations rather than processes, because each proxy carries the sealed numbers of its process
+ * (see "Translation by creation" in docs/architecture.md).
  */
 export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   readonly seal: Seal;
-  /** Maximum number of entries: peers can invent node names. */
+  /** The maximum number of entries. It is needed because peers can make up node names. */
   limit: number;
   #self: Atom;
   readonly #byIndex = new Map<number, RemoteNode<Cluster>>();
@@ -72,14 +83,16 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   readonly #unchanged = new Map<Atom, Map<number, RemoteNode<Cluster>>>();
   /** By cluster, node and {@link creationKey}. */
   readonly #byNode = new Map<Cluster, Map<Atom, Map<number, RemoteNode<Cluster>>>>();
-  /** How many incarnations a cluster or node has only mentioned. */
+  /** For each cluster and node, how many entries exist only because it mentioned them. */
   readonly #mentions = new Map<Cluster | Atom | undefined, number>();
   readonly #listeners = new Set<(remote: RemoteNode<Cluster>) => void>();
-  /** Counts the changes of names, and what was forgotten. */
+  /** Incremented whenever an entry is renamed or evicted, so that cached translations can be invalidated. */
   version = 0;
-  /** How many changes entries are waiting for. While it is 0, no signal needs to look. */
+  /**
+   * The number of changes that entries are waiting for. While it is 0, signals can skip the `settling` check.
+   */
   settlingCount = 0;
-  /** The last index that was given. */
+  /** The most recently assigned index. */
   lastIndex: number;
 
   /**
@@ -110,7 +123,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     return this.#byIndex.values();
   }
 
-  /** The bridge has another name in this cluster. There must be no mirrors. */
+  /** Changes the bridge's name in this cluster. There must be no mirrors. */
   renameBridge(self: Atom): void {
     this.#self = self;
     for (const remote of this.entries) remote.exportedAs = self;
@@ -122,11 +135,11 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Adds an incarnation that is exported for the first time. Those that a cluster only mentions may take half of the room. A connected
-   * one always finds room: in a full map the oldest that is not in use is forgotten, if possible of the same cluster, and its
-   * proxies lead nowhere.
-   * @param by the cluster and the node that mention it; undefined when it is connected
-   * @param taken the bridge's own creation in this cluster, which must not be an index
+   * Adds an incarnation that is being exported for the first time. Nodes that a cluster only mentions may
+   * fill at most half of the map. A connected node always gets an entry. If the map is full, we evict the
+   * oldest unused entry, preferably one from the same cluster, and its proxies stop working.
+   * @param by the cluster and the node that mention it, or undefined if it is connected
+   * @param taken the bridge's own creation in this cluster, which must not be used as an index
    * @throws IsthmusError `IDENTITY_LIMIT`
    */
   export(
@@ -163,10 +176,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Forgets the oldest incarnation that is not in use.
-   * @param isMentioned whether it must be one that was only mentioned
-   * @param only of this cluster
-   * @returns whether there was one
+   * Evicts the oldest incarnation that is not in use.
+   * @param isMentioned whether to consider only incarnations that were merely mentioned
+   * @param only if set, consider only incarnations in this cluster
+   * @returns whether one was evicted
    */
   #forget(isMentioned: boolean, only?: Cluster): boolean {
     for (const remote of this.#byIndex.values()) {
@@ -184,7 +197,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
       }
       this.#byIndex.delete(index);
       if (remote.isUsed) {
-        // nodes behind another bridge are not connected with us, but in use: it is the last one to be considered again
+        // A node behind another bridge can be in use without being connected to us. Give it a second chance
+        // by moving it to the end of the queue.
         remote.isUsed = false;
         this.#byIndex.set(index, remote);
         continue;
@@ -219,8 +233,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Exports processes of `remote` under the name of a mirror, or under the bridge's again. Existing proxies stay valid.
-   * @param word the mirror's creation: `index`, or the node's own if nothing is sealed and the mirror has the node's name
+   * Exports the processes of `remote` under a mirror's name, or under the bridge's name again. Existing
+   * proxies stay valid.
+   * @param word the mirror's creation. This is `index`, or the node's own creation if nothing is sealed and
+   *   the mirror has the node's name.
    */
   rename(remote: RemoteNode<Cluster>, mirror: Atom | undefined, word = remote.index): void {
     this.#forgetUnchanged(remote);
@@ -233,7 +249,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     for (const listener of [...this.#listeners]) listener(remote);
   }
 
-  /** Lets the signals that come from a node or mention it wait until `change` has resolved, besides what they already wait for. */
+  /**
+   * Holds back the signals that come from a node or mention it until `change` has resolved, in addition to
+   * any earlier changes.
+   */
   settle(remote: RemoteNode<Cluster>, change: Promise<unknown>): void {
     this.settlingCount++;
     const settling = Promise.all([remote.settling, change]).then(() => {
@@ -275,9 +294,9 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     const { kind, high, low } = identifier;
     if (remote.shortReferences === true && identifier.words === 3 && low === 0) identifier.words = 2;
     if (identifier.first > MAX_FIRST_WORD) return false;
-    // for a sealed reference the seal has already checked this
+    // For a sealed reference, the seal has already checked this.
     if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
-    // with full trust, pids may also have crossed inside binaries, which the range does not know
+    // With full trust, pids may also have crossed inside binaries, and those are not recorded in the range.
     if (!remote.sealed && kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
     const { range } = remote;
     const at = kind * 4;

@@ -45,20 +45,25 @@ export class Speck {
   }
 }
 
-/** Number of cached pids. A few processes send most messages, and each message names its sender more than once. */
+/**
+ * The number of pids in the cache. A few processes send most messages, and each message names its sender more
+ * than once.
+ */
 const RECENT = 256;
-/** Numbers of a cache entry: creation, high and low, and the sealed high and low. */
+/**
+ * The number of integers in a cache entry: the creation, `high` and `low`, and the sealed `high` and `low`.
+ */
 const ENTRY = 5;
 
 /**
- * Seals the numbers of pids, ports and references for one cluster. Its nodes can use the identifiers that they received, and
- * cannot forge others. Creation, kind and the readable words of a reference are the tweak (XEX), so a sealed pid is valid for one
- * node incarnation only.
+ * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that its nodes can use the
+ * identifiers they have received but cannot forge others. The creation, the kind and the unencrypted words of
+ * a reference form the tweak (XEX mode), so a sealed pid is valid for only one node incarnation.
  */
 export class Seal {
   readonly #speck: Speck;
   readonly #tweaks: Speck;
-  /** By kind: the last creation, and its mask. */
+  /** For each kind of identifier, the last creation and its mask. */
   readonly #creations = new Float64Array(3).fill(-1);
   readonly #masks = new Int32Array(6);
   #maskHigh = 0;
@@ -102,7 +107,7 @@ export class Seal {
     identifier.low = (speck.low ^ this.#maskLow) >>> 0;
   }
 
-  /** Reverts {@link Seal.close}. A forged identifier opens to random numbers. */
+  /** Reverses {@link Seal.close}. A forged identifier decrypts to random numbers. */
   open(identifier: RawIdentifier): void {
     const speck = this.#speck;
     this.#mask(identifier);

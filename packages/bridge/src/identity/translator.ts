@@ -13,29 +13,33 @@ export interface ClusterNames {
   creationOf(node: Atom): number;
   /** Whether there is full trust between it and `other`. */
   trusts(other: ClusterNames): boolean;
-  /** Connects to a node that is only known from a pid. @returns undefined when there is nothing to wait for */
+  /** Connects to a node that we know only from a pid. @returns undefined if there is nothing to wait for */
   meet?(node: Atom): Promise<unknown> | undefined;
 }
 
 /**
- * Translates identifiers from one cluster to another. A process of the first cluster becomes a proxy. A proxy becomes the process
- * itself in its own cluster, and a proxy of the second cluster when the process is in a third one.
+ * Translates identifiers from a first cluster to a second. A process in the first cluster becomes a proxy. A
+ * proxy for a process in the second cluster becomes that process again. A proxy for a process in a third
+ * cluster becomes the second cluster's proxy for it.
  */
 export class Translator implements IdentifierTranslator {
-  /** The node of the first cluster whose signal is being translated, unless others are behind it. What it makes up counts for it. */
+  /**
+   * The node whose signal is being translated, unless it relays for other nodes. Node names that it makes up
+   * count against its share of the map.
+   */
   sender: Atom | undefined;
   /** Set when an identifier was translated whose node is about to get or lose a mirror. The caller resets it. */
   unsettled: Promise<unknown> | undefined;
   readonly #from: ClusterNames;
   readonly #to: ClusterNames;
-  // the result for the last node: most messages name the same one
+  // The result for the last node is cached, because most messages name the same one.
   #lastNode: Atom | undefined;
   #lastCreation = 0;
   #lastVersion = 0;
   /** Set when the last identifier was a proxy; otherwise `#exported` is the entry of its node in the second cluster. */
   #proxied: RemoteNode<ClusterNames> | undefined;
   #exported: RemoteNode<ClusterNames> | undefined;
-  /** The last process and its proxy, while no node changes its name. */
+  /** The last pid and its proxy. They are valid until an entry is renamed or evicted. */
   #lastPid: Pid | undefined;
   #lastProxy: Pid | undefined;
   #pidVersion = 0;
@@ -63,8 +67,9 @@ export class Translator implements IdentifierTranslator {
     }
     const { high, low } = identifier;
     if (!from.map.fromProxy(identifier, proxied)) {
-      // it becomes a proxy of no process: what it has opened to must not come back to the one who made it up. Different
-      // forgeries stay different keys of a map
+      // Turn a forgery into a proxy that points to no process. We restore its original numbers, because the
+      // decrypted ones must not get back to the forger, and different forgeries must stay distinct as map
+      // keys.
       identifier.high = high;
       identifier.low = low;
       to.map.toProxy(identifier, this.export(from, from.self, 0));
@@ -77,12 +82,12 @@ export class Translator implements IdentifierTranslator {
     this.#to.map.toProxy(identifier, remote);
   }
 
-  /** How the second cluster knows a process of the first. @throws IsthmusError `IDENTITY_LIMIT` */
+  /** Translates a pid for the second cluster. @throws IsthmusError `IDENTITY_LIMIT` */
   pid(pid: Pid): Pid {
     const version = this.#from.map.version + this.#to.map.version;
     if (pid === this.#lastPid && version === this.#pidVersion) return this.#lastProxy as Pid;
     this.translate(load(pid));
-    // creation 0 is whatever incarnation there is now
+    // Creation 0 means the current incarnation, which may change, so it is not cached.
     this.#lastPid = pid.creation === 0 ? undefined : pid;
     this.#pidVersion = version;
     this.#lastProxy = loaded() as Pid;
@@ -101,7 +106,10 @@ export class Translator implements IdentifierTranslator {
     return this.#to.map.find(from, node, creation === 0 ? from.creationOf(node) : creation);
   }
 
-  /** What the signals of a process must wait for while the mirror of its node starts or stops. */
+  /**
+   * Returns the promise that a process's signals must wait for while its node's mirror is starting or
+   * stopping.
+   */
   settling(
     source: { readonly peer: Atom; readonly peerCreation: number },
     sender: unknown,
@@ -114,7 +122,10 @@ export class Translator implements IdentifierTranslator {
     return entry?.isMirrored === true ? undefined : entry?.settling;
   }
 
-  /** The sender of a signal from an unknown process of `source`: the creation word of its proxies. */
+  /**
+   * Identifies the sender of a signal that comes from an unknown process on `source`, by the creation of that
+   * node's proxies.
+   */
   unknownSender(source: { readonly peer: Atom; readonly peerCreation: number }): number | undefined {
     return this.entry(source.peer, source.peerCreation)?.word;
   }
@@ -127,9 +138,9 @@ export class Translator implements IdentifierTranslator {
     this.#proxied = undefined;
     const remote = from.map.get(node, creation);
     if (remote !== undefined && (node === from.self || remote.mirrors.has(node))) this.#proxied = remote;
-    // the bridge's own processes and unknown creations: no process for the second cluster
+    // The bridge's own processes and unknown creations become proxies that point to no process.
     else if (node === from.self) this.#exported = this.export(from, from.self, 0);
-    // creation 0 means any incarnation: foreign nodes use it until epmd has answered
+    // Creation 0 means any incarnation. Foreign nodes use it until epmd has answered.
     else this.#exported = this.export(from, node, creation === 0 ? from.creationOf(node) : creation);
     identifier.isNew = this.#to.map.lastIndex !== lastIndex;
     if (creation === 0) return;
@@ -162,7 +173,7 @@ export function openProxy(
   return map.fromProxy(load(proxy), remote) ? loaded() : undefined;
 }
 
-// reused, because identifiers are translated one after the other
+// One instance is enough, because identifiers are translated one at a time.
 const raw = new RawIdentifier();
 
 function load(identifier: Pid | Reference): RawIdentifier {

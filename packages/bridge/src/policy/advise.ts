@@ -6,8 +6,9 @@ import { shippedWith } from "./standard-modules.ts";
 /** A denied signal, and what would allow it. */
 export interface AdvisedDenial extends Denial {
   /**
-   * An entry to add to the configuration. None is proposed where a person should think first: for functions of OTP and Elixir, exits,
-   * system messages, OTP's registered names, and anything that one of the configured rules denies.
+   * An entry to add to the configuration. We propose none where a person should think first, which means for
+   * functions of OTP and Elixir, exits, system messages, OTP's registered names, and anything that a
+   * configured rule denies.
    */
   readonly allow?: {
     /** The key of the configuration that gets the entry. */
@@ -37,8 +38,9 @@ const STARTS_FUNCTIONS =
   "it starts functions, so a route is not enough: see “Servers that run functions” in policy.md";
 
 /**
- * Writes the target as a configuration does, and adds the route or the rule that would allow the signal.
- * @param others further denials, which may show that the target starts functions
+ * Formats a denial's target the way the configuration writes it, and adds the route or rule that would allow
+ * the signal.
+ * @param others other denials, which may show that the target is a server that runs functions
  */
 export function advise(
   denied: Denial,

@@ -14,7 +14,7 @@ export interface AuditRecord {
   readonly target: string;
   /** The rule that decided; missing when no route exports the name. */
   readonly rule?: string;
-  /** Why the signal was denied, if not by its operation and target. */
+  /** Why the signal was denied, if the cause was not its operation or target. */
   readonly reason?: string;
 }
 
@@ -23,6 +23,6 @@ export interface Denial extends AuditRecord {
   readonly count: number;
   /** Seconds since the last one. */
   readonly secondsAgo: number;
-  /** Set when they crossed all the same, because of `policy_mode: log`. */
+  /** Set if the signals were forwarded anyway because of `policy_mode: log`. */
   readonly forwarded?: true;
 }

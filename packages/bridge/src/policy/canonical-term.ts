@@ -4,7 +4,10 @@ import { atomFromBytes } from "@isthmus/etf/raw";
 /** Larger binaries may be attached to the writer instead of copied into its slab. */
 const ATTACHED_BYTES = 4096;
 
-/** Tags of the external term format. A canonical copy has one tag for each type, but also references to atoms. */
+/**
+ * Tags of the external term format. A canonical copy uses a single tag for each type, except that atoms may
+ * also be cache references.
+ */
 export const TAG = {
   PID: 88,
   REFERENCE: 90,
@@ -28,7 +31,7 @@ export class CanonicalTerm {
   #out!: TermWriter;
   #bytes!: Buffer;
   #atoms: readonly (Atom | undefined)[] = [];
-  /** The index in the slab, and its difference to a mark of the writer. */
+  /** The current index in the slab, and the offset that converts it to a mark of the writer. */
   #at = 0;
   #toMark = 0;
   /** Number of terms that may still be skipped. */
@@ -144,7 +147,7 @@ export class CanonicalTerm {
     return this;
   }
 
-  /** Skips the head of a term. @returns the number of its elements, which follow */
+  /** Skips the header of a container, or a whole scalar. @returns the number of elements that follow */
   head(): number {
     const bytes = this.#bytes;
     const at = this.#at;

@@ -14,7 +14,10 @@ export interface Case {
   /** The question that the rules are asked, with the name that the process has in the receiving cluster. */
   readonly question: Question;
   readonly rule: CompiledRule;
-  /** Whether a route, mirror or other entry leads there. If not, the signal does not cross even though a rule allows it. */
+  /**
+   * Whether a route, mirror or other entry exports the target. If not, the signal does not cross even if a
+   * rule allows it.
+   */
   readonly isExported: boolean;
   /** The name that callers have to use, if the question has given the name in the receiving cluster instead. */
   readonly exportedAs?: string;
@@ -23,7 +26,10 @@ export interface Case {
 /** Names that a mirror answers itself, unless the clusters have full trust. */
 const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
 
-/** All that can happen to a signal. There is at least one case, and the first is the most typical one. */
+/**
+ * Lists everything that can happen to a signal. There is at least one case, and the first is the most
+ * typical.
+ */
 export function casesOf(plan: Plan, asked: Question): Case[] {
   const { from, to, subject } = asked;
   // The rules see the nodes of another site only as that site's bridge. A group is shown to a whole cluster or not at all.
@@ -35,13 +41,14 @@ export function casesOf(plan: Plan, asked: Question): Case[] {
   else {
     const atBridge = subject === "name" ? nameCases(plan, question) : functionCases(plan, question);
     const atMirrors = mirrorCases(plan, question, asked.toNode);
-    // It is no news that what a route exports is denied on the other mirrored nodes.
+    // If a route exports the target, it is not worth reporting that the target is denied on other mirrored
+    // nodes.
     found = [...atBridge, ...atMirrors.filter(({ rule }) => atBridge.length === 0 || rule.allows)];
   }
   return found.length > 0 ? found : [{ question, rule: decide(plan, question).rule, isExported: false }];
 }
 
-/** The cases on those of `nodes` that the question includes. */
+/** The cases for each of `nodes` that the question covers. */
 function casesOn(plan: Plan, question: Question, nodes: readonly string[]): Case[] {
   const receivers = nodes.flatMap((node) => intersection(node, question.toNode ?? ANY_NODE) ?? []);
   return receivers.flatMap((toNode) =>
@@ -65,7 +72,7 @@ function nameCases(plan: Plan, question: Question): Case[] {
       const name = exported.isPattern ? nameByPattern(exported.as, target.name, asked) : target.name;
       return name === undefined ? [] : on(target, name);
     });
-  // People also ask with the name that rules use.
+  // The user may also have asked with the name in the receiving cluster, which is the name that rules use.
   return exports.names.flatMap(({ targets, label }) =>
     targets
       .filter((target) => target.to === to && target.name === asked)
@@ -91,7 +98,10 @@ function functionCases(plan: Plan, question: Question): Case[] {
   });
 }
 
-/** @param node the receiving node in the question, which for another site is not the one that the rules see */
+/**
+ * @param node the receiving node that the user asked about. For a cluster at another site, the rules see that
+ *   site's bridge instead.
+ */
 function mirrorCases(plan: Plan, question: Question, node = ANY_NODE): Case[] {
   const { from, to, subject, target } = question;
   if (subject === "name" && NOT_MIRRORED.has(target) && !plan.rules.between(from, to).isTrusted) return [];

@@ -15,16 +15,18 @@ const PLAIN = 2;
 /** The wrapper `{From, Tag, Request}` with a pair as `Tag` that is not `{Pid, Tag}` of a caller. */
 const NOT_A_CALLER = 4;
 
-/** After the name of the request: any term. */
+/** The request's name may be followed by any term. */
 const ANY = 0;
-/** After the name: a fun, or `{Module, Function, Arguments}`. */
+/** The request's name is followed by a fun or `{Module, Function, Arguments}`. */
 const FUN = 1;
-/** After the name, and possibly a pid: `Module, Function, Arguments`. */
+/** The request's name is followed by an optional pid and then `Module, Function, Arguments`. */
 const CALL = 2;
 
 /**
- * Requests that make servers of OTP 25 to 29 and Elixir run functions, start or stop processes, or list all their processes.
- * `elements` is the size of the tuple, 0 for an atom. `next` tells them from requests of other servers with the same name.
+ * Requests that make the servers of OTP 25 to 29 and Elixir run functions, start or stop processes, or list
+ * all their processes. `elements` is the size of the request tuple, or 0 for a bare atom. `next` says what
+ * must follow the name, which distinguishes these requests from those of other servers that use the same
+ * name.
  */
 const REQUESTS: readonly (readonly [names: string, elements: number, wrapper: number, next: number])[] = [
   // supervisor, DynamicSupervisor, Task.Supervisor
@@ -94,12 +96,15 @@ const IO_REPLY = atom("io_reply");
 const FILE_REPLY = atom("file_reply");
 const REX = atom("rex");
 const DOWN = atom("DOWN");
-/** `net_kernel:monitor_nodes/2` announces nodes with them. A forged one could make a server take over the work of another. */
+/**
+ * The messages of `net_kernel:monitor_nodes/2`. A forged one could make a server take over another server's
+ * work.
+ */
 const NODE_DOWN = atom("nodedown");
 const NODE_UP = atom("nodeup");
 /**
- * Servers of OTP that answer without a reference, as `{code_server, Answer}`. A forged answer could make the waiting process load
- * code or commit data.
+ * OTP servers that reply without a reference, as in `{code_server, Answer}`. A forged reply could make the
+ * waiting process load code or commit data.
  */
 const ANSWERING: readonly (Atom | undefined)[] =
   "code_server init heart mnesia_locker mnesia_tm mnesia_controller mnesia_down".split(" ").map(atom);
@@ -107,9 +112,10 @@ const ANSWERING: readonly (Atom | undefined)[] =
 const term = new CanonicalTerm();
 
 /**
- * Finds the {@link OPERATION} of a message in its canonical copy. Does not allocate.
- * @param out the copy, and nothing else
- * @param toAlias whether the message is addressed to an alias: then a plain message is a reply
+ * Finds the {@link OPERATION} of a message from its canonical copy, without allocating.
+ * @param out a writer that holds only the copy
+ * @param toAlias whether the message is addressed to an alias, in which case a plain message counts as a
+ *   reply
  */
 export function classify(out: TermWriter, toAlias: boolean): number {
   term.start(out);
@@ -146,8 +152,9 @@ function classifyPair(first: Atom | undefined, plain: number): number {
 }
 
 /**
- * `{'$gen_call', From, Request}`, `{From, Tag, Request}`, and others by their first element. A server sends its answer to `From`
- * without checks: with the name `rex` and the tag `$gen_cast` there, the answer would be a request. So `From` must be a caller.
+ * Classifies `{'$gen_call', From, Request}`, `{From, Tag, Request}` and other three-element tuples. A server
+ * sends its reply to `From` without checking it. If `From` held the name `rex` and the tag `$gen_cast`, that
+ * reply would itself be a request. So `From` must look like a real caller.
  */
 function classifyTriple(first: Atom | undefined, plain: number): number {
   if (first === SYSTEM) return OPERATION.SYSTEM;
@@ -184,9 +191,9 @@ function runsFunction(wrapper: number): boolean {
 export interface FunctionCall {
   /** One of {@link OPERATION}: `CALL` and `CAST` of `erpc`, `rpc` and `rex`, or `SPAWN`. */
   readonly operation: number;
-  /** `module:function/arity`: what would run in the end. */
+  /** The function that would ultimately run, as `module:function/arity`. */
   readonly mfa: string;
-  /** The mark at which the group leader's term starts, which is the last; -1 without one. */
+  /** The mark where the group leader starts, or -1 if there is none. It is the last term of the request. */
   readonly leaderAt: number;
 }
 
@@ -212,7 +219,7 @@ export function spawnedCall(
 
 /**
  * The function that `rex` would call for the message in `out`.
- * @param inner of the copier that has written it, to skip large arguments
+ * @param inner the `inner` range of the copier that wrote the message, which lets us skip large arguments
  */
 export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionCall | undefined {
   const size = term.start(out).tuple();
@@ -232,7 +239,10 @@ export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionC
   return call && !term.isCut ? { ...call, leaderAt: term.mark } : undefined;
 }
 
-/** Reads a module and a function name. Arguments follow: only their number is read, because they may be large. */
+/**
+ * Reads a module, a function name and the number of arguments. The arguments themselves are not read, because
+ * they may be large.
+ */
 function called(operation: number): FunctionCall | undefined {
   const module = term.atom?.text;
   const name = term.skip().atom?.text;

@@ -1,10 +1,11 @@
 /**
- * The only place that answers "may this signal cross?". The router caches these answers, `--explain` prints their trace, and the
- * warnings and the console's advice ask the same function.
+ * The only place that answers "may this signal cross?". The router caches these answers, `--explain` prints
+ * their trace, and the warnings and the console's advice use the same function.
  *
- * A question is always about one sending and one receiving node. Where a node is not known, `*` takes its place, as a name that
- * only a pattern for every node matches. The verdict then holds for the nodes that no rule singles out, and it lists the rules that
- * could decide otherwise. `outcomes.ts` follows those up.
+ * A question is always about one sending and one receiving node. If a node is unknown, we use the name `*`,
+ * which only a match-all pattern matches. The verdict then holds for every node that no rule mentions
+ * specifically, and it lists the rules that could decide differently for other nodes. `outcomes.ts` evaluates
+ * those.
  */
 import { matchesFunction } from "../plan/mfa.ts";
 import { anyMatches } from "../plan/pattern.ts";
@@ -13,7 +14,7 @@ import type { FunctionExport, Target } from "../plan/routes.ts";
 import { type CompiledRule, indexKey, type Subject } from "../plan/rule.ts";
 import { OPERATION } from "./operation.ts";
 
-/** Stands for a node that no rule singles out. */
+/** Stands for any node that no rule mentions specifically. */
 export const ANY_NODE = "*";
 
 /** The properties of a signal that rules match. */
@@ -39,7 +40,7 @@ export interface Verdict {
   readonly rule: CompiledRule;
   /** Earlier rules with `mode: log` that would have decided. */
   readonly tried: readonly CompiledRule[];
-  /** The rules that were matched or passed over because of the nodes. If there are none, the verdict holds for all nodes. */
+  /** The rules whose node conditions were checked. If there are none, the verdict holds for all nodes. */
   readonly byNode: readonly CompiledRule[];
 }
 

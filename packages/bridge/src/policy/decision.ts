@@ -24,7 +24,7 @@ export const REASONS: readonly string[] = [
 interface Tally {
   allowed: number;
   denied: number;
-  /** The tokens that were left in the bucket at the time `at`. */
+  /** The number of tokens that were left in the bucket at time `at`. */
   tokens: number;
   at: number;
 }
@@ -37,7 +37,7 @@ export class Decision {
   readonly audit: boolean;
   /** Whether `seq_trace` tokens cross. */
   readonly trace: boolean;
-  /** Number of signals that it allowed and denied; the audit log counts them. */
+  /** How many signals the rule has allowed and denied. The audit log updates these counters. */
   readonly tally: Tally;
   /** Earlier rules with `mode: log`, which would have decided. */
   readonly tried: readonly Decision[];

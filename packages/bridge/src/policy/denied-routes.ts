@@ -11,15 +11,18 @@ import { deniedEverywhere } from "./outcomes.ts";
 /** The kinds of message that a route allows, apart from replies. */
 const MESSAGES = ["call", "cast", "info"] as const;
 
-/** What the rules deny of a route on all of its nodes. */
+/** The kinds of message that the rules deny on all nodes of a route. */
 export interface RouteDenial {
   /** Each denied kind of message, with the id of the rule that denies it. */
   readonly messages: ReadonlyMap<(typeof MESSAGES)[number], string>;
-  /** Whether no kind of message is left. */
+  /** Whether every kind of message is denied. */
   readonly isAll: boolean;
 }
 
-/** Finds the routes of which the rules deny some kind of message, whichever nodes send and receive it. */
+/**
+ * Finds the routes on which the rules deny some kind of message, regardless of the sending and receiving
+ * nodes.
+ */
 export function deniedRoutes<Route extends AnyRouteOptions>(
   config: Explained<Route>,
 ): ReadonlyMap<Route, RouteDenial> {
@@ -32,7 +35,7 @@ export function deniedRoutes<Route extends AnyRouteOptions>(
   return denied;
 }
 
-/** What the rules deny of one route; undefined if they deny nothing. */
+/** Finds the kinds of message that the rules deny on one route. Returns undefined if they deny none. */
 export function routeDenial(plan: Plan, route: AnyRouteOptions): RouteDenial | undefined {
   const { from, to } = route;
   // In this mode denied messages still cross, but denied functions do not.

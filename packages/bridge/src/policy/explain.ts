@@ -129,7 +129,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   if (rule.allows && isExported) lines.push(...describeAllowed(plan, cases));
   for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
   if (rule.allows && isExported) return lines;
-  // A signal that a rule allows lacks only a route. One that a rule denies would not be helped by a route.
+  // If a rule allows the signal, only a route is missing. If a rule denies it, adding a route would not help.
   const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY && question.subject === "name");
   const operation = rule.allows ? "call" : OPERATIONS[question.operation]!;
   return [...lines, ...howToAllow(plan.options, question, operation, lacksRoute ? undefined : rule.id)];

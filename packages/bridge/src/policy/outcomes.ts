@@ -37,7 +37,10 @@ export function* outcomes(plan: Plan, question: Question): Generator<Outcome> {
   }
 }
 
-/** The rule that denies a signal on the nodes that no rule singles out, provided that it is denied on all other nodes too. */
+/**
+ * Returns the denying rule if a signal is denied on every node. If several rules are involved, it is the one
+ * for nodes that no rule mentions specifically.
+ */
 export function deniedEverywhere(plan: Plan, question: Question): CompiledRule | undefined {
   const { rule, byNode } = decide(plan, question);
   if (rule.allows) return undefined;

@@ -156,7 +156,8 @@ export class DirectionPolicy {
 
   /**
    * The decisions about signals from the node `sender` to the registered name `name` on `node`.
-   * @param isAtMirror whether the sender has addressed the node's mirror, where the name of a via route means another process
+   * @param isAtMirror whether the signal was sent to the node's mirror. At a mirror, the name of a via route
+   *   is an ordinary registered name, and so refers to a different process.
    */
   name(name: Atom, sender: Atom, node: Atom, isAtMirror = false): Decisions {
     const names = isAtMirror ? this.#namesAtMirrors : this.#names;

@@ -63,7 +63,7 @@ function checkOrder(
 ): void {
   const { subject } = rule;
   if (subject === undefined) return;
-  // Pids travel back too.
+  // A pid rule also applies in the reverse direction, because pids cross in both.
   const both = subject === "pid" ? [...used, ...used.map(({ from, to }) => ({ from: to, to: from }))] : used;
   const directions = both.filter(({ from, to }) => rule.between(from, to));
   // A pattern is its own most general example: an earlier rule that matches it matches everything that it stands for.
@@ -103,7 +103,7 @@ function* questionsFor(
   }
 }
 
-/** The first rule that decides the opposite of `rule`, provided that such rules decide all of the questions. */
+/** If earlier rules decide every question the opposite way to `rule`, returns the first of those rules. */
 function overruledBy(
   plan: Plan,
   rule: CompiledRule,

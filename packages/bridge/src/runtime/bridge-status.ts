@@ -86,7 +86,7 @@ export interface BridgeStatus {
   readonly durationBounds: readonly number[];
   /** Undefined without `tracing`. */
   readonly tracing?: TracingStatus | undefined;
-  /** Links and monitors between clusters, and requests to run functions without an answer yet. */
+  /** The number of links and monitors between clusters, plus the function calls in flight. */
   readonly relations: number;
   /** Why the state file cannot be saved; undefined while it can. */
   readonly stateProblem: string | undefined;

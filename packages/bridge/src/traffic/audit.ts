@@ -12,7 +12,7 @@ export interface Described {
 
 /** Identical records are logged at most once in this interval, with a count of the repeats. */
 const REPEAT_MS = 30_000;
-/** Maximum number of different records to remember: a peer can invent names. */
+/** The maximum number of distinct records to remember. It is needed because a peer can make up names. */
 const MAX_KINDS = 1000;
 
 const OUTCOMES = {
@@ -34,7 +34,7 @@ export class AuditLog {
   /** `policy_mode: log` */
   dryRun = false;
   readonly denials: Denials;
-  /** The log for whatever a peer can cause at will. Its rate is limited. */
+  /** A rate-limited logger for anything that a peer can trigger at will. */
   readonly logger: Logger;
   readonly #kinds = new Map<string, { since: number; count: number }>();
   readonly #clock: Clock;
@@ -94,7 +94,7 @@ export class AuditLog {
   /**
    * Logs a signal that is denied in every policy mode.
    * @param name the exported name, for metrics
-   * @param why the reason for metrics, if `reason` may be any text
+   * @param why the metrics label for the reason. Pass it if the record's `reason` can be arbitrary text.
    * @returns `verdict`
    */
   deny(

@@ -10,7 +10,7 @@ export interface DenialCount {
   readonly cluster: string;
   /** The exported name, as in `TrafficStatus`; `(other)` for names that no route exports, because nodes can invent them. */
   readonly name: string;
-  /** One of a fixed number of texts. */
+  /** The reason, taken from a fixed set of labels. */
   readonly reason: string;
   readonly count: number;
 }
@@ -28,7 +28,10 @@ export class Denials {
     this.#clock = clock;
   }
 
-  /** @param why the reason for metrics */
+  /**
+   * Counts a denial and adds it to the recent ones.
+   * @param why the metrics label for the reason
+   */
   add(record: AuditRecord, why: string, name = "(other)"): void {
     const { cluster } = record;
     const label = JSON.stringify([cluster, name, why]);
@@ -75,7 +78,7 @@ function leastWanted(recent: ReadonlyMap<string, { record: AuditRecord }>, node:
   return recent.keys().next().value!;
 }
 
-/** The reason of a denied signal as one of a fixed number of texts. */
+/** Maps the reason for a denial to one of a fixed set of metrics labels. */
 export function reasonLabel({ rule, reason }: AuditRecord, verdict: number): string {
   return rule === undefined ? (reason ?? "no route") : REASONS[verdict]!;
 }

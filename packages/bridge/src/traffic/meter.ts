@@ -36,7 +36,10 @@ interface OpenCall {
   readonly isSpawn: boolean;
 }
 
-/** Only routes and rules give their names to counters, because nodes can make up any number of others. */
+/**
+ * Keeps the traffic counters. Counters are named only after routes and rules, because nodes can make up any
+ * number of other names.
+ */
 export class TrafficMeter {
   readonly taps = new Taps();
   readonly #clock: Clock;
@@ -46,7 +49,7 @@ export class TrafficMeter {
   readonly #nodes: (NodeTraffic | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #keys = new Uint32Array(WIDTH * SLOTS);
   readonly #since = new Float64Array(SLOTS);
-  /** The reference of a slot's monitor, for when the call must move. */
+  /** The monitor reference of each slot, which is needed when its call moves to the map. */
   readonly #refs: (Reference | undefined)[] = new Array(SLOTS).fill(undefined);
   /** The slot of each caller's last monitor. */
   readonly #byCaller = new Uint16Array(SLOTS);
@@ -141,7 +144,10 @@ export class TrafficMeter {
     this.#calls[slot] = undefined;
   }
 
-  /** A monitored process has ended. For `erpc` this is the answer. @returns whether there was no process */
+  /**
+   * Handles the exit of a monitored process. For an `erpc` call, this is the answer.
+   * @returns whether the process did not exist
+   */
   down({ ref, source, target, watcher }: ClusterMonitor, signal: Signal): boolean {
     const isMissing = sizeOf(signal) <= NOPROC_BYTES && readBody(signal) === NOPROC;
     const slot = this.#find(ref);

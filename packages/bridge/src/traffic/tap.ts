@@ -46,11 +46,11 @@ export interface TappedMessage {
   readonly ms?: number | undefined;
   /** The request or the answer, without the envelope of `gen_server`; missing if it is too large. */
   readonly term?: string;
-  /** Number of messages that were left out before this one. */
+  /** The number of messages that were skipped since the previous reported one. */
   readonly leftOut: number;
 }
 
-/** A signal on its way. */
+/** The parts of a delivery that a tap looks at. */
 type Tapped = Pick<Delivery, "source" | "signal" | "node" | "operation" | "to">;
 
 /** The maximum number of messages that one tap reports in {@link WINDOW_MS}. Decoding more would slow the traffic. */
@@ -193,7 +193,10 @@ function unwrap(body: Term | undefined, isAnswer: boolean): [string | undefined,
   return isAnswer ? ["reply", second ?? body] : [undefined, body];
 }
 
-/** Types and sizes, and the atom that says what a message is: `{place, integer, binary(5)}`. */
+/**
+ * Describes a term by its types and sizes only, apart from the leading atom that says what the message is. An
+ * example is `{place, integer, binary(5)}`.
+ */
 function formOf(term: Term, syntax: "erlang" | "elixir", depth: number): string {
   if (term instanceof Tuple && depth < MAX_DEPTH) {
     const { elements, size } = term;

@@ -1,6 +1,9 @@
 import type { Atom } from "@isthmus/etf";
 
-/** The upper bounds of {@link TrafficStatus.durations}, in milliseconds. One more count is for longer calls. */
+/**
+ * The upper bounds of the buckets in {@link TrafficStatus.durations}, in milliseconds. One extra bucket
+ * counts longer calls.
+ */
 export const DURATION_BOUNDS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000] as const;
 
 /** The labels of traffic that has no route. The parentheses keep them apart from exported names. */
@@ -22,7 +25,7 @@ export interface TrafficStatus {
   readonly answerBytes: number;
   /** Calls that got no answer because the process crashed or was missing, its node was gone, or the caller timed out. */
   readonly failures: number;
-  /** The numbers of answered calls by duration; see `DURATION_BOUNDS`. */
+  /** A histogram of the durations of answered calls. See `DURATION_BOUNDS` for its buckets. */
   readonly durations: readonly number[];
   /** The sum of these durations, in milliseconds. */
   readonly durationMs: number;

@@ -10,7 +10,10 @@ type Fields = ReadonlyMap<Term, Term>;
 /** At most this many parts of an element are compared. */
 const MAX_PARTS = 64;
 
-/** Whether the scalar or date `value` is what the program got for `term`, or what JSON makes of that. */
+/**
+ * Whether the scalar or date `value` is what `term` was converted to, or what that becomes after a round trip
+ * through JSON.
+ */
 export function isSame(term: Term, value: unknown, profile: Profile): boolean {
   if (typeof term !== "object") return term === value;
   const form = structForm(term);
@@ -42,7 +45,10 @@ function isOpaque(value: unknown): boolean {
   return kind === "pid" || kind === "port" || kind === "reference";
 }
 
-/** Whether a plain object is what `structuredClone` or a spread has left of an atom, or of the term in its place. */
+/**
+ * Whether a plain object is a broken copy of an atom or of the term `here`. `structuredClone` and spreading
+ * copy a term's fields but lose its class.
+ */
 export function isBrokenCopy(value: object, here: Term | undefined): boolean {
   if (Object.hasOwn(value, "hashA") && Object.hasOwn(value, "hashB") && Object.hasOwn(value, "text"))
     return true;
@@ -57,7 +63,7 @@ export function isBrokenCopy(value: object, here: Term | undefined): boolean {
  */
 export class Removed {
   readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
-  /** The first element with a scalar, by the name of its field. */
+  /** For each field name and scalar value, the first element that has that value in that field. */
   readonly #having = new Map<string, Map<unknown, Term>>();
 
   constructor(terms: readonly Term[], profile: Profile) {
@@ -71,13 +77,17 @@ export class Removed {
     }
   }
 
-  /** @param here the element that was at the index of `copy`. It is returned unless another one is more similar */
+  /**
+   * Finds the removed element that `copy` was most likely copied from.
+   * @param here the element that used to be at the index of `copy`. It is returned unless another element is
+   *   more similar.
+   */
   originalOf(copy: object, here: Term): Term {
     const entries = Object.entries(Array.isArray(copy) ? copy.slice(0, MAX_PARTS) : copy).slice(0, MAX_PARTS);
     const likeness = (term: Term): number => {
       const scalars = this.#scalars.get(term);
       let count = 0;
-      // the name of a struct and the tag of a tuple count more than all other parts
+      // A matching struct name or tuple tag outweighs all the other fields.
       for (const [name, part] of entries)
         if (scalars?.get(name) === part) count += isTag(term, name) ? entries.length : 1;
       return count;

@@ -71,7 +71,7 @@ function partsOf(term: Term): readonly Term[] {
 class Reading {
   readonly #profile: Profile;
   readonly #text: boolean;
-  /** Whether binaries in the term are replaced by what they become. */
+  /** Whether we own the term, and so may replace its binaries with their converted values. */
   readonly #owns: boolean;
   /** Parts that are converted already. */
   #ready: ReadonlyMap<Term, unknown> | undefined;
@@ -109,7 +109,7 @@ class Reading {
       if (depth > MAX_DEPTH) throw tooDeep();
       const parts = partsOf(container);
       const isList = Array.isArray(container);
-      // the map in a MapSet becomes no value of its own
+      // The map inside a MapSet is not converted to a value of its own.
       const isForm = structForm(container) !== undefined;
       const made: unknown[] = [];
       for (let i = 0; i < parts.length; i++) {
@@ -172,7 +172,7 @@ class Reading {
     if (layout === undefined) {
       const entries: [unknown, unknown][] = [];
       for (let i = 0; i < flat.length; i += 2) {
-        // atoms, floats and tuples stay terms here: :a and "a" are different keys
+        // Atom, float and tuple keys stay terms, because :a and "a" must remain different keys.
         const key = flat[i] instanceof Uint8Array ? this.#part(flat, i, depth) : (flat[i] as Term);
         entries.push([key, this.#part(flat, i + 1, depth)]);
       }
@@ -197,7 +197,9 @@ function copyOfPart(bytes: Uint8Array): Uint8Array {
   return bytes.length * 2 < bytes.buffer.byteLength ? Buffer.from(bytes) : bytes;
 }
 
-/** For a term that the program gets as it is: removes its references to the buffer of the message. */
+/**
+ * Prepares a term that the application gets unconverted, by removing its references to the message's buffer.
+ */
 function detached(term: Term): Term {
   if (term instanceof Uint8Array) return copyOfPart(term);
   if (Array.isArray(term)) return term.map(detached);
@@ -222,7 +224,7 @@ interface Layout {
 const layouts: ({ readonly keys: readonly Term[]; readonly layout: Layout | undefined } | undefined)[] = [];
 const MAX_LAYOUTS = 256;
 
-/** Undefined when a key has no property name, or two have the same. */
+/** Returns undefined if a key cannot become a property name, or if two keys would become the same name. */
 function layoutOf(flat: readonly Term[]): Layout | undefined {
   const first = flat[0];
   const last = flat[flat.length - 2];
@@ -274,7 +276,7 @@ function newLayout(flat: readonly Term[]): Layout | undefined {
   return { names, isStruct: !isText && flat.includes(STRUCT), hasPrototype: names.includes("__proto__") };
 }
 
-/** The property name of a key: that of an atom, a text or an integer. */
+/** The property name for a key that is an atom, a string or an integer. */
 function nameOf(key: Term): string | undefined {
   if (key instanceof Atom) return atomText(key);
   if (key instanceof Uint8Array) return textOf(key);
@@ -325,7 +327,7 @@ function isPrintable(code: Term): boolean {
   return code < 0xd800 || (code >= 0xe000 && code < 0xfffe) || (code >= 0x10000 && code <= 0x10ffff);
 }
 
-/** The text of a list of characters. */
+/** Converts a charlist to a string. */
 export function textOfCharacters(list: readonly number[]): string {
   let text = "";
   // in chunks, because the number of arguments is limited

@@ -95,7 +95,7 @@ export function struct(name: string, value: object | string, { precision }: Time
     throw invalid(
       `The struct ${name} is made from an object with its fields. Write struct("${name}", { ... }).`,
     );
-  // a copy of a struct has a name already
+  // A copy of a struct already has a `__struct__` property, which `name` replaces.
   const { __struct__: _, ...rest } = value as Record<string, unknown>;
   const fields = Object.keys(rest).map((field): [Term, Term] => [newAtom(field), ANY]);
   return remember({ __struct__: name, ...rest }, new TermMap([[STRUCT, module], ...fields]));

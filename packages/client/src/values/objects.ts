@@ -1,4 +1,4 @@
-/** Questions that the conversion asks about a program's objects. */
+/** Helpers with which the conversion inspects the application's objects. */
 import { isMap } from "node:util/types";
 import { Atom, kindOf, type Term, TermMap } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
@@ -57,7 +57,10 @@ export function isPlainObject(value: object): value is Plain {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Whether a value takes its types from its surroundings. The result of `struct()` does too, since it knows only its name. */
+/**
+ * Whether a value has no types of its own, and so takes them from the term it replaces or from its siblings.
+ * That includes the result of `struct()`, which knows only its name.
+ */
 export function takesTypes(
   origin: Term | undefined,
   here: Term | undefined,

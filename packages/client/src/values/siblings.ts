@@ -48,7 +48,7 @@ function typeName(term: Term): string {
   return kind === "binary" ? "text" : `${kind}`;
 }
 
-/** A field of a map: its key, the term that is there, and what it is in the maps beside this one. */
+/** A field of a map: its key, its previous term, and the terms of the same field in sibling maps. */
 export type Field = readonly [key: Term, here: Term | undefined, beside?: Siblings];
 
 /**

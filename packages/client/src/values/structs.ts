@@ -15,13 +15,14 @@ interface StructForm {
   /** Undefined when the fields are not as expected; then the struct becomes a plain object. */
   fromStruct(struct: Fields, convert: (part: Term) => unknown): unknown;
   /**
-   * The fields for a value; undefined when the value has another form.
-   * @param old the struct that is changed
+   * Converts a JavaScript value to the struct's fields. Returns undefined if the value is not in an accepted
+   * form.
+   * @param old the struct that the value replaces
    */
   toFields(value: unknown, old: Fields | undefined, convert: ConvertParts): FieldValues | undefined;
 }
 type FieldValues = Readonly<Record<string, Term>>;
-/** Converts the elements of a list or set. @param old the elements before */
+/** Converts the elements of a list or set. @param old the previous elements */
 type ConvertParts = (parts: Iterable<unknown>, old: readonly Term[]) => Term[];
 
 export const STRUCT: Atom = atom("__struct__");
@@ -34,7 +35,7 @@ export function structName(term: Term | undefined): Atom | undefined {
   if (term instanceof TermMap) {
     const { flat } = term;
     let at = 0;
-    // a lookup would make an index for each map
+    // Scan the keys, because a lookup would build an index for each map.
     while (at < flat.length && flat[at] !== STRUCT) at += 2;
     return flat[at + 1] instanceof Atom ? (flat[at + 1] as Atom) : undefined;
   }
@@ -104,7 +105,10 @@ function integers<Names extends string[]>(
 
 const digits = (value: number, length = 2): string => String(value).padStart(length, "0");
 
-/** `Date`, `Time` and `NaiveDateTime` have no time zone, which a JavaScript `Date` always has: they are ISO 8601 text. */
+/**
+ * `Date`, `Time` and `NaiveDateTime` become ISO 8601 strings, because they have no time zone and a JavaScript
+ * `Date` always does.
+ */
 function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
   return {
     written: hasDate && hasTime ? ["text", "date"] : ["text"],
@@ -122,7 +126,7 @@ function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
       const [, date, time] = /^(\d{4}-\d\d-\d\d)?(?:[T ]?(\d\d:\d\d:\d\d(?:\.\d{1,6})?))?$/.exec(text) ?? [];
       if ((date !== undefined) !== hasDate || (time !== undefined) !== hasTime) return undefined;
       const moment = new Date(`${date ?? "2000-01-01"}T${time ?? "00:00:00"}Z`);
-      // 31 February would become 3 March
+      // Reject a date that does not exist. JavaScript would turn 31 February into 3 March.
       if (!isoText(moment).startsWith(date ?? "2000-01-01")) return undefined;
       return {
         calendar: ISO_CALENDAR,
@@ -170,7 +174,7 @@ function dateFields(moment: Date): FieldValues {
 /** @param text the time in ISO 8601, because a JavaScript `Date` has no microseconds */
 function timeFields(moment: Date, text: string, old: Fields | undefined): FieldValues {
   const fraction = /\.(\d{1,6})/.exec(text)?.[1] ?? "";
-  // keep the old precision, because Ecto refuses any other than its field type's
+  // Keep the old precision, because Ecto accepts only the precision of the field's type.
   const precision = (old && microsecond(old)?.[1]) ?? fraction.length;
   return {
     hour: moment.getUTCHours(),
@@ -220,7 +224,10 @@ function momentOf(text: string): Date {
   return new Date(exists ? `${date}T${time}${zone.length === 3 ? `${zone}:00` : zone}` : Number.NaN);
 }
 
-/** Empty for an array and the like, which JavaScript would turn into a text. */
+/**
+ * Converts a value to a string. Arrays and dates give an empty string, so that JavaScript's implicit
+ * conversion does not make them look like valid input.
+ */
 function textOf(value: unknown): string {
   return Array.isArray(value) || isDate(value) ? "" : `${value}`;
 }
@@ -237,7 +244,7 @@ const decimalForm: StructForm = {
     if (exponent === undefined || kindOf(coefficient) !== "integer") return undefined;
     const all = String(coefficient);
     const point = all.length + exponent;
-    // as Decimal.to_string/1: a long row of zeros is an exponent
+    // Like Decimal.to_string/1, use an exponent instead of a long run of zeros.
     if (exponent > 0 || point < -5) {
       const rest = all.length > 1 ? `.${all.slice(1)}` : "";
       return `${minus}${all[0]}${rest}E${point > 0 ? "+" : ""}${point - 1}`;
@@ -266,7 +273,7 @@ const setForm: StructForm = {
     const elements = field(struct, "map");
     if (kindOf(elements) !== "map") return undefined;
     const made = new Set(Array.from((elements as Fields).keys(), convert));
-    // :a and "a" are one element in JavaScript
+    // :a and "a" would collapse into one element in JavaScript, so such a set is not converted.
     return made.size === (elements as Fields).size ? made : undefined;
   },
   toFields(value, old, convert) {

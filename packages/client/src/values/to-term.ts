@@ -178,7 +178,9 @@ class Conversion {
     }
     const stray = strayProperty(value, here);
     if (stray !== undefined) {
-      const advice = isMap(value) ? "Call set(key, value)." : `Change or push the pair ["${stray}", value].`;
+      const advice = isMap(value)
+        ? "Call set(key, value)."
+        : `A keyword list is an array of pairs, so update or add ["${stray}", value].`;
       throw invalid(
         `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} is not sent. ${advice}`,
       );
@@ -202,7 +204,7 @@ class Conversion {
     depth: number,
   ): Term {
     const parts = [...value];
-    // the elements of a list give their type also to those of a set in its place
+    // A set that replaces a list takes its element types from that list.
     const isForList = isSet(value) && Array.isArray(here);
     const types = this.#types(isSet(value) && !isForList ? "set" : "array", here, beside);
     const [type] = types.terms;
@@ -213,7 +215,7 @@ class Conversion {
         parts.map((part, index) => {
           if (own instanceof Tuple) return this.#part(index, part, own.elements[index], undefined, depth);
           const same = types.at(index, parts.length, parts[0]);
-          // the values of a keyword list are unrelated, like those of a map, so mixed types are no error
+          // The values of a keyword list are unrelated, like those of a map, so mixed types are not an error.
           return this.#part(
             index,
             part,
@@ -304,7 +306,10 @@ class Conversion {
     });
   }
 
-  /** @param isHere whether `types` is the struct that `value` replaces or is */
+  /**
+   * @param isHere whether `types` holds the struct that `value` came from or replaces, rather than its
+   *   siblings
+   */
   #struct(value: Plain, types: Siblings, isHere: boolean, depth: number): Term {
     this.#depth = depth;
     const fields = this.#fields(types, isHere);
@@ -363,7 +368,10 @@ class Conversion {
     return isHere ? (propertiesOf(types.terms[0] as Fields) ?? NO_FIELDS) : types.fields;
   }
 
-  /** The key of a new property: an atom, a text or an integer, as the other keys of its map. */
+  /**
+   * Converts the name of a new property to a key of the same type as the map's other keys: an atom, a string
+   * or an integer.
+   */
   #newKey(name: string, keys: Siblings): Term {
     if (keys.types.length > 1) {
       throw invalid(

@@ -205,5 +205,8 @@ function* elements(reader: TermReader, tag: typeof LIST | typeof MAP, read: () =
 }
 
 function invalid(): Error {
-  return coreError("CONTROL_MALFORMED", "A message to a scope of pg is not valid. Check its sender.");
+  return coreError(
+    "CONTROL_MALFORMED",
+    "A pg scope received an invalid message. Check the node that sent it.",
+  );
 }

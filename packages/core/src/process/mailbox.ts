@@ -177,7 +177,7 @@ function messageOf(kept: Term | Traced): Term {
 }
 
 function overflowed(lost: number, limit: number): Error {
-  const text = `${lost} messages were lost: ${limit} waited already. Receive faster, raise mailboxLimit, or set mailboxOverflow to "pause".`;
+  const text = `${lost} messages were lost because the mailbox already held ${limit} messages. Receive faster, raise mailboxLimit, or set mailboxOverflow to "pause".`;
   return coreError("MAILBOX_FULL", text, { context: { lost, limit } });
 }
 

@@ -24,7 +24,10 @@ function isFloat(n: Numeric): boolean {
   return typeof n === "object" || (typeof n === "number" && !Number.isInteger(n));
 }
 
-/** Compares by code points. UTF-16 code units have another order, because surrogates are less than U+E000. */
+/**
+ * Compares strings by code point. Comparing UTF-16 code units would give a different order, because
+ * surrogates sort before U+E000.
+ */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
   const length = Math.min(a.length, b.length);
@@ -89,7 +92,10 @@ export function comparePorts(a: Port, b: Port): number {
   return compareNodes(a, b) || (a.id < b.id ? -1 : a.id > b.id ? 1 : 0);
 }
 
-/** Compares from the last word to the first. Missing words count as 0, for the BEAM also in `=:=`. */
+/**
+ * Compares references from the last word to the first. Missing words count as 0, which a BEAM also does for
+ * `=:=`.
+ */
 export function compareReferences(a: Reference, b: Reference): number {
   const nodes = compareNodes(a, b);
   if (nodes !== 0) return nodes;

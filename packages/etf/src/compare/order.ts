@@ -60,8 +60,8 @@ export function compareTerms(a: Term, b: Term): number {
 }
 
 /**
- * The order of map keys: as {@link compareTerms}, but integers are less than floats, so that only terms with `=:=` are
- * equal. `-0.0` and `0.0` differ, as in OTP 27.
+ * The order of map keys. It is like {@link compareTerms}, except that integers sort before floats, so only
+ * terms that are `=:=` compare as equal. `-0.0` and `0.0` are different, as in OTP 27.
  * @throws IsthmusError `ETF_UNREPRESENTABLE` for a value that is not a term
  */
 export function compareTermsExact(a: Term, b: Term): number {
@@ -88,7 +88,7 @@ function compare(a: Term, b: Term, exact: boolean): number {
   }
 }
 
-/** Compares two terms without their elements, and puts these on the stack. */
+/** Compares two terms shallowly, and pushes their elements onto the stack to be compared next. */
 function compareOne(a: Term, b: Term, exact: boolean, stack: Rows[]): number {
   const kindA = kindOf(a);
   const kindB = kindOf(b);
@@ -149,7 +149,8 @@ function listRows(
   const y = elementsOf(b);
   const restX = x.length > y.length ? LIST : tailOf(a);
   const restY = y.length > x.length ? LIST : tailOf(b);
-  // compared after the common elements: when one rest is a list, the other is not, so their kinds decide
+  // The remainders are compared after the common elements. If one still has elements, the other does not, so
+  // their types decide.
   stack.push({ a: [restX], b: [restY], next: 0, length: 1, exact });
   stack.push({ a: x, b: y, next: 0, length: Math.min(x.length, y.length), exact });
   return 0;
@@ -194,7 +195,7 @@ function sortedRows(map: ReadonlyMap<Term, Term>): { readonly keys: Term[]; read
   return { keys, values };
 }
 
-/** The indexes of the keys in an array of key, value, key, value ..., in the order of keys. */
+/** Returns the indexes of the keys in a flat array of alternating keys and values, sorted by key. */
 export function sortKeys(flat: readonly Term[]): readonly number[] {
   const order: number[] = [];
   for (let i = 0; i < flat.length; i += 2) order.push(i);

@@ -71,7 +71,7 @@ export class NativeRecord {
     if (fields.length !== values.length || new Set(fields).size < fields.length) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A record needs different field names and one value for each. Correct them.",
+        "A record must have unique field names and exactly one value for each field. Correct the fields or the values.",
       );
     }
     this.module = module;

@@ -24,13 +24,16 @@ import {
 export interface InspectOptions {
   /** Default `"erlang"`. */
   readonly syntax?: TermSyntax;
-  /** Maximum length; longer text is cut and ends with `...`. Default: no limit. */
+  /** The maximum length. Longer text is truncated and ends with `...`. By default there is no limit. */
   readonly maxLength?: number;
-  /** No spaces after commas and around bars, as `io:format`. Default false. */
+  /** Leaves out the spaces after commas and around bars, as `io:format` does. The default is false. */
   readonly compact?: boolean;
-  /** Lists and binaries always as numbers, as `~w`. Default false. */
+  /** Always prints lists and binaries as numbers, as `~w` does. The default is false. */
   readonly numeric?: boolean;
-  /** Lists of any printable characters as text, as with `erl +pc unicode`; otherwise only of Latin-1. Default false. */
+  /**
+   * Prints a list of any printable Unicode characters as a string, as with `erl +pc unicode`. By default,
+   * only Latin-1 lists are printed as strings.
+   */
   readonly unicode?: boolean;
   /** Called for the term and each of its parts. If it returns a string, that string is printed instead. Use it to hide secrets. */
   readonly replace?: (term: Term) => string | undefined;
@@ -57,9 +60,9 @@ interface Frame {
 }
 
 /**
- * Prints a term in source syntax on one line, as `io:format("~tp")` or `inspect/1`. {@link parseTerm} can read all but
- * pids, ports, references, closures, native records and local terms. Identifiers have node, numbers and creation:
- * `#Pid<a@host.12.0:1700000000>`.
+ * Prints a term in source syntax on one line, like `io:format("~tp")` or `inspect/1`. {@link parseTerm} can
+ * read the result, except for pids, ports, references, closures, native records and local terms. Identifiers
+ * show their node, numbers and creation, as in `#Pid<a@host.12.0:1700000000>`.
  */
 export function inspectTerm(term: Term, options: InspectOptions = {}): string {
   const { syntax = "erlang", compact = false, numeric = false, unicode = false } = options;
@@ -142,7 +145,10 @@ function show(term: Term, style: Style, room: number): Shown {
   }
 }
 
-/** A large integer that must be cut is written in base 16: decimal digits of a million bytes take seconds. */
+/**
+ * An integer that is too large to print in full is written in base 16, because converting a million bytes to
+ * decimal takes seconds.
+ */
 function integerSource(value: number | bigint, syntax: TermSyntax, room: number): string {
   if (typeof value === "number" || room === Number.POSITIVE_INFINITY) return String(value);
   const size = value < 0n ? -value : value;
@@ -174,7 +180,7 @@ function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, room: numbe
   // bytes beyond the limit are not printed
   const cut = bytes.length > room + 4 ? bytes.subarray(0, room + 4) : bytes;
   if (cut.length === 0) return syntax === "erlang" ? "<<>>" : '""';
-  // a character has up to four bytes, and must not be split
+  // Do not cut in the middle of a character, which can have up to four bytes.
   let end = Math.min(bytes.length, 4 * (room + 4));
   while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
   const start = bytes.subarray(0, end);

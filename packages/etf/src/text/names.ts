@@ -100,7 +100,7 @@ function isPrintableUnicode(code: number): boolean {
   );
 }
 
-/** Whether a text has no control characters, except those with an escape sequence. */
+/** Whether a string has no control characters, other than those with an escape sequence. */
 export function isPrintableText(text: string): boolean {
   for (let i = 0; i < text.length; i++) {
     if (!isPrintable(text.charCodeAt(i))) return false;

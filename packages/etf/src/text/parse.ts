@@ -14,15 +14,18 @@ export interface ParseOptions {
   readonly syntax?: TermSyntax;
 }
 
-/** Enough for literals that people write. */
+/** The nesting limit, which is plenty for literals that people write by hand. */
 const MAX_DEPTH = 500;
 
 /**
- * Parses a literal: numbers (`16#ff`, `1_000`, `1.5e3`, `$a`), atoms, `"strings"`, `<<"binaries">>`, lists, improper
- * lists, tuples, maps, `fun m:f/1`; in Elixir also `:atoms`, `Module.Names`, `nil`, keyword lists, structs (with the given fields only), `~c"charlists"`,
- * `&M.f/1`. `"text"` is a list of code points in Erlang, and a binary in Elixir. Atoms stay in memory forever, so do
- * not parse unlimited input.
- * @throws IsthmusError `ETF_TEXT_INVALID` with line and column; `ETF_ATOM_INVALID`; `ETF_DUPLICATE_KEY`
+ * Parses a literal term. It supports numbers (`16#ff`, `1_000`, `1.5e3`, `$a`), atoms, `"strings"`,
+ * `<<"binaries">>`, lists, improper lists, tuples, maps and `fun m:f/1`. In Elixir syntax it also supports
+ * `:atoms`, `Module.Names`, `nil`, keyword lists, structs (with only the given fields), `~c"charlists"` and
+ * `&M.f/1`.
+ *
+ * `"text"` is a list of code points in Erlang, and a binary in Elixir. Atoms stay in memory forever, so do
+ * not parse unbounded input.
+ * @throws IsthmusError `ETF_TEXT_INVALID` with the line and column, `ETF_ATOM_INVALID`, `ETF_DUPLICATE_KEY`
  */
 export function parseTerm(text: string, options: ParseOptions = {}): Term {
   const elixir = options.syntax === "elixir";

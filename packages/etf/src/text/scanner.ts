@@ -14,7 +14,7 @@ const SIMPLE_ESCAPES: Readonly<Record<string, number>> = {
   "0": 0,
 };
 
-/** A position in a text, and the syntax that Erlang and Elixir literals have in common. */
+/** Tracks a position in the input, and scans the syntax that Erlang and Elixir literals have in common. */
 export class TextScanner {
   readonly text: string;
   at: number;

@@ -97,7 +97,8 @@ async function read(wire: Wire, tag: string, what: string, leastBytes: number): 
 /** @param at where the creation is; the name follows it */
 function identityIn(message: Buffer, at: number): Identity {
   const end = at + 6 + message.readUInt16BE(at + 4);
-  if (end > message.length) throw new Deviation("The node's name is longer than its message.");
+  if (end > message.length)
+    throw new Deviation("The length of the node's name goes beyond the end of the handshake message.");
   return {
     name: message.toString("latin1", at + 6, end),
     flags: message.readBigUInt64BE(1),

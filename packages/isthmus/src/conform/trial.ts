@@ -166,7 +166,7 @@ export class Trial {
     return worker;
   }
 
-  /** Waits until a worker has got exit signals and `'DOWN'` messages with just these reasons. */
+  /** Waits until a worker has received exit signals and `'DOWN'` messages with exactly these reasons. */
   async expectExits(peer: Peer, worker: Buffer, ...reasons: readonly Part[]): Promise<void> {
     const end = Date.now() + this.subject.timeoutMs;
     for (let pause = 5; ; pause *= 2) {

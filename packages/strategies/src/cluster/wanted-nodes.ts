@@ -238,7 +238,7 @@ export interface ShrinkGuardOptions {
 export interface Verdict {
   /** The nodes of the answer, and the kept ones. */
   readonly nodes: ReadonlySet<string>;
-  /** Nodes that are missing in the answer, and kept until that is confirmed. */
+  /** Nodes that the answer no longer lists. We keep them until later answers confirm that they are gone. */
   readonly kept: readonly string[];
   /** Suspicious answers in a row, including this one; 0 when it is trusted. */
   readonly answers: number;

@@ -129,7 +129,11 @@ export const custom = defineStrategy({
       );
     if (portPath !== undefined && (namePath ?? addressPath) === undefined)
       throw invalid("port_path", "custom has only port_path. Set name_path or address_path, too.");
-    if (command?.length === 0) throw invalid("command", "command of custom is empty. Name a program.");
+    if (command?.length === 0)
+      throw invalid(
+        "command",
+        "The command option of the custom strategy is empty. Set it to the program to run.",
+      );
     return module === undefined ? poller(given, readerOf(given)) : fromModule(module, given);
   },
 });

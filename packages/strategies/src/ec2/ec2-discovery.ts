@@ -18,7 +18,7 @@ export interface Ec2Search {
   readonly tagValue: TagValue | undefined;
   readonly ipType: "private" | "public" | "ipv6" | "ip_name";
   readonly filters: Ec2Filters;
-  /** @default that of the environment, or of our own instance */
+  /** @default the region set in the environment, or else the region of our own instance */
   readonly region: string | undefined;
 }
 

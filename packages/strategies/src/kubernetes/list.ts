@@ -70,7 +70,7 @@ async function pages(
   signal: AbortSignal,
   inventory: Inventory,
 ): Promise<Listed> {
-  // later pages have the version of the first one; the API refuses another
+  // Later pages inherit the first page's resourceVersion, and the API rejects requests that set one.
   const { resourceVersion: _, ...always } = first;
   const path = pathOf(selection);
   let query = first;
