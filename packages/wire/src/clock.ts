@@ -1,4 +1,4 @@
-// the global one is a slow getter
+// `performance` is imported because the global is a slow getter.
 import { performance } from "node:perf_hooks";
 
 /** A running timer; `cancel` may be called any number of times. */
@@ -7,7 +7,7 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Time as a parameter, so that protocol code can be tested without waiting. */
+/** An injectable source of time, so that protocol code can be tested without waiting. */
 export interface Clock {
   /** Milliseconds on a monotonic clock. Only differences are meaningful. */
   now(): number;

@@ -7,7 +7,7 @@ export interface ErrorFact {
 /** The error codes of a package. */
 export type ErrorFacts = Readonly<Record<string, ErrorFact>>;
 
-/** The log messages of a package, with what they mean, and what to do if there is something. */
+/** A package's log messages, each with its meaning and, where applicable, what to do about it. */
 export type LogFacts = Readonly<Record<string, { readonly meaning: string; readonly cure?: string }>>;
 
 /** The codes alone, in their order. */

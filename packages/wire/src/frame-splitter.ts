@@ -1,6 +1,6 @@
 import { IsthmusError } from "./errors.ts";
 
-/** Receives large frames chunk by chunk, where gathering them first would only be one more copy. */
+/** Receives large frames chunk by chunk, for cases where buffering the whole frame would only add a copy. */
 export interface FrameStream {
   /**
    * The first bytes `[start, end)` of a frame of `length` bytes that is not complete yet.
@@ -18,8 +18,8 @@ export interface FrameSplitterOptions {
   /** Larger frames are refused as soon as their length is read. See `onOversized`. */
   readonly maxFrameBytes: number;
   /**
-   * Called instead of refusing a frame that is longer than `maxFrameBytes`, with its length and its first {@link
-   * OVERSIZED_HEAD_BYTES}. The rest is skipped. The bytes may be kept.
+   * Called instead of refusing a frame that is larger than `maxFrameBytes`. It gets the frame's length and
+   * its first {@link OVERSIZED_HEAD_BYTES}, which it may keep. The rest of the frame is skipped.
    */
   readonly onOversized?: ((head: Buffer, length: number) => void) | undefined;
   /**
@@ -31,12 +31,15 @@ export interface FrameSplitterOptions {
   readonly streamed?: FrameStream | undefined;
 }
 
-/** Bytes that are kept of a frame that is too long. */
+/** How many bytes are kept from the start of an oversized frame. */
 export const OVERSIZED_HEAD_BYTES: number = 64 * 1024;
 
-/** Memory that is allocated first for a frame that spans chunks. */
+/** The maximum size of the initial buffer for a frame that spans chunks. */
 const FIRST_BYTES = 2 * 1024 * 1024;
-/** Growth factor of that memory, so that little is copied again: new memory is slow. */
+/**
+ * The growth factor of that buffer. It is large so that data is rarely copied again, because fresh memory is
+ * slow.
+ */
 const GROWTH = 64;
 const EMPTY = Buffer.alloc(0);
 
@@ -46,7 +49,10 @@ const EMPTY = Buffer.alloc(0);
  * arrived, not with the announced length.
  */
 export class FrameSplitter {
-  /** May be changed within `onFrame`; applies from the next frame on (2 in the handshake, 4 in the channel). */
+  /**
+   * You may change this in `onFrame`, and it applies from the next frame on. It is 2 during the handshake and
+   * 4 afterwards.
+   */
   lengthBytes: 2 | 4;
   /** May be changed within `onFrame`; applies from the next frame on. */
   maxFrameBytes: number;
@@ -76,14 +82,14 @@ export class FrameSplitter {
     this.#stream = options.streamed;
   }
 
-  /** Bytes that wait for the rest of their frame. */
+  /** The number of bytes that are buffered until the rest of their frame arrives. */
   get buffered(): number {
     return this.#prefix.length + this.#filled;
   }
 
   /**
-   * Skips the rest of the frame that is being gathered as if it were too long.
-   * @returns false when nothing but its first bytes is kept, or `onOversized` is missing
+   * Skips the rest of the frame that is being buffered, as if it were oversized.
+   * @returns false if that would free nothing, or if there is no `onOversized` callback
    */
   skipFrame(): boolean {
     const frame = this.#frame;
@@ -107,9 +113,10 @@ export class FrameSplitter {
   }
 
   /**
-   * Processes the next received bytes. The caller may reuse `chunk` when the receivers have kept nothing of it.
-   * @returns the rest after a frame that has set `paused`: pass it again later, before further bytes
-   * @throws IsthmusError `FRAME_TOO_LARGE`, or what `onFrame`, `onOversized` or `streamed` throws
+   * Processes the next received bytes. The caller may reuse `chunk` if the callbacks have kept no part of it.
+   * @returns the unprocessed rest, if a callback has set `paused`. Push it again later, before any further
+   *   bytes.
+   * @throws IsthmusError `FRAME_TOO_LARGE`, or whatever `onFrame`, `onOversized` or `streamed` throws
    */
   push(chunk: Buffer): Buffer | undefined {
     let at = 0;
@@ -119,7 +126,7 @@ export class FrameSplitter {
       chunk = Buffer.concat([this.#prefix, chunk]);
       this.#prefix = EMPTY;
     }
-    // an incomplete frame has used the whole chunk
+    // If a frame is still incomplete, it has consumed the whole chunk and the loop ends.
     while (!this.#stopped && this.#frame === undefined && this.#left === 0) {
       if (this.paused && at > 0 && at < chunk.length) return chunk.subarray(at);
       const header = this.lengthBytes;
@@ -166,7 +173,7 @@ export class FrameSplitter {
 
   /** Starts to gather `wanted` bytes, of which the first are at `at`. Returns where they end in `chunk`. */
   #gather(chunk: Buffer, at: number, wanted: number): number {
-    // not zeroed: every byte is written before it is read
+    // The buffer need not be zeroed, because every byte is written before it is read.
     this.#frame = Buffer.allocUnsafeSlow(Math.min(wanted, FIRST_BYTES));
     this.#wanted = wanted;
     this.#filled = 0;

@@ -52,11 +52,11 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       const { cluster, address, node, peer } = fields;
       const source = address ?? node ?? peer;
       const now = clock.now();
-      // a fixed phrase; only an error's message may follow, after a colon
+      // Group by the message's fixed phrase. Anything after a colon is an error's message.
       const phrase = message.split(":", 1)[0];
       const kind = `${phrase} ${cluster}`;
       let window = windows.get(kind);
-      // a period with omitted lines ends when they are reported
+      // A period with omitted lines lasts until they have been reported.
       if (window === undefined || (now >= window.ends && window.omitted === 0)) {
         window = { ends: now + WINDOW_MS, bySource: new Map(), lines: 0, omitted: 0, lastSource: undefined };
         windows.set(kind, window);

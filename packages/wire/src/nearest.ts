@@ -1,6 +1,7 @@
 /**
- * The word in `known` that `word` is most likely a misspelling of; undefined when none is similar.
- * @param most letters that may differ. By default a third; in a short word, one letter
+ * Finds the word in `known` that `word` is most likely a misspelling of. Returns undefined if none is
+ * similar.
+ * @param most how many letters may differ. The default is a third of the word, and at least one letter.
  */
 export function nearest(
   word: string,

@@ -13,13 +13,14 @@ export interface NodeName {
 /** An atom holds at most 255 characters (erts `MAX_ATOM_CHARACTERS`). */
 const MAX_CHARACTERS = 255;
 
-/** What is copied with a name: the variable or flag before it, the comma after it. */
+/** Text that people copy along with a name, such as the variable or flag before it and the comma after it. */
 const AROUND = /^(?:export +)?[A-Z_]+=|^--?s?name +|[,;]$/g;
 const QUOTED = /^(?::?(["'`])([^"']*)\1|:([\w.@-]+)|(?:iex)?\(([^()]+)\)\d*>?)$/;
 
 /**
- * A node name as people copy it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, the prompt of either, `"a@10.0.0.5"` or
- * `RELEASE_NODE=a@10.0.0.5` from a shell or an environment file, with spaces around it. Other text stays as it is.
+ * Extracts a node name from the forms in which people paste it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'`
+ * from `erl`, the prompt of either shell, and `"a@10.0.0.5"` or `RELEASE_NODE=a@10.0.0.5` from a script or an
+ * environment file. Surrounding spaces are removed, and any other text is returned unchanged.
  */
 export function plainNodeName(text: string): string {
   const bare = text.trim().replace(AROUND, "");
@@ -46,8 +47,8 @@ export function isNodeName(full: string): boolean {
 }
 
 /**
- * Why `full` is not a node name, the rest of a sentence; undefined when it is one: exactly one `@`, neither part empty, at most
- * 255 characters.
+ * Explains why `full` is not a valid node name, as the rest of a sentence that starts with the name. Returns
+ * undefined if it is valid, which requires exactly one `@`, two non-empty parts, and at most 255 characters.
  */
 export function nodeNameProblem(full: string): string | undefined {
   const at = full.indexOf("@");
@@ -76,7 +77,7 @@ export function isLongHost(host: string): boolean {
   return host.includes(".") || host.includes(":");
 }
 
-/** Whether `host` is this machine by its loopback. */
+/** Whether `host` is a loopback name or address. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

@@ -1,4 +1,4 @@
-/** Where an option is: keys of objects and numbers of list items, from the top. */
+/** The location of an option, as a sequence of object keys and list indexes from the root. */
 export type OptionPath = readonly (string | number)[];
 
 /** `routes[0].to` */

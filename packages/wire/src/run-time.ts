@@ -1,4 +1,7 @@
-/** Whether this is Node.js itself. Bun and Deno have its modules, but not its sockets' handles or the flags of its V8. */
+/**
+ * Whether the runtime is Node.js itself. Bun and Deno provide its modules, but not its socket handles or V8
+ * flags.
+ */
 export function isNodeJs(): boolean {
   const { bun, deno } = process.versions;
   return (bun ?? deno) === undefined;

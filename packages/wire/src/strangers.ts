@@ -90,7 +90,7 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   class OnlyRequest extends Request {}
-  // Deno throws when such a request is no upgrade
+  // Deno throws if a request that is marked as an upgrade is not a real one.
   if (!("Deno" in globalThis))
     Object.defineProperty(OnlyRequest.prototype, "upgrade", { get: () => true, set: () => undefined });
   return OnlyRequest;
@@ -136,6 +136,6 @@ export function readInTurns(socket: Duplex): void {
     if (left < 0) socket.destroy();
     else if (socket.read(size) !== null && isStranger()) wait();
   };
-  // `ws` would parse all that is left at once
+  // Drain the socket when it closes, because `ws` would otherwise parse all the remaining data at once.
   socket.on("readable", wait).once("close", () => isStranger() && socket.read());
 }

@@ -12,17 +12,20 @@ const LIMITS: Readonly<Record<string, string>> = {
   ENOBUFS: "The system has no memory for more connections. Find what uses it, or raise `net.ipv4.tcp_mem`.",
   ENOMEM: "The system has no memory for more connections. Find what uses it, or give the machine more.",
 };
-/** How often to see whether files can be opened, and the least time between two warnings. */
+/** How often to check whether files can be opened, and the minimum time between two warnings. */
 const LOOK_MS = 1000;
 const QUIET_MS = 60_000;
 
-/** Advice for an error that a local resource limit has caused, and not the peer. Undefined for other errors. */
+/**
+ * Returns advice for an error that was caused by a local resource limit rather than by the peer, and
+ * undefined for any other error.
+ */
 export function limitAdvice(error: unknown): string | undefined {
   const { code } = error as NodeJS.ErrnoException;
   return code === undefined ? undefined : LIMITS[code];
 }
 
-/** The servers of this process, by the logger of each. */
+/** The servers of this process, each with its logger. */
 const servers = new Map<Server, Logger>();
 let timer: NodeJS.Timeout | undefined;
 let warnedAt = Number.NEGATIVE_INFINITY;
@@ -47,7 +50,7 @@ function look(): void {
   try {
     closeSync(openSync(devNull, "r"));
   } catch (error) {
-    // all servers of the process have the same trouble
+    // The limit affects every server in the process, so one warning is enough.
     const [logger] = servers.values();
     if (logger !== undefined) warn(error, logger);
   }

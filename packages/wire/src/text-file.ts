@@ -1,7 +1,7 @@
-/** Why bytes are not text: the rest of a sentence. */
+/** Why a file's bytes are not valid text. `problem` is the rest of a sentence that starts with the file. */
 export interface EncodingProblem {
   readonly problem: string;
-  /** Where, from 1. */
+  /** The line of the problem, counting from 1. */
   readonly line: number;
 }
 
@@ -10,7 +10,7 @@ const UTF8_MARK = "\ufeff";
 /** The text of a file that a user wrote: UTF-8, with or without a byte order mark. Nothing is guessed. */
 export function decodeText(bytes: Uint8Array): string | EncodingProblem {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  // a NUL beside a letter: UTF-16 without a mark is valid UTF-8, too
+  // Look for a NUL next to a letter, because UTF-16 without a byte order mark is also valid UTF-8.
   if (/^(\ufffd\ufffd|\0[\w#"'{-]|[\w#"'{-]\0)/.test(text))
     return { problem: "is in UTF-16, not UTF-8. Save it as UTF-8", line: 1 };
   const at = text.indexOf("\ufffd");
@@ -31,10 +31,12 @@ function isUtf8(bytes: Uint8Array): boolean {
   }
 }
 
-/** Characters that look like a blank or like nothing, and are neither for a program. */
+/** Characters that are invisible or look like a space, but that programs do not treat as such. */
 const INVISIBLE = /[\u00a0\u00ad\u1680\u2000-\u200b\u200e\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff]/u;
 
-/** The first such character of a text, which usually comes from a web page or a word processor. */
+/**
+ * Finds the first invisible character in a string. These usually come from a web page or a word processor.
+ */
 export function invisibleCharacter(
   text: string,
 ): { readonly at: number; readonly shown: string } | undefined {

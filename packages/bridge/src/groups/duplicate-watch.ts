@@ -9,12 +9,14 @@ import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import type { ScopeShare } from "./scope-share.ts";
 
-/** The registered name that answers the question. */
+/** The registered name of the server that answers this question from other bridges. */
 const SERVER = atom("isthmus_groups");
 const TURN_MS = 2000;
 /** The members of larger groups are not fetched. */
 const MAX_MEMBERS = 200;
-/** Limits of the hidden nodes that are asked in one turn, and that are remembered. */
+/**
+ * The maximum number of hidden nodes that are asked in one round, and that are remembered as already asked.
+ */
 const MAX_ASKED = 8;
 const MAX_REMEMBERED = 1000;
 
@@ -72,7 +74,7 @@ export class DuplicateWatch {
   #next(): void {
     this.#timer = this.#clock.after(TURN_MS, () => {
       const turn = this.#turn++;
-      // a node that is not an OTP node, or that disconnects, just costs this turn
+      // If the node is not an OTP node or disconnects, we only lose this round.
       for (const one of this.#exports) this.#look(one, turn).catch(() => undefined);
       this.#next();
     });

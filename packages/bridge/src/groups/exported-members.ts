@@ -63,7 +63,7 @@ export class ExportedMembers {
       withdrawn.push(member.pid);
       if (--member.times === 0) this.#exported.delete(key);
     }
-    // a stopped scope has withdrawn all members
+    // A scope that has stopped has already withdrawn all its members.
     if (withdrawn.length > 0 && scope.process.alive) scope.withdraw(group, withdrawn);
   }
 

@@ -7,7 +7,7 @@ import type { MemberList } from "./member-list.ts";
 
 const SHUTDOWN = atom("shutdown");
 
-/** What {@link FanOut} needs. */
+/** The group that a {@link FanOut} serves, and the two clusters that it connects. */
 export interface FanOutOptions {
   /** The cluster that the group is exported to, and the bridge's scope there. */
   readonly from: Router;

@@ -19,7 +19,7 @@ export interface GroupStatus {
   readonly shared: number;
   /** The members of those groups. A process that joined twice counts twice. */
   readonly members: number;
-  /** Members that were left out because of a limit, since the entry was configured. */
+  /** The number of members that were left out because of a limit since the entry was configured. */
   readonly leftOut: number;
   /** The clusters of the entry in which no connected node runs the scope. */
   readonly withoutScope: readonly string[];

@@ -54,7 +54,8 @@ export class GroupFederation {
    * @throws IsthmusError `NAME_TAKEN` when a process of a bridge's node has the name of a scope
    */
   prepare(groups: readonly GroupOptions[]): void {
-    // what a scope shows to a node depends on the pool, so the scopes start again when a reload joins or leaves one
+    // What a scope shows to a node depends on the pool, so the scopes are restarted when a reload joins or
+    // leaves a pool.
     if ([...this.#shares.values()].some(({ from, list }) => list !== this.#options.pool?.in(from)))
       this.close();
     const started: [string, Shared][] = [];

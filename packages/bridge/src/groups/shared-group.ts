@@ -7,8 +7,9 @@ import type { GroupEntry } from "./group-entry.ts";
 import { MemberList } from "./member-list.ts";
 
 /**
- * The most members that one node may have in a named group. A name has one process per node, but a few more may join before the exits of their
- * predecessors are noticed. Each member costs a copy of each broadcast.
+ * The maximum number of members that one node may have in a named group. A name has one process per node, but
+ * a few more may join before the exits of their predecessors are noticed. The limit matters because each
+ * member costs one copy of every broadcast.
  */
 const MAX_NAMED_PER_NODE = 4;
 

@@ -16,7 +16,10 @@ export interface PoolClusterStatus {
   readonly others: readonly string[];
   /** The number of nodes that list this bridge. */
   readonly listedOn: number;
-  /** The number of seats that this bridge holds. A node has one for each scope and cluster whose groups it sees. */
+  /**
+   * The number of seats that this bridge holds. A node has one seat for each scope and cluster whose groups
+   * it sees.
+   */
   readonly seats: number;
   /** Why a rolling upgrade must not count on this bridge yet; undefined if it may. */
   readonly unready: string | undefined;
@@ -28,7 +31,7 @@ export interface ClusterListContext {
   readonly logger: Logger;
   readonly clock: Clock;
   isStopping(): boolean;
-  /** Asks for a call of {@link ClusterList.update} soon. */
+  /** Schedules a call to {@link ClusterList.update}. */
   onChange(): void;
   onEvicted(): void;
 }
@@ -45,7 +48,10 @@ export class ClusterList {
   readonly #scope: PgScope;
   readonly #list: ServiceList;
   readonly #unsubscribe: () => void;
-  /** The nodes on which we leave what we only have on silent nodes to a better bridge. */
+  /**
+   * The nodes that list a better bridge. On those, we do not advertise what we can serve only through silent
+   * nodes.
+   */
   readonly #outdoneOn = new Set<Atom>();
   /** The nodes that are known not to be OTP nodes. */
   readonly #others = new Set<Atom>();
@@ -61,7 +67,7 @@ export class ClusterList {
     this.#scope = startPg(view, {
       scope: LIST_SCOPE,
       hides: (peer, member) => isSilentMember(member) && this.#outdoneOn.has(peer),
-      // whatever the nodes join is of no interest
+      // We do not need to track the groups that the nodes themselves join.
       maxMembersPerNode: 0,
       plainNames: true,
       logger: silentLogger,
@@ -74,7 +80,7 @@ export class ClusterList {
     for (const connected of node.nodes()) this.#nodeChanged(connected.node);
   }
 
-  /** Whether a node gets groups without a seat, because it cannot hold one. */
+  /** Whether a node receives groups without a seat, because it is not an OTP node and cannot hold one. */
   isSeatless(node: Atom): boolean {
     return this.#others.has(node);
   }

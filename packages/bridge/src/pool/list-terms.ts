@@ -27,7 +27,7 @@ export interface Standing {
   readonly isStopping: boolean;
 }
 
-/** A serial that no process of a BEAM reaches. The low bits are flags. */
+/** A serial that no BEAM process ever reaches. Its low bits hold flags. */
 const MARK = 0x706f6f00;
 const COMPLETE = 1;
 const STOPPING = 2;
@@ -48,7 +48,7 @@ export function readBadge({ id, serial }: Pid): Standing | undefined {
   return { score: id, isComplete: (serial & COMPLETE) !== 0, isStopping: (serial & STOPPING) !== 0 };
 }
 
-/** The member for something that the bridge can only serve through silent nodes. */
+/** The member that the bridge lists for something that it can serve only through silent nodes. */
 export function silentMember(node: HiddenNode): Pid {
   return markedPid(node, 0, SILENT);
 }
@@ -57,7 +57,10 @@ export function isSilentMember({ serial }: Pid): boolean {
   return serial === (MARK | SILENT);
 }
 
-/** Where the bridge of another site is told that we publish a list. An older bridge drops a message to this pid silently. */
+/**
+ * The pid to which we send a greeting, which tells another site's bridge that we publish a list. An older
+ * bridge silently drops messages to this pid.
+ */
 export function greetingPid(node: Atom, creation: number): Pid {
   return new Pid(node, 0, MARK, creation);
 }

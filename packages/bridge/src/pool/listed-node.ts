@@ -14,9 +14,9 @@ import { LIST_SCOPE, poolGroup, readBadge, type Standing } from "./list-terms.ts
 export const ROUND_MS = 250;
 /** A bridge is evicted when the node has read nothing from it in this many answered rounds. */
 const STILL_ROUNDS = 4;
-/** Further bridges are ignored, which bounds the work that a node can cause by inventing them. */
+/** Bridges beyond this number are ignored, which bounds the work that a node can cause by making them up. */
 const MAX_BRIDGES = 64;
-/** No process has this name. The message only has to be counted. */
+/** No process has this name. The message exists only to increase the node's packet count. */
 const HEARTBEAT = atom("isthmus_heartbeat");
 const OK = atom("ok");
 
@@ -28,9 +28,9 @@ export interface ListedNodeContext {
   readonly process: Process;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** The node has a new scope that knows nothing of us yet. */
+  /** Called when the node has a new scope, which does not know our members yet. */
   onScope(node: Atom): void;
-  /** Something that the public fields show has changed. */
+  /** Called when one of the node's public fields has changed. */
   onChange(): void;
   onEvicted(): void;
 }
@@ -68,7 +68,10 @@ export class ListedNode {
     return !this.#isClosed && this.#connection.closeReason === undefined;
   }
 
-  /** Whether another bridge serves more than we do, so that we can leave to it what we only have on silent nodes. */
+  /**
+   * Whether another bridge serves more than we do. If so, we leave to that bridge whatever we can serve only
+   * through silent nodes.
+   */
   isOutdone(score: number): boolean {
     return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
   }
@@ -86,7 +89,7 @@ export class ListedNode {
     if (this.#isAsking) return;
     this.#isAsking = true;
     (this.#hasScope ? this.#inspect() : this.#startScope())
-      // the node is shutting down or has answered nonsense, and is asked again in the next round
+      // The node is shutting down or gave an invalid answer. It is asked again in the next round.
       .catch(() => undefined)
       .finally(() => (this.#isAsking = false));
   }
@@ -119,8 +122,8 @@ export class ListedNode {
       this.call("pg", "get_members", [LIST_SCOPE, poolGroup(pool)]),
       ...watched.map((bridge) => this.#packetsFrom(bridge)),
     ]);
-    // After a network outage TCP resumes each connection at a different time, up to the length of the outage later. If our own
-    // answer was late, the other bridges get as long again.
+    // After a network outage, TCP resumes each connection at a different time, up to the length of the outage
+    // later. So if our own answer was late, we give the other bridges the same amount of extra time.
     const took = clock.now() - askedAt;
     if (took > 2 * ROUND_MS) this.#patientUntil = Math.max(this.#patientUntil, clock.now() + took);
     await this.#read(members);
@@ -137,7 +140,10 @@ export class ListedNode {
     }
   }
 
-  /** The next bridge by name. While that one looks frozen we watch all, since its neighbours may have shared its machine. */
+  /**
+   * The bridges to watch. Normally this is only the next one in name order. While that one looks frozen we
+   * watch all of them, because others may share its machine.
+   */
   #watched(): Atom[] {
     if (!this.#hasNodeInfo || this.own === undefined) return [];
     const all = [...this.bridges.keys()].sort((one, other) => (one.text < other.text ? -1 : 1));

@@ -22,7 +22,7 @@ const GATHER_MS = 5;
 /** A caller may have chosen this bridge just before it left the list, so it keeps serving until nothing has arrived for this long. */
 const QUIET_MS = 200;
 const POLL_MS = 20;
-/** The longest that a stop waits for a node or a site that does not answer. */
+/** The maximum time that a shutdown waits for a node or a site that does not answer. */
 const PATIENCE_MS = 1300;
 
 /** The pool as this bridge sees it. */
@@ -117,7 +117,8 @@ export class Pool {
     void Promise.all(this.#routers.map((router) => router.settled())).then(() => (isSettled = true));
     let addressed = -1;
     let busyAt = 0;
-    // Time is counted in polls. After a stall the clock would report a quiet period, although calls are waiting in the sockets.
+    // Count time in polls. After a stall, the clock would report a quiet period even though calls are waiting
+    // in the sockets.
     for (let waited = 0; clock.now() < deadline && this.#lists.size > 0; waited += POLL_MS) {
       const isPatient = waited < PATIENCE_MS;
       const total = this.#routers.reduce((sum, { routes }) => sum + routes.addressed, 0);

@@ -13,7 +13,7 @@ import { type Clock, pause } from "@isthmus/wire";
 import type { ListedNode } from "./listed-node.ts";
 
 const HANDOVER = atom("handover");
-/** How long the old holder waits for a successor, and how often it looks. */
+/** How long the old holder waits for a successor, and how often it checks. */
 const SUCCESSOR_MS = 1000;
 const LOOK_MS = 50;
 /** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
@@ -45,9 +45,15 @@ export class Seat {
   readonly #context: SeatContext;
   /** We watch the seat even while we do not want it, so that we know the predecessor whenever we claim it. */
   #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
-  /** It is started before the seat is free, which saves a round trip when the holder crashes. */
+  /**
+   * The process that will hold the seat. It is started before the seat is free, which saves a round trip when
+   * the holder crashes.
+   */
   #sleeper: Promise<Pid> | undefined;
-  /** The scope process of the last bridge that handed the seat over, and how long it is worth replacing. */
+  /**
+   * The scope process of the last bridge that handed over the seat, and until when its members may still need
+   * replacing.
+   */
   #predecessor: { readonly pid: Pid; readonly until: number } | undefined;
   #heldSince = 0;
   #claims = 0;
@@ -133,7 +139,10 @@ export class Seat {
     scope.refresh(this.#node.name, this.#takePredecessor());
   }
 
-  /** Any process can write an exit reason. Removing the members of a scope that still sends changes would crash the node's `pg`. */
+  /**
+   * Returns the predecessor only if it is a listed bridge, because any process can forge an exit reason.
+   * Removing the members of a scope that still sends changes would crash the node's `pg`.
+   */
   #takePredecessor(): Pid | undefined {
     const { pid, until = 0 } = this.#predecessor ?? {};
     this.#predecessor = undefined;
@@ -150,7 +159,7 @@ export class Seat {
       if (sleeper === undefined || !this.#isOpen) return;
       process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
       await this.#successor(sleeper).catch(() => undefined);
-      // in steps, so that a stall of this process does not use up the time
+      // Wait in steps, so that a stall of this process does not use up the whole time.
       for (let waited = 0; waited < SWAP_MS; waited += LOOK_MS) await pause(clock, LOOK_MS);
     } finally {
       this.#withdraw();

@@ -44,7 +44,7 @@ export class Seats {
   readonly #process: Process;
   readonly #seatContext: SeatContext;
   readonly #seats = new Map<ListedNode, Seat>();
-  /** Stops showing the groups to nodes that cannot hold seats. */
+  /** Stops copying the groups to the registered scope, which serves the nodes that cannot hold seats. */
   #stopCopying: (() => void) | undefined;
 
   constructor(groups: SeatedGroups, context: SeatsContext) {
@@ -58,7 +58,7 @@ export class Seats {
     this.scope = startPg(view, {
       scope: groups.here.scope,
       hides: (peer, member) => !this.#holds(nodes.get(peer)) || groups.hides(peer, member),
-      // the registered scope keeps the members of the nodes
+      // The registered scope already tracks the nodes' own members.
       maxMembersPerNode: 0,
       plainNames: true,
       logger: silentLogger,

@@ -25,7 +25,7 @@ export class SiteList {
   readonly #list: ServiceList;
   readonly #unsubscribes: readonly (() => void)[];
   #peer: "unknown" | "asked" | "lists" = "unknown";
-  /** Routes ask about the same terms for every call. */
+  /** A cache, because routes ask about the same terms for every call. */
   #answers = new WeakMap<object, Listing>();
 
   constructor(router: Router, logger: Logger, clock: Clock) {
@@ -54,7 +54,7 @@ export class SiteList {
     return this.#peer === "unknown" ? undefined : this.#listing(group) !== "missing";
   }
 
-  /** Whether the other site has this only on silent nodes. */
+  /** Whether the other site can serve this only through silent nodes. */
   isSilent(group: Term): boolean {
     return this.#listing(group) === "silent";
   }

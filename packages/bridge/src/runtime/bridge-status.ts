@@ -40,9 +40,12 @@ export interface ClusterStatus {
   readonly port: number | undefined;
   readonly registered: boolean;
   readonly connected: readonly NodeStatus[];
-  /** Node incarnations of other clusters whose processes this cluster knows. */
+  /** The number of node incarnations in other clusters whose processes this cluster knows. */
   readonly identities: number;
-  /** Signals from this cluster that were forwarded, and those whose receiver or its node was gone. */
+  /**
+   * The number of signals from this cluster that were forwarded, and the number whose receiver or its node
+   * was gone.
+   */
   readonly forwarded: number;
   readonly undeliverable: number;
   /** The used fraction of each limit, and how many signals were denied because of a limit, by error code. */
@@ -57,7 +60,7 @@ export interface BridgeStatus {
   readonly clusters: readonly ClusterStatus[];
   /** The trunks to other sites. */
   readonly sites: readonly TrunkStatus[];
-  /** The routes to names. `targets` also has those to functions. */
+  /** The routes to registered names. Routes to functions appear only in `targets`. */
   readonly routes: readonly RouteOptions[];
   /** Where the names of these routes are registered. Patterns are left out. */
   readonly names: readonly RouteNameStatus[];
@@ -88,7 +91,7 @@ export interface BridgeStatus {
   readonly tracing?: TracingStatus | undefined;
   /** The number of links and monitors between clusters, plus the function calls in flight. */
   readonly relations: number;
-  /** Why the state file cannot be saved; undefined while it can. */
+  /** Why the state file cannot be saved, or undefined if there is no problem. */
   readonly stateProblem: string | undefined;
 }
 

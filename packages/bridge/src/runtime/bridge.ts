@@ -198,8 +198,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Deregisters from epmd, stops listening and dialling, and waits until no link, monitor or call between clusters is left, at
-   * most `ms` milliseconds. Call {@link Bridge.close} afterwards.
+   * Deregisters from epmd and stops listening and dialling. It then waits up to `ms` milliseconds for all
+   * links, monitors and calls between clusters to end. Call {@link Bridge.close} afterwards.
    */
   async drain(ms: number): Promise<void> {
     this.#closing = true;

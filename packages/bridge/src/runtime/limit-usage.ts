@@ -1,22 +1,25 @@
 // To add a limit:
 //
-// 1. Check it where the thing is counted: `context.ts`, `pending.ts` or `name-budget.ts` of `router/`, `identity/creation-map.ts`,
-//    `fragments.ts` or `connection.ts` of core.
-// 2. Throw an error whose code ends in `_LIMIT`. Only such signals are answered with `system_limit`, and counted in `overLimit`.
-// 3. Add it to `LimitUsage`, for the metrics, and if users can set it to `DEFAULT_BRIDGE_LIMITS`, for the configuration.
+// 1. Check it where the resource is counted. Existing limits are in `router/context.ts`,
+// `router/flow/waiting-room.ts`, `router/name-budget.ts` and `identity/creation-map.ts`, and in core's
+// `fragments.ts` and `connection.ts`.
+// 2. Throw an error whose code ends in `_LIMIT`. Only those signals are answered with `system_limit` and
+// counted in `overLimit`.
+// 3. Add it to `LimitUsage` for the metrics. If users can configure it, also add it to
+// `DEFAULT_BRIDGE_LIMITS`.
 
 import { internWeakly } from "@isthmus/etf/raw";
 import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
 import { MAX_NAMES } from "../router/name-budget.ts";
 import type { Router } from "../router/router.ts";
 
-/** The used part of each limit of one cluster, from 0 to 1; see `docs/operations.md`. */
+/** The fraction of each limit that one cluster is using, from 0 to 1. See `docs/operations.md`. */
 export interface LimitUsage {
   readonly identities: number;
   readonly relations: number;
   readonly waiting: number;
   readonly fragments: number;
-  /** The longest message of the last minutes. */
+  /** The size of the largest message in the last few minutes, as a fraction of the size limit. */
   readonly message: number;
   readonly backlog: number;
   readonly strangers: number;
@@ -24,12 +27,15 @@ export interface LimitUsage {
   readonly functions: number;
 }
 
-/** A message counts for at least this time, and at most twice as long. */
+/** A message counts as recent for at least this long, and at most twice as long. */
 const RECENT_MS = 5 * 60_000;
-/** The longest message of the period before the present one, by the room that counts the present one. */
+/**
+ * The size of the largest message in the previous period, keyed by the `FragmentRoom` that tracks the current
+ * period.
+ */
 const before = new WeakMap<Router["fragments"], { readonly longest: number; readonly until: number }>();
 
-/** @returns the length of the longest message of the last minutes */
+/** @returns the size of the largest message in the last few minutes */
 function recentLongest(fragments: Router["fragments"], now: number): number {
   const last = before.get(fragments);
   if (last === undefined || now >= last.until) {

@@ -9,7 +9,7 @@ export const FORMAT = "isthmus state 1";
 /** `[index, cluster, node, creation, ...range]` */
 export type SavedNode = readonly [number, string, string, number, ...number[]];
 
-/** By cluster: an index that no node has had, and the entries of its creation map. */
+/** For each cluster, an index that has never been assigned, and the entries of its creation map. */
 export type SavedClusters = Readonly<
   Record<string, { readonly next: number; readonly nodes: readonly SavedNode[] }>
 >;
@@ -63,14 +63,14 @@ function isWord(value: unknown): boolean {
   return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 32;
 }
 
-/** What helps against a reason of the system that does not explain itself. */
+/** Advice for system errors whose own message does not say what to do. */
 const ADVICE: Readonly<Record<string, string>> = {
   EACCES: "Give the user of the bridge access to the file and its folder",
   EPERM: "Give the user of the bridge access to the file and its folder",
   ENOENT: "Make its folder",
 };
 
-/** @param cause an error of the system, whose reason follows `what` */
+/** @param cause a system error, whose message is appended to `what` */
 export function stateError(path: string, what: string, cause?: unknown): Error {
   const { code = "", message = "" } = (cause ?? {}) as NodeJS.ErrnoException;
   const reason = [cause === undefined ? what : `${what}: ${message}`, ADVICE[code]].filter(Boolean);

@@ -16,11 +16,15 @@ import {
   stateError,
 } from "./saved-state.ts";
 
-/** Indexes that the file reserves in advance: after a crash no index may be used for a second node. */
+/**
+ * How many indexes the file reserves in advance, so that after a crash no index is reused for a different
+ * node.
+ */
 const RESERVED = 2 ** 20;
 /**
- * How much the maxima of a range may have grown since the last write: `[position, growth]` for ids and serials of pids, and for
- * ports. References need none, because their words start at random.
+ * How much the maximum values in a range may have grown since the last save, as `[position, growth]` pairs
+ * for the IDs and serials of pids and for ports. References need no allowance, because their words start at
+ * random values.
  */
 const GROWTH = [
   [1, 2 ** 21],
@@ -29,29 +33,33 @@ const GROWTH = [
   [7, 2 ** 21],
 ] as const;
 const SAVE_MS = 10_000;
-/** For a bridge that takes over: how often, and the most entries of a cluster, the newest. */
+/**
+ * How often the state is published for a bridge that may take over, and how many of the newest entries it
+ * includes for each cluster.
+ */
 const PASS_ON_MS = 1_000;
 const MAX_PASSED_ON = 500;
-/** Kubernetes and Consul refuse a longer record, and with it the renewal of the lease. */
+/** Kubernetes and Consul refuse a larger record, which would also make the lease renewal fail. */
 const MAX_PASSED_ON_BYTES = 200_000;
-/** Entries that are looked at between two turns of the event loop. */
+/** The number of entries that are processed before yielding to the event loop. */
 const PIECE = 512;
-/** Reasons of the system that pass, unlike a wrong path. */
+/** System errors that may be temporary, unlike a wrong path. */
 const PASSING = new Set(["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENOMEM", "EIO"]);
 
 /**
- * The key of the seals, and the creation maps. A file keeps them, so that proxies stay valid after a restart. For a takeover the key
- * comes from a secret, and the maps from the last active bridge. Without both they start new, and older proxies are dead.
+ * Keeps the key of the seals and the creation maps. They are saved in a file, so that proxies stay valid
+ * after a restart. For a takeover, the key is derived from a secret and the maps come from the last active
+ * bridge. With neither a file nor a takeover, both start fresh and older proxies stop working.
  */
 export class StateFile {
-  /** Where it is saved; undefined for nowhere. */
+  /** Where the state is saved, or undefined if it is not saved. */
   path: string | undefined;
   readonly #takeover: TakeoverOptions | undefined;
   readonly #key: Buffer;
   readonly #saved: SavedClusters;
   readonly #maps = new Map<string, CreationMap<ClusterNames>>();
   #clusters: ReadonlyMap<string, ClusterNames> = new Map();
-  /** What was saved last, and where. */
+  /** The path and fingerprint of the state that was last saved. */
   #written = "";
   #problem: string | undefined;
   #timer: Timer | undefined;
@@ -74,9 +82,10 @@ export class StateFile {
 
   /** The creation map of a cluster; empty until {@link StateFile.restore}. */
   map(cluster: string, self: Atom, limit: number): CreationMap<ClusterNames> {
-    // a key for each cluster: a proxy works only in the cluster that received it
+    // Each cluster gets its own key, so that a proxy works only in the cluster that received it.
     const key = createHmac("sha512", this.#key).update(cluster).digest().subarray(0, KEY_BYTES);
-    // a lease's record can be replaced by an older one: then the next index of its time would be used again
+    // A lease's record can be rolled back to an older one, whose next index would then be reused. So a
+    // takeover starts at a random index.
     const known = this.#takeover === undefined ? this.#saved[cluster]?.next : undefined;
     const lastIndex = known ?? randomInt(FIRST_INDEX, LAST_INDEX);
     const map = new CreationMap<ClusterNames>(self, key, lastIndex, limit);
@@ -84,7 +93,10 @@ export class StateFile {
     return map;
   }
 
-  /** Restores the saved entries of clusters that are still configured. @param clusters may get more later */
+  /**
+   * Restores the saved entries of the clusters that are still configured.
+   * @param clusters the bridge's clusters. The caller may add more to this map later.
+   */
   restore(clusters: ReadonlyMap<string, ClusterNames>): void {
     this.#clusters = clusters;
     for (const [id, map] of this.#maps) {
@@ -106,13 +118,14 @@ export class StateFile {
     }
   }
 
-  /** Why the state cannot be saved; undefined while it can. */
+  /** Why the state cannot be saved, or undefined if there is no problem. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
   /**
-   * Saves now, and then at intervals when something has changed. A full disk is no reason not to start: saving is tried again.
+   * Saves the state now, and then periodically whenever it has changed. A temporary error such as a full disk
+   * does not prevent startup, because saving is retried.
    * @throws IsthmusError `STATE_FILE_FAILED`
    */
   async start(clock: Clock, logger: Logger): Promise<void> {
@@ -123,7 +136,8 @@ export class StateFile {
       const { code = "" } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
       if (!PASSING.has(code)) throw error;
       this.#report(error);
-      // the next run could read the same old file, and must not use the same indexes
+      // The next run could read the same old file, so jump to a random index to avoid assigning the same
+      // ones.
       for (const map of this.#maps.values()) map.lastIndex = randomInt(FIRST_INDEX, LAST_INDEX);
     }
     const again = (): void => {
@@ -140,7 +154,7 @@ export class StateFile {
     again();
   }
 
-  /** Saves a last time. If that fails, the log says so: the bridge stops all the same. */
+  /** Saves the state one last time. A failure is logged, and does not keep the bridge from stopping. */
   async close(): Promise<void> {
     if (this.#timer === undefined) return;
     this.#timer.cancel();
@@ -167,7 +181,8 @@ export class StateFile {
     if (present === this.#written) return;
     const draft = `${path}.${process.pid}`;
     try {
-      // a file of this name that another user has made could show the key
+      // Remove any existing file with this name. If another user created it, writing to it could reveal the
+      // key.
       await rm(draft, { force: true });
       const file = await open(draft, "wx", 0o600);
       try {
@@ -184,7 +199,10 @@ export class StateFile {
     this.#written = present;
   }
 
-  /** Differs after each change: entries only come and go, and their ranges only grow. */
+  /**
+   * A fingerprint that changes whenever the state does. It works because entries are only added or removed,
+   * and their ranges only grow.
+   */
   async #extent(): Promise<string> {
     const extents: string[] = [];
     for (const [id, map] of this.#maps) {
@@ -198,7 +216,7 @@ export class StateFile {
     return extents.join();
   }
 
-  /** The text of the file, in parts that are made while the file is written. */
+  /** Generates the file's text piece by piece while it is being written. */
   async *#text(): AsyncGenerator<string> {
     yield `{"form":"${FORMAT}","key":"${this.#key.toString("base64")}","clusters":{`;
     let separator = "";
@@ -225,11 +243,12 @@ export class StateFile {
     });
   }
 
-  /** Leaves the newest entries for a bridge that takes over. */
+  /** Publishes the newest entries for a bridge that may take over. */
   async #passOn({ store }: TakeoverOptions): Promise<void> {
     const newest = new Map<string, RemoteNode<ClusterNames>[]>();
     for (const [id, map] of this.#maps) {
-      // a peer can mention any number of nodes: those that are connected come last, and stay
+      // A peer can mention any number of nodes, so put the connected ones last, where they survive
+      // truncation.
       const [connected, others]: [RemoteNode<ClusterNames>[], RemoteNode<ClusterNames>[]] = [[], []];
       for await (const piece of inPieces(map.entries))
         for (const one of piece) (isConnected(one) ? connected : others).push(one);
@@ -248,7 +267,10 @@ export class StateFile {
     store.state = `${this.#sign(text)} ${text}`;
   }
 
-  /** What the last active bridge has left; undefined when another one than ours has written it. */
+  /**
+   * Reads the state that the last active bridge published. Returns undefined unless it was signed with our
+   * key.
+   */
   #passedOn(state = ""): SavedClusters | undefined {
     const [signature = "", text = ""] = state.split(/ (.*)/s, 2);
     const [given, expected] = [Buffer.from(signature), Buffer.from(this.#sign(text))];
@@ -265,7 +287,7 @@ function isConnected({ cluster, node, creation }: RemoteNode<ClusterNames>): boo
   return cluster.creationOf(node) === creation;
 }
 
-/** An index that no node has had, and none will until the next save. */
+/** An index that has never been assigned, and will not be before the next save. */
 function nextOf({ lastIndex }: CreationMap<ClusterNames>): number {
   return Math.min(LAST_INDEX, Math.ceil((lastIndex + RESERVED / 2) / RESERVED) * RESERVED);
 }

@@ -9,12 +9,15 @@ import type { JoinedClusters } from "../plan/joined-clusters.ts";
 import type { Router } from "../router/router.ts";
 import { SiteNodes } from "./site-nodes.ts";
 
-/** The trunk notices when the remote site is gone, and a connection outlives interruptions; so ticks are as rare as possible. */
+/**
+ * Ticks are as rare as possible, because the trunk itself notices when the remote site is gone, and a
+ * connection must survive interruptions.
+ */
 const TICK_TIME_SECONDS = 86_400;
-/** Creation and flags. */
+/** The size of the metadata, which holds a creation and the flags. */
 const METADATA_BYTES = 4 + 8;
 
-/** What {@link startRemoteCluster} needs. */
+/** The two clusters to join, and the parts of the bridge that {@link startRemoteCluster} uses. */
 export interface RemoteClusterContext {
   readonly joined: JoinedClusters;
   readonly router: Router;
@@ -23,12 +26,15 @@ export interface RemoteClusterContext {
   readonly clock: Clock;
 }
 
-/** Starts our node of a cluster of two bridges. It connects to the other one over the trunk, and to no other node. */
+/**
+ * Starts our node in the two-node cluster that the bridges of two sites form. It connects only to the other
+ * bridge, over the trunk.
+ */
 export async function startRemoteCluster(context: RemoteClusterContext): Promise<RemoteCluster> {
   const { joined, router, logger, clock } = context;
   const node = await startNode({
     name: joined.node,
-    // never used: the trunk authenticates the sites
+    // The cookie is never used, because the trunk authenticates the sites.
     cookie: randomBytes(16).toString("hex"),
     listen: false,
     epmd: false,
@@ -50,14 +56,14 @@ export async function startRemoteCluster(context: RemoteClusterContext): Promise
 }
 
 /**
- * A cluster of another site: to us a cluster of two nodes, our own and the remote bridge's. A session of the trunk is the
- * connection between them. Made by {@link startRemoteCluster}.
+ * A cluster at another site. To us it looks like a cluster of two nodes, our own and the remote bridge's, and
+ * a trunk session is the connection between them. Create it with {@link startRemoteCluster}.
  */
 export class RemoteCluster implements Member {
   readonly node: HiddenNode;
   readonly joined: JoinedClusters;
   readonly nodes: SiteNodes;
-  /** The bridge of that site sees to it. */
+  /** The other site's bridge is responsible for reaching all the nodes of its cluster. */
   readonly isWhole = true;
   /** The part of the distribution handshake that the trunk does not do: creation and flags of our node. */
   readonly metadata: Buffer = Buffer.alloc(METADATA_BYTES);
@@ -77,7 +83,7 @@ export class RemoteCluster implements Member {
     return [];
   }
 
-  /** Nothing to discover: the trunk connects. */
+  /** There is nothing to discover, because the trunk makes the connection. */
   async configure(): Promise<void> {}
 
   refresh(): void {}
@@ -91,7 +97,7 @@ export class RemoteCluster implements Member {
     await this.node.close();
   }
 
-  /** A session of the trunk has started. */
+  /** Uses a newly started trunk session as the connection to the remote bridge. */
   adopt(stream: Duplex, metadata: Buffer): void {
     const { node, peer, id, site } = this.joined;
     const peerCreation = metadata.length < METADATA_BYTES ? 0 : metadata.readUInt32BE();

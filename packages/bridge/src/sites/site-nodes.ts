@@ -5,21 +5,25 @@ import type { Clock, Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
 const SCOPE = "isthmus_nodes";
-/** More memberships of another site are ignored, and names that are not plain. */
+/** We ignore memberships from another site beyond this limit, and group names that are not plain. */
 const LIMITS = { maxMembersPerNode: 2000, plainNames: true };
 
-/** The serial of a member: a node that the other site may mirror, and the name of any node, to notice direct connections. */
+/**
+ * A member's serial says what it announces. `MIRRORED` is a node that the other site may mirror. `NAMED` is
+ * just the name of a node, which lets the other site detect direct connections.
+ */
 const MIRRORED = 0;
 const NAMED = 1;
 
 /**
- * The nodes that the bridges of two sites announce to each other. Each node is a process group with its name. Its members are no
- * processes: their id is the node's creation, and their creation the word in the node's proxy pids.
+ * The nodes that the bridges of two sites announce to each other. Each node is represented by a process group
+ * with its name. The group's members are not real processes. A member's ID holds the node's creation, and its
+ * creation field holds the creation used in the node's proxy pids.
  */
 export class SiteNodes {
   readonly #scope: PgScope;
   readonly #self: Atom;
-  /** The nodes of ours whose names are announced: their creations, and what withdraws them. */
+  /** Our nodes whose names have been announced, each with its creation and a function that withdraws it. */
   readonly #named = new Map<Atom, readonly [number, () => void]>();
 
   /** @param nodeNames see `BridgedCluster.nodeNames` */
@@ -98,7 +102,10 @@ export class SiteNodes {
     this.#scope.close();
   }
 
-  /** Calls `listener` once for all members of a node that change together: another site may announce many. */
+  /**
+   * Calls `listener` once for all of a node's members that change together, because another site may announce
+   * many.
+   */
   #onMembers(
     serial: number,
     listener: (type: PgEvent["type"], name: string, pids: readonly Pid[]) => void,

@@ -15,7 +15,7 @@ export interface SitesOptions {
   readonly clock: Clock;
 }
 
-/** A link, and what it was made of. */
+/** A link, and the options that it was created with. */
 interface Linked {
   readonly trunk: TrunkLink;
   readonly options: unknown;
@@ -23,7 +23,7 @@ interface Linked {
   readonly open: OpenWire[];
 }
 
-/** The trunks to all other sites: one link for each two joined clusters. */
+/** The trunks to all other sites. There is one link for each pair of joined clusters. */
 export class Sites {
   readonly site: string;
   readonly #options: SitesOptions;
@@ -42,9 +42,9 @@ export class Sites {
   }
 
   /**
-   * Listens for other sites, and connects to them. What is unchanged stays. A session outlives other addresses, certificates and
-   * listeners, but not another secret.
-   * @param clusters with their nodes started
+   * Listens for other sites and connects to them. Anything that has not changed keeps running. A session
+   * survives a change of addresses, certificates or listeners, but not a change of secret.
+   * @param clusters the remote clusters, whose nodes must already be running
    * @throws IsthmusError `BRIDGE_OPTIONS_INVALID`, `TRUNK_OPTIONS_INVALID`, `PEER_DEPENDENCY_MISSING`
    */
   async configure(trunk: TrunkOptions, clusters: readonly RemoteCluster[]): Promise<void> {
@@ -56,19 +56,22 @@ export class Sites {
     await this.#listen("listen", trunk.listen, (listen) =>
       startWebSocketListener({ ...listen, acceptor, logger }),
     );
-    // clusters of this site do not wait for NATS
+    // Connect in the background, so that this site's own clusters do not have to wait for NATS.
     await this.#listen("nats", trunk.nats, (nats) =>
       startNatsListener({ ...nats, acceptor, logger, clock, connectInBackground: true }),
     );
   }
 
-  /** Waits until the other sites have acknowledged everything, at most `ms` milliseconds. */
+  /** Waits up to `ms` milliseconds for the other sites to acknowledge everything. */
   async drain(ms: number): Promise<void> {
     const links = Array.from(this.#links.values(), ({ trunk }) => trunk);
     await Promise.all(links.filter(({ state }) => state === "up").map((link) => link.drain(ms)));
   }
 
-  /** Closes all trunks, which notifies the other sites, and then the listeners. Any number of times. */
+  /**
+   * Closes all trunks, which notifies the other sites, and then the listeners. It is safe to call more than
+   * once.
+   */
   async close(): Promise<void> {
     for (const [cluster, { trunk }] of this.#links) this.#close(cluster, trunk);
     this.#acceptor.close();

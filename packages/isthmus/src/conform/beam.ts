@@ -11,7 +11,10 @@ export interface Beam {
   readonly tickSeconds: number;
 }
 
-/** The echo process with all its requests. It is interpreted, so no module is loaded; all its processes end with `Owner`. */
+/**
+ * The Erlang source of the echo process. It is interpreted, so no module has to be loaded. All its processes
+ * exit when `Owner` does.
+ */
 const ECHO = `(fun() ->
   Start = fun Start() ->
     process_flag(trap_exit, true),
@@ -76,7 +79,7 @@ export async function startEcho(peer: Peer, name: string): Promise<Beam | undefi
     return {
       release: String.fromCharCode(...release),
       erts: String.fromCharCode(...erts),
-      // while it changes: {ongoing_change_to, Seconds}
+      // While the tick time is changing, it is reported as {ongoing_change_to, Seconds}.
       tickSeconds: Number(ticks instanceof Tuple ? ticks.elements[1] : ticks),
     };
   } catch (error) {

@@ -8,7 +8,10 @@ export interface Case {
   readonly says: string;
   /** The first OTP release that behaves this way, or {@link ALWAYS} if every release that the kit supports does. */
   readonly since: string;
-  /** `slow`: it waits for a timer of the node. `dangerous`: it is known to crash some nodes. */
+  /**
+   * Set if the case runs only on request. A `slow` case waits for one of the node's timers, and a `dangerous`
+   * case is known to crash some nodes.
+   */
   readonly onRequest?: "slow" | "dangerous";
   readonly fault?: Fault;
   /** @throws Deviation, NotAsked */

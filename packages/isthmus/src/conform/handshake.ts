@@ -41,7 +41,7 @@ export async function readChallenge(wire: Wire): Promise<Identity & { readonly c
   return { ...identityIn(message, 13), challenge: message.readUInt32BE(9) };
 }
 
-/** The initiator's part after the status. @param ours the challenge for the node */
+/** Runs the initiator's side of the handshake after the status. @param ours our challenge for the node */
 export async function prove(wire: Wire, local: Local, ours = randomInt(2 ** 32)): Promise<Identity> {
   const { challenge, ...node } = await readChallenge(wire);
   wire.frame(raw("r", u32(ours), local.digest(challenge)));
@@ -56,13 +56,15 @@ export async function readAcknowledgement(wire: Wire, local: Local, ours: number
   wire.isHandshake = false;
 }
 
-/** The initiator's whole part. It replaces a connection with the same name. */
+/**
+ * Runs the initiator's whole side of the handshake. It replaces an existing connection with the same name.
+ */
 export async function initiate(wire: Wire, local: Local): Promise<Identity> {
   wire.frame(nameMessage(local));
   return proceed(wire, local, await readStatus(wire));
 }
 
-/** The initiator's part, when it has read the status. */
+/** Continues the initiator's side of the handshake, given the status that it has read. */
 export function proceed(wire: Wire, local: Local, status: string, ours?: number): Promise<Identity> {
   if (status === "alive") wire.frame(raw("strue"));
   else if (status !== "ok" && status !== "ok_simultaneous")
@@ -70,7 +72,7 @@ export function proceed(wire: Wire, local: Local, status: string, ours?: number)
   return prove(wire, local, ours);
 }
 
-/** The acceptor's part after the status. */
+/** Runs the acceptor's side of the handshake after the status. */
 export async function admit(wire: Wire, local: Local, challenge = randomInt(2 ** 32)): Promise<void> {
   wire.frame(challengeMessage(local, challenge));
   wire.frame(raw("a", local.digest(await readReply(wire, local, challenge))));

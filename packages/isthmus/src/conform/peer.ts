@@ -13,7 +13,7 @@ export class NotAsked extends Error {}
 
 /** A distribution header without atoms. */
 export const HEADER = raw(131, 68, 0);
-/** More signals than any case causes. */
+/** The limit on unread signals. No case causes this many. */
 const MAX_WAITING = 10_000;
 
 export function termOf(part: Part): Term {
@@ -84,7 +84,7 @@ export class Peer {
     return pid(this.local.name, id, 0, this.local.creation);
   }
 
-  /** A pid of the node that no process has: the last one that OTP 25 accepts. */
+  /** A pid on the node that belongs to no process. It is the highest one that OTP 25 accepts. */
   get missing(): Buffer {
     return pid(this.node.name, 0x7fff, 0x1fff, this.node.creation);
   }
@@ -155,7 +155,10 @@ export class Peer {
     return (body as Tuple).elements[1]!;
   }
 
-  /** The first signal of this kind with the fields `key`; its other fields must be as in `rest`. */
+  /**
+   * Waits for the first signal of this kind that matches `key`, and checks that its other fields match
+   * `rest`.
+   */
   async expect(kind: Kind, key: Fields, rest: Fields = {}): Promise<Signal> {
     const signal = await this.take(`the signal "${kind}"`, matching(kind, key));
     for (const [field, part] of Object.entries(rest))
@@ -183,7 +186,7 @@ export class Peer {
     }
   }
 
-  /** Closes the connection, and lets the node notice it. */
+  /** Closes the connection, and gives the node a moment to notice. */
   async close(): Promise<void> {
     this.wire.socket.end();
     await this.wire.closesWithin(200);

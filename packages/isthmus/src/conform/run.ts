@@ -76,7 +76,7 @@ export async function runCases(options: RunOptions): Promise<Report> {
         verdict = notAsked("This case crashes some nodes. Run it with --dangerous.");
       else {
         verdict = await judge(trial, one.ask).finally(() => trial.end());
-        // a node that has crashed has closed the connection, too
+        // A node that crashes also closes the connection, so check that it still answers.
         const after = await tidyUp(subject, trial.workers);
         if (after !== undefined) {
           endedBy = number;
@@ -164,7 +164,7 @@ async function meet(
       const process = beam === undefined ? options.process : name;
       let subject = { ...base, process, tickSeconds: beam?.tickSeconds ?? options.tickSeconds };
       if (beam === undefined) {
-        // a simple node serves one connection at a time
+        // A simple node may serve only one connection at a time.
         await peer.close();
         advice = `The process "${process}" must answer gen_server:call with the request.`;
         first = new Trial(subject, "echo");

@@ -15,7 +15,10 @@ export const SECTIONS: readonly Section[] = [
   ...[CONTROL, INVALID, TICKS, DISCONNECTS, DIALLING, SIMULTANEOUS],
 ];
 
-/** The numbers of the cases that a word stands for: the number of a case, or the number or name of a section. */
+/**
+ * The numbers of the cases that a word selects. The word is a case number, or the number or name of a
+ * section.
+ */
 export function numbersOf(word: string): string[] {
   return SECTIONS.flatMap(({ name, cases }) =>
     cases

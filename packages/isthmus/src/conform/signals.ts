@@ -87,7 +87,7 @@ export class SignalDecoder {
     return { atoms, rest: bytes.subarray(at) };
   }
 
-  /** @param atoms those of its header; without a header each term starts with 131 */
+  /** @param atoms the atoms of the frame's header. Without a header, each term starts with 131. */
   #signal(bytes: Buffer, atoms: readonly Atom[] | undefined): Signal {
     const reader = new TermReader();
     reader.reset(bytes, 0, bytes.length, atoms);

@@ -1,14 +1,14 @@
 // Builds terms directly as bytes in the external format, without the leading 131. A normal encoder would choose the tags itself and
 // refuse invalid terms, and the cases need control over both.
 
-/** The bytes of a term; or an integer, or the text of an atom. */
+/** An encoded term, an integer, or the text of an atom. */
 export type Part = Buffer | number | bigint | string;
 
 export function bytesOf(part: Part): Buffer {
   return typeof part === "string" ? atom(part) : Buffer.isBuffer(part) ? part : int(part);
 }
 
-/** Single bytes, Latin-1 text and other bytes in a row. */
+/** Concatenates single bytes, Latin-1 strings and buffers. */
 export function raw(...parts: readonly (number | string | Buffer)[]): Buffer {
   return Buffer.concat(
     parts.map((part) =>
@@ -56,7 +56,7 @@ export function list(terms: readonly Part[], tail = NIL): Buffer {
   return terms.length === 0 ? tail : Buffer.concat([tagged(108, terms.length), ...terms.map(bytesOf), tail]);
 }
 
-/** A string of Erlang: a list of characters. */
+/** An Erlang string, which is a list of characters. */
 export function chars(text: string): Buffer {
   return list([...text].map((character) => int(character.codePointAt(0)!)));
 }

@@ -7,7 +7,7 @@ export interface Line {
   /** Which connection of the case, from 1. */
   readonly connection: number;
   readonly from: "kit" | "node";
-  /** What it means, as far as it is valid. */
+  /** A description of the message, as far as it can be decoded. */
   readonly meaning: string;
   readonly length: number;
   /** Its first bytes, with the length in front. Digests are shown as `xx`, because a digest and its challenge allow brute-forcing the cookie. */
@@ -17,7 +17,7 @@ export interface Line {
 const SHOWN_BYTES = 512;
 const MAX_LINES = 2000;
 
-/** The bytes of a case. */
+/** Records the bytes that are exchanged during a case. */
 export class Transcript {
   readonly lines: Line[] = [];
   #connections = 0;
@@ -28,7 +28,10 @@ export class Transcript {
     let flags = -1n;
     /** Whether the node has received a challenge, so that its messages may contain a digest. */
     let isChallenged = false;
-    /** Who sent the first message. "N" is its name, and the challenge of the other. */
+    /**
+     * The side that sent the first message. An "N" message from that side is its name, and from the other
+     * side it is the challenge.
+     */
     let dialler: Line["from"] | undefined;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
     return (from, bytes, isHandshake) => {

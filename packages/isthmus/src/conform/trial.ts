@@ -32,7 +32,7 @@ export interface Access {
   readonly timeoutMs: number;
 }
 
-/** The node that is asked. */
+/** The node under test. */
 export interface Subject extends Access {
   /** The prefix of our node names. Every run uses the same names, because a BEAM keeps each one as an atom forever. */
   readonly prefix: string;
@@ -40,16 +40,16 @@ export interface Subject extends Access {
   readonly home: { readonly name: string; readonly address: string };
   /** The registered name of the echo process. */
   readonly process: string | undefined;
-  /** Whether it answers `net_adm:ping/1`. Known only without an echo process. */
+  /** Whether the node answers `net_adm:ping/1`. This is checked only if there is no echo process. */
   readonly answersPing: boolean;
   readonly tickSeconds: number;
 }
 
-/** All flags but those for distribution headers, which cases ask for. */
+/** All flags except those for distribution headers, which a case must request explicitly. */
 export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
-/** With the highest bit, which a signed integer would lose. */
+/** Our creation has its highest bit set, to catch nodes that store it in a signed integer. */
 const CREATION = 0x8765_4321;
-/** No case makes a node send more. */
+/** The frame size limit. No case makes a node send more than this. */
 const MAX_FRAME_BYTES = 16 * 1024 * 1024;
 /** How long a node may take to close a connection on which it has just answered. */
 const GRACE_MS = 250;
@@ -81,7 +81,7 @@ export async function openSocket({ node, host, port, tls, timeoutMs }: Access): 
   return tls === undefined ? socket : connectTls(socket, tls, node, { timeoutMs });
 }
 
-/** What one case works with: its connections, and their bytes. */
+/** The context of one running case: its connections, and the transcript of their bytes. */
 export class Trial {
   readonly subject: Subject;
   readonly transcript = new Transcript();
@@ -146,7 +146,10 @@ export class Trial {
     expectSame("The echo", await peer.call(this.process, term), expected);
   }
 
-  /** A request that an echo process may know. @throws NotAsked when it only returns it */
+  /**
+   * Sends a request that an echo process may or may not implement.
+   * @throws NotAsked if the process just echoes the request
+   */
   async ask(peer: Peer, to: string | Buffer, name: string, ...args: readonly Part[]): Promise<Term> {
     const request = args.length === 0 ? name : tuple(name, ...args);
     const answer = await peer.call(to, request);
@@ -159,7 +162,7 @@ export class Trial {
     return pidIn('The answer to "self"', await this.ask(peer, this.process, "self"));
   }
 
-  /** A new process like the echo process, which may end. */
+  /** Starts another process like the echo process, which the case is free to stop. */
   async worker(peer: Peer): Promise<Buffer> {
     const worker = pidIn('The answer to "spawn"', await this.ask(peer, this.process, "spawn"));
     this.workers.push(worker);
@@ -214,7 +217,7 @@ export class Trial {
 
   /**
    * Listens as `local`, and makes the node send `{hello, 1}` to our process `inbox`.
-   * @returns a function that gives the next connection of the node, before its handshake
+   * @returns a function that waits for the node's next connection, and returns it before the handshake
    */
   async dialled(local: Local): Promise<() => Promise<Wire>> {
     const { home, epmdPort, tls, timeoutMs } = this.subject;
@@ -256,7 +259,7 @@ export class Trial {
     };
   }
 
-  /** Closes all that it has opened. */
+  /** Closes everything that this trial has opened. */
   async end(): Promise<void> {
     await Promise.allSettled(this.#cleanUps.splice(0).map(async (cleanUp) => cleanUp()));
   }

@@ -13,7 +13,7 @@ export class Closed extends Deviation {
 
 /** The framing and limits of a {@link Wire}. */
 export interface WireOptions {
-  /** Bytes of the length before each message of the handshake: 4 over TLS. @default 2 */
+  /** The size of the length prefix of handshake messages, which is 4 over TLS. @default 2 */
   readonly lengthBytes?: 2 | 4;
   /** How long the node may take for an answer. @default without limit */
   readonly timeoutMs?: number;
@@ -134,7 +134,7 @@ export class Wire {
   }
 }
 
-/** Waits until the time `end`, or until the function that `keep` gets is called. */
+/** Waits until the time `end`, or until the `wake` function that is passed to `keep` is called. */
 export function wakeable(end: number, keep: (wake: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
     // If this process was stalled, first read what arrived in the meantime.

@@ -14,7 +14,7 @@ export interface EventsProcess {
   exit(): void;
 }
 
-/** The part of a node that {@link serveClusterEvents} uses. A node of `@isthmus/core` has it. */
+/** The part of a node that {@link serveClusterEvents} uses. A node from `@isthmus/core` implements it. */
 export interface EventsNode extends ClusterNode {
   connection(node: Atom): object | undefined;
   serve(
@@ -45,8 +45,8 @@ export interface ClusterEvents extends Disposable {
   /** Calls `listener` with every event that other processes publish. @returns a function that unsubscribes */
   onPublished(listener: (event: Term) => void): () => void;
   /**
-   * Publishes an event as skycluster does: sends it to the process of the same name on every connected node, which notifies its
-   * subscribers. Subscribers of this process do not get it.
+   * Publishes an event the way skycluster does, by sending it to the process of the same name on every
+   * connected node, which notifies its own subscribers. This process's subscribers do not get it.
    */
   publish(event: Term): void;
   /** Stops the process. May be called again. */

@@ -17,7 +17,10 @@ import { type ParsedTopology, readTopology, type TopologySpecification } from ".
 export interface ClusterOptions extends ConnectingOptions, Connector {
   /** By name: libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
-  /** Default of `compat` for topologies, and fixed delays between attempts. @default false */
+  /**
+   * The default `compat` setting for topologies. It also makes the delay between connection attempts fixed.
+   * @default false
+   */
   readonly compat?: boolean;
 }
 
@@ -47,7 +50,8 @@ export interface Cluster extends AsyncDisposable {
    */
   replace(name: string, specification: TopologySpecification): Promise<void>;
   /**
-   * Stops a topology and releases its nodes by its rule for removal. Resolves when its strategy has stopped.
+   * Stops a topology and releases its nodes according to its `removal` setting. Resolves when its strategy
+   * has stopped.
    * @throws IsthmusError `TOPOLOGY_UNKNOWN`
    */
   remove(name: string): Promise<void>;
@@ -57,17 +61,20 @@ export interface Cluster extends AsyncDisposable {
   dials(node: string): boolean;
   /** Whether `node` is still connected although discovery no longer lists it. @param besides a topology to disregard */
   isLeaving(node: string, besides?: string): boolean;
-  /** Where `node` listens, if discovery has said so. */
+  /** Where `node` listens, if discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined;
-  /** Asks all strategies, and dials every missing node, whatever its backoff. */
+  /** Queries all strategies again, and dials every missing node without waiting for its backoff. */
   refresh(): void;
   /** As {@link Topology.drain}, for all topologies. */
   drain(): void;
-  /** Calls `listener` for every event. Right after {@link startCluster} none is missed. @returns a function that unsubscribes */
+  /**
+   * Calls `listener` for every event. If you call this right after {@link startCluster}, you miss no events.
+   * @returns a function that unsubscribes
+   */
   on(listener: ClusterListener): () => void;
   /** The events from now on, until `signal` is aborted, the loop is left, or the cluster is stopped. */
   events(options?: EventStreamOptions): AsyncIterableIterator<ClusterEvent | OverflowEvent>;
-  /** Stops all topologies and events; connections stay. May be called again. */
+  /** Stops all topologies and events. Existing connections stay open. It is safe to call more than once. */
   stop(): Promise<void>;
 }
 
@@ -254,7 +261,7 @@ class RunningCluster implements Cluster {
   #connectionsOf(hooks: ClusterHooks): Connections {
     const known = this.#connections.get(hooks);
     if (known !== undefined) return known;
-    // nodes of other hooks would be reported twice
+    // Only our own hooks emit node events, or nodes would be reported twice.
     const own = hooks === this.#hooks;
     const onNode = own ? (event: ClusterEvent) => this.#hub.emit(event) : () => undefined;
     const connections = new Connections({ ...this.#connecting, hooks, onNode });
@@ -268,7 +275,7 @@ class RunningCluster implements Cluster {
     await topology.remove();
   }
 
-  /** Deletes removed topologies without nodes, and connections without topologies. */
+  /** Deletes removed topologies that have no nodes left, and connection sets that no topology uses. */
   #prune(): void {
     for (const topology of this.#removed) {
       if (topology.status().leaving.length === 0) this.#removed.delete(topology);

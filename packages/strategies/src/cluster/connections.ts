@@ -17,7 +17,7 @@ import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt } from ".
 export interface ConnectionOwner {
   /** For logs. */
   readonly name: string;
-  /** Where a node listens, if its discovery has said so. */
+  /** Where a node listens, if this topology's discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined;
   connected(node: string): void;
   failed(failure: FailedAttempt): void;
@@ -47,7 +47,7 @@ interface Entry {
   readonly dialer: Dialer;
   /** Owners that want it connected. */
   readonly wanting: Set<ConnectionOwner>;
-  /** Owners that do not want it any more: not dialed, and not disconnected yet. */
+  /** Owners that no longer want the node. For them it is not redialed, but not yet disconnected either. */
   readonly keeping: Set<ConnectionOwner>;
   /** The last owner, if it wanted the node disconnected. */
   disconnectFor: ConnectionOwner | undefined;
@@ -126,7 +126,7 @@ export class Connections {
         if (this.#draining) entry.dialer.pause();
       }
       this.#unwanted.delete(node);
-      // a new owner is notified of an existing connection, as the others were
+      // Notify a new owner of an existing connection, just as the earlier owners were notified.
       const known = entry.keeping.delete(owner) || entry.wanting.has(owner);
       const joins = !known && entry.dialer.state === "connected";
       entry.wanting.add(owner);
@@ -142,13 +142,13 @@ export class Connections {
     return Boolean(keeping?.size) && [...wanting].every(({ name }) => name === besides);
   }
 
-  /** Where a node listens, if the discovery of an owner has said so. */
+  /** Where a node listens, if any owner's discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined {
     const { wanting = [], keeping = [] } = this.#entries.get(node) ?? {};
     return [...wanting, ...keeping].map((owner) => owner.endpointOf(node)).find(Boolean);
   }
 
-  /** Starts the grace period of `node`: `owner` does not want it dialed, but connected for now. */
+  /** Starts the grace period for `node`, during which `owner` keeps the connection but does not redial it. */
   keep(node: string, owner: ConnectionOwner): void {
     const entry = this.#entries.get(node);
     if (entry?.wanting.delete(owner) !== true) return;
@@ -160,14 +160,16 @@ export class Connections {
   async check(node: string, owner: ConnectionOwner): Promise<void> {
     const { hooks, logger } = this.#options;
     if (!this.isLeaving(node) || hooks.answers === undefined) return;
-    // a hook that fails says nothing about the node
+    // A failing hook tells us nothing about the node, so assume that it is alive.
     if (await hooks.answers(node).catch(() => true)) return;
     if (!this.isLeaving(node) || !this.#up.has(node) || this.#draining) return;
     logger.info({ topology: owner.name, node }, "silent node disconnected");
     this.#disconnect(node, owner);
   }
 
-  /** Removes `owner` from `node`. With `disconnect` the last owner disconnects it. */
+  /**
+   * Removes `owner` from `node`. If it was the last owner and `disconnect` is set, the node is disconnected.
+   */
   release(node: string, owner: ConnectionOwner, disconnect: boolean): void {
     const entry = this.#entries.get(node);
     if (entry === undefined) return;
@@ -185,20 +187,20 @@ export class Connections {
     if (this.#up.has(node)) this.#disconnect(node, owner);
   }
 
-  /** Dials every missing node now, whatever its backoff. */
+  /** Dials every missing node now, without waiting for its backoff. */
   hurry(): void {
     for (const { dialer } of this.#entries.values()) dialer.hurry();
     this.#compare();
   }
 
-  /** Stops dialing and disconnecting; connections stay. */
+  /** Stops dialing and disconnecting. Existing connections stay open. */
   drain(): void {
     this.#draining = true;
     this.#unwanted.clear();
     for (const { dialer } of this.#entries.values()) dialer.pause();
   }
 
-  /** Stops attempts and rounds; connections stay. */
+  /** Stops connection attempts and the periodic comparison. Existing connections stay open. */
   stop(): void {
     this.#stopped = true;
     this.#round.cancel();
@@ -277,7 +279,7 @@ export class Connections {
         const message = `The disconnect hook failed for ${node}. It will be retried; the error's cause has the details.`;
         const error = toIsthmusError(cause, "DISCONNECT_FAILED", message);
         publish("disconnectError", () => ({ node, topologies, reason: error.message, error }));
-        // no problem if the node is wanted again, or everything was stopped
+        // The failure does not matter if the node is wanted again, or if everything has been stopped.
         const level = this.#unwanted.get(node) === mark ? "warn" : "debug";
         const fields = { topology: owner.name, node, code: error.code, reason: error.message, err: cause };
         logger[level](fields, "disconnect failed");

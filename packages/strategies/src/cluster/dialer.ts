@@ -5,7 +5,7 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 /** An attempt that failed. */
 export interface FailedAttempt {
   readonly node: string;
-  /** Counts from 1 after each connection. */
+  /** The attempt's number. It starts again from 1 after each successful connection. */
   readonly attempt: number;
   readonly error: IsthmusError;
   /** Whether the error code differs from the previous attempt's. */
@@ -38,7 +38,7 @@ export interface DialerOptions {
 
 type State =
   | { readonly is: "idle" }
-  /** Waits because too many attempts run. */
+  /** The attempt is waiting because too many others are in flight. */
   | { readonly is: "queued"; readonly leave: () => void }
   | Connecting
   | { readonly is: "waiting"; readonly timer: Timer; readonly until: number }
@@ -50,13 +50,13 @@ interface Connecting {
   readonly since: number;
   readonly abort: AbortController;
   readonly deadline: Timer;
-  /** Frees the place in the {@link DialLimit}. */
+  /** Frees the attempt's slot in the {@link DialLimit}. */
   readonly leave: () => void;
 }
 
 const IDLE: State = { is: "idle" };
 
-/** Keeps one node connected: dials, waits after a failure, and dials again after a loss. */
+/** Keeps one node connected. It dials, backs off after a failure, and redials when the node disconnects. */
 export class Dialer {
   readonly #options: DialerOptions;
   #state: State = IDLE;
@@ -109,7 +109,10 @@ export class Dialer {
     this.#state = IDLE;
   }
 
-  /** Aborts a running attempt, and starts none until {@link Dialer.resume}. A connection stays. */
+  /**
+   * Aborts an attempt in flight, and starts no new one until {@link Dialer.resume}. An open connection is
+   * kept.
+   */
   pause(): void {
     this.#paused = true;
     if (this.#state.is !== "connected") this.#leave(IDLE);
@@ -151,7 +154,7 @@ export class Dialer {
     const deadline = clock.after(timeoutMs, () => {
       const message = `No connection to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
       const error = strategiesError("CONNECT_TIMEOUT", message, { context: { node, timeoutMs } });
-      // before the abort, because the hook may ignore its signal
+      // Record the failure before aborting, because the hook may ignore its signal.
       if (this.#state === state) this.#failed(state, error);
       abort.abort(error);
     });
@@ -201,7 +204,10 @@ export class Dialer {
     events.failed({ node, attempt: this.#failures, error, changed, retryMs });
   }
 
-  /** A lost node is redialed at once. Short-lived connections count as failures, or they would cause a busy loop. */
+  /**
+   * A node that disconnects is redialed immediately. Short-lived connections count as failures, because they
+   * would otherwise cause a busy loop.
+   */
   #lost(since: number, reason: IsthmusError | undefined): void {
     const { node, delays, clock, events } = this.#options;
     this.#quickLosses = clock.now() - since < delays.lastingMs ? this.#quickLosses + 1 : 0;
@@ -225,7 +231,10 @@ export function fixedDelays(ms: number): RetryDelays {
   return { afterFailure: () => ms, afterLoss: () => ms, lastingMs: 0 };
 }
 
-/** Limits the attempts that run at once; others wait in their order. Topologies can share a limit. */
+/**
+ * Limits the number of concurrent connection attempts. Further attempts wait in FIFO order. Topologies can
+ * share one limit.
+ */
 export class DialLimit {
   readonly #max: number;
   /** A set keeps the order, and an entry can leave from the middle. */
@@ -246,8 +255,8 @@ export class DialLimit {
   }
 
   /**
-   * Calls `start` when there is a free place, possibly at once.
-   * @returns frees the place, or leaves the queue; `start` gets the same function
+   * Calls `start` when a slot is free, which may be immediately.
+   * @returns a function that frees the slot or leaves the queue. `start` receives the same function.
    */
   enter(start: (leave: () => void) => void): () => void {
     let left = false;

@@ -36,7 +36,7 @@ export class DiscoveryRun {
   constructor(options: DiscoveryRunOptions) {
     this.#options = options;
     this.#strategy = options.strategy;
-    // in a later turn, so that the caller can add listeners first
+    // Start in a later turn of the event loop, so that the caller can add listeners first.
     this.#firstStart = setImmediate(() => this.#start());
   }
 

@@ -4,8 +4,9 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { ClusterHooks } from "../strategy.ts";
 
 /**
- * A function of a BEAM with its first arguments, as libcluster's `{Module, Function, Arguments}`; the node's name is
- * appended. Elixir modules may lack `Elixir.`; text with a leading colon is an atom.
+ * A function on a BEAM with its leading arguments, like libcluster's `{Module, Function, Arguments}`. The
+ * node name is appended as the last argument. You may leave out the `Elixir.` prefix of a module, and a
+ * string that starts with a colon is an atom.
  */
 export type Mfa = readonly [module: string, fun: string, args?: readonly Term[]];
 
@@ -58,7 +59,7 @@ class MfaHooks implements ClusterHooks {
   readonly #upListeners = new Set<(node: string) => void>();
   readonly #downListeners = new Set<(node: string) => void>();
   #asking = false;
-  /** Counts our own changes, so that an answer from before one is ignored. */
+  /** Counts our own connects and disconnects, so that a node list requested before one of them is ignored. */
   #changes = 0;
   #listError: string | undefined;
 
@@ -162,7 +163,7 @@ function subscribe(listeners: Set<(node: string) => void>, listener: (node: stri
   return () => listeners.delete(own);
 }
 
-/** With the names that the BEAM has. */
+/** Converts the names and atoms in an `Mfa` from the way users write them to the form that the BEAM uses. */
 export function readMfa([module, fun, args = []]: Mfa): Mfa {
   return [
     registeredName(module),

@@ -2,7 +2,7 @@ import type { IsthmusError } from "@isthmus/wire";
 import { strategiesError } from "../errors.ts";
 import type { ClusterHooks, Endpoint } from "../strategy.ts";
 
-/** The part of a node that topologies use. A node of `@isthmus/core` has it. */
+/** The part of a node that topologies use. A node from `@isthmus/core` implements it. */
 export interface ClusterNode {
   readonly name: string;
   connect(

@@ -89,14 +89,14 @@ export class RunningTopology implements ConnectionOwner {
     await previous.stop();
   }
 
-  /** Stops discovery; connections stay. */
+  /** Stops discovery. Existing connections stay open. */
   stop(): Promise<void> {
     this.#wanted.stop();
     this.#stopped ??= this.#discovery.stop();
     return this.#stopped;
   }
 
-  /** Stops discovery and removes every node, by the rule for removal. */
+  /** Stops discovery and removes every node according to the `removal` setting. */
   async remove(): Promise<void> {
     if (this.#stopped !== undefined) return this.#stopped;
     const stopped = this.#discovery.stop();

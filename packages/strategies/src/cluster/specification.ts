@@ -11,7 +11,8 @@ import { GUARD_OPTIONS, REMOVAL_OPTIONS } from "./removal-options.ts";
 import type { TopologySettings } from "./running-topology.ts";
 
 /**
- * One topology, in the shape of libcluster. In files names may also be written in snake_case, and numbers as text.
+ * One topology, in the same shape as in libcluster. In configuration files, keys may also be written in
+ * snake_case, and numbers as strings.
  */
 export interface TopologySpecification extends RemovalOptions {
   /**

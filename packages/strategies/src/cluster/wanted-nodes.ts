@@ -9,11 +9,11 @@ import type { Clock, Timer } from "@isthmus/wire";
 import type { ConnectionOwner, Connections } from "./connections.ts";
 
 /**
- * What happens to a connected node that discovery does not name any more. It is never dialed again.
- * - `when_lost`: the connection stays, and the node is known until it is lost;
- * - `immediately`: it is disconnected;
- * - `never`: the connection stays, also when the topology is removed;
- * - `graceMs`: it is disconnected after so many milliseconds, unless discovery names it again.
+ * What happens to a connected node that discovery no longer lists. In every case, it is not redialed.
+ * - `when_lost`: the connection stays open, and the node is remembered until it disconnects.
+ * - `immediately`: the node is disconnected.
+ * - `never`: the connection stays open, even when the topology is removed.
+ * - `graceMs`: the node is disconnected after that many milliseconds, unless discovery lists it again.
  */
 export type Removal = "when_lost" | "immediately" | "never" | { readonly graceMs: number };
 
@@ -57,7 +57,7 @@ export class WantedNodes {
   #replacedAt: number | undefined;
   /** Whether even an empty answer from the new strategy can be trusted. */
   #isFixed = false;
-  /** The last answer of that strategy. */
+  /** The last partial answer from the new strategy. */
   #last: ReadonlySet<string> | undefined;
 
   constructor(options: WantedNodesOptions) {
@@ -71,7 +71,7 @@ export class WantedNodes {
     return this.#wanted;
   }
 
-  /** Wanted nodes that are missing in the last answer, until that is confirmed. */
+  /** Wanted nodes that the last answer did not list. They are kept until their removal is confirmed. */
   get kept(): readonly string[] {
     return this.#kept;
   }
@@ -81,7 +81,7 @@ export class WantedNodes {
     return [...this.#leaving.keys()];
   }
 
-  /** Discovery has an answer. @param isPartial whether there may be other nodes */
+  /** Handles an answer from discovery. @param isPartial whether the answer may leave out some nodes */
   answered(nodes: readonly string[], isPartial = false): void {
     const answer = new Set(nodes);
     answer.delete(this.#options.connections.hooks.self);
@@ -105,15 +105,15 @@ export class WantedNodes {
       });
       return;
     }
-    // a partial answer counts as complete when it has been the same for a while
+    // A partial answer counts as complete once it has stayed the same for a while.
     const sureAt = (this.#replacedAt ?? Number.POSITIVE_INFINITY) + (isPartial ? PARTIAL_MS : 0);
     if ((answer.size > 0 || this.#isFixed) && this.#options.clock.now() >= sureAt) this.#releaseLeaving();
   }
 
   /**
-   * Discovery failed: the nodes stay, and no earlier answer is confirmed.
-   * @param isEmpty whether the failure is an empty answer that the strategy distrusts. Disconnected nodes are then forgotten
-   * over time
+   * Handles a failure of discovery. The nodes are kept, and an earlier suspicious answer is not confirmed.
+   * @param isEmpty whether the failure is an empty answer that the strategy distrusts. Disconnected nodes are
+   *   then gradually forgotten.
    */
   failed(isEmpty = false): void {
     if (isEmpty && this.#rules.removal === "when_lost" && this.#replacedAt === undefined)
@@ -129,7 +129,10 @@ export class WantedNodes {
     this.#options.connections.release(node, this.#options.owner, false);
   }
 
-  /** Another strategy will answer, with these rules. Running grace periods continue. */
+  /**
+   * Prepares for answers from a new strategy, under these rules. Grace periods that are already running
+   * continue.
+   */
   replace(rules: RemovalRules, isFixed = false): void {
     this.#cancelConfirmation();
     this.#isFixed = isFixed;
@@ -139,7 +142,7 @@ export class WantedNodes {
     this.#guard = new ShrinkGuard(rules.guard);
   }
 
-  /** Removes every node, by the rule for removal. */
+  /** Removes every node according to the `removal` setting. */
   clear(): void {
     this.#cancelConfirmation();
     this.#apply({ nodes: new Set(), kept: [], answers: 0 });
@@ -219,22 +222,26 @@ export class WantedNodes {
   }
 }
 
-/** Which answers of discovery need a confirmation because nodes are missing. */
+/** Decides which discovery answers must be confirmed before the nodes that they omit are removed. */
 export interface ShrinkGuardOptions {
   /**
-   * An answer with fewer nodes is suspicious, our own not counted. 0 trusts an empty answer.
-   * @default 1: only an empty answer is suspicious
+   * An answer that lists fewer nodes than this, not counting our own, is suspicious. Set it to 0 to trust an
+   * empty answer.
+   * @default 1, so only an empty answer is suspicious
    */
   readonly minimumNodes?: number | undefined;
   /** An answer that omits more than this fraction of the known nodes is suspicious. @default 1, which turns this check off */
   readonly maximumRemovalFraction?: number | undefined;
-  /** This many suspicious answers in a row are trusted. 1 trusts the first. @default 3 */
+  /**
+   * After this many suspicious answers in a row, the answer is trusted. With 1, the first is trusted.
+   * @default 3
+   */
   readonly confirmations?: number | undefined;
   /** A suspicious answer is also trusted after so many milliseconds without another one. @default 30000 */
   readonly confirmMs?: number | undefined;
 }
 
-/** The judgement of an answer. */
+/** The guard's decision about an answer. */
 export interface Verdict {
   /** The nodes of the answer, and the kept ones. */
   readonly nodes: ReadonlySet<string>;
