@@ -22,13 +22,15 @@ export interface ClusterMembersContext {
 }
 
 /**
- * Finds all nodes that the nodes of a cluster are connected to. Where mirrors are visible, the bridge must be connected to each of
- * them: `global` takes a mirror that only some nodes can reach for a partition, and disconnects nodes from each other.
+ * Finds all nodes that a cluster's nodes are connected to. When mirrors are visible, the bridge must be connected to
+ * every one of them. If only some nodes can reach a mirror, `global` treats that as a network partition and disconnects
+ * nodes from each other.
  */
 export class ClusterMembers implements Strategy {
   /**
-   * Whether the bridge has been connected to all nodes at once; false while one is out of reach, and undefined before that is known.
-   * Once true it stays true, because hiding the mirrors again would look like a partition, too.
+   * Whether the bridge has ever been connected to all nodes at the same time. False while a node is unreachable, and
+   * undefined until this is known. Once true it stays true, because hiding the mirrors again would also look like a
+   * partition.
    */
   isWhole: boolean | undefined;
   readonly #context: ClusterMembersContext;
@@ -68,7 +70,7 @@ export class ClusterMembers implements Strategy {
     this.look();
   }
 
-  /** Decides whether the cluster is whole, after each change of the topology. */
+  /** Checks whether the bridge is connected to the whole cluster. Called after each change of the topology. */
   look(): void {
     const { cluster, topology, onChange } = this.#context;
     const missing = (topology()?.nodes ?? []).filter(({ state }) => state !== "connected");

@@ -2,7 +2,7 @@ import { Atom, atom } from "@isthmus/etf";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
-/** How often one more node of each cluster is asked, in milliseconds. */
+/** The interval at which the next node of each cluster is polled, in milliseconds. */
 const TURN_MS = 2000;
 
 /** A connection between nodes of two clusters that does not go through the bridge. */

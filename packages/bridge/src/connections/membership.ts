@@ -160,8 +160,8 @@ export interface Member {
   /** The state of discovery. */
   topologies(): readonly TopologyStatus[];
   /**
-   * Dials `hosts` and the nodes that discovery finds, and no others any more. New connections use the cookie and certificates of
-   * these options.
+   * Dials only `hosts` and the nodes that discovery finds from now on. New connections use the cookie and certificates
+   * in these options.
    * @param hasVisible whether the cluster has visible mirrors: then all its nodes are dialled
    */
   configure(options: NodeConfiguration, hosts: readonly string[], hasVisible: boolean): Promise<void>;
@@ -231,7 +231,7 @@ export class Membership implements Member {
       this.#discovery = await startCluster({ hooks: this.#hooks(), backoff: REDIAL, logger, clock });
       this.#discovery.on((event) => {
         if ("topology" in event && event.topology === MEMBERS) this.#members.look();
-        // patterns choose again among the nodes that discovery names
+        // Makes node patterns match again against the nodes that discovery now lists.
         if (event.type === "nodes") router.connected.version++;
       });
     }

@@ -1,16 +1,16 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 
-/** How long a node may be paused for what it has done itself, in milliseconds. */
+/** How long a node may be paused because of its own action, in milliseconds. */
 const HOLD_MS = 2000;
-/** A connection may be paused for so long because of other nodes, and then not again before `everyMs` have passed. */
+/** A connection may be paused for `holdMs` because of other nodes, at most once in `everyMs`. */
 const OTHERS = { holdMs: 200, everyMs: 10_000 };
 
 /** When connections were first paused because of other nodes. */
 const since = new WeakMap<Connection, number>();
 
 /**
- * Reads nothing from a node until the returned function is called, or for {@link HOLD_MS}.
+ * Pauses a connection until the returned function is called, or for at most {@link HOLD_MS}.
  * @param onResume called once, before the node is read again
  */
 export function hold(connection: Connection, clock: Clock, onResume?: () => void): () => void {
@@ -18,8 +18,8 @@ export function hold(connection: Connection, clock: Clock, onResume?: () => void
 }
 
 /**
- * The same while others are waited for: no node can silence another by what it does again and again. When the time is used up, the
- * wait is as long, but the connection is read.
+ * Like `hold`, for a pause caused by other nodes. The time is rationed so that no node can silence another by repeating
+ * an action. Once it is used up, `onResume` is still delayed, but the connection is not paused.
  */
 export function holdForOthers(connection: Connection, clock: Clock, onResume?: () => void): () => void {
   const now = clock.now();

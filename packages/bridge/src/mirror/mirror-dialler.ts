@@ -7,7 +7,7 @@ import { hold, holdForOthers } from "./hold.ts";
 
 /** Delays between attempts to connect to a node, in milliseconds. */
 const RETRY = { firstMs: 500, maxMs: 30_000 };
-/** A connection with our name on which no one answers for this time is left from an earlier one. */
+/** If a ping over a connection with our name gets no answer for this long, the connection is stale. */
 const PING_MS = 3000;
 
 /** What {@link MirrorDialler} needs. */
@@ -25,8 +25,8 @@ export interface MirrorDiallerContext {
 }
 
 /**
- * Keeps a mirror connected to all nodes that the bridge is connected to. A mirror with the name of its node needs this: the host in
- * that name leads to the node itself, so no other node finds the mirror.
+ * Keeps a mirror connected to all nodes that the bridge is connected to. A mirror that uses its node's own name needs
+ * this, because the host in that name leads to the real node, so other nodes cannot find the mirror.
  */
 export class MirrorDialler {
   readonly #context: MirrorDiallerContext;
@@ -50,7 +50,10 @@ export class MirrorDialler {
     for (const timer of this.#retries.values()) timer.cancel();
   }
 
-  /** A node has connected, or closed the connection. When the bridge answers its next ping, it knows the mirror. */
+  /**
+   * Dials a node that has just connected to the bridge or disconnected from the mirror. Its connection to the bridge is
+   * paused meanwhile, so that it knows the mirror by the time its next ping is answered.
+   */
   #dialFirst(name: string, how: typeof hold): void {
     const { from, node, clock } = this.#context;
     const peer = internWeakly(name);
@@ -77,23 +80,25 @@ export class MirrorDialler {
     });
   }
 
-  /** Asks a node which connection it has with our name. */
+  /** Finds out whether a node's existing connection under our name is a direct one to the real node, or a stale one. */
   async #check(peer: Atom, { code, message: reason }: IsthmusError): Promise<void> {
     const { from, node, visible, replaced, logger } = this.#context;
     const { erpc } = from.node.processes;
     const name = internWeakly(node.name);
     try {
-      // hidden mirrors are not among these, and the nodes of a cluster are
+      // `nodes()` lists real cluster nodes, but not hidden mirrors.
       const nodes = visible ? [] : await erpc.call(peer, "erlang", "nodes", []);
       if (Array.isArray(nodes) && nodes.includes(name)) {
         logger.warn({ node: peer.text, mirror: node.name, code, reason }, "node connected past the bridge");
         return;
       }
-      // a BEAM gives a pid that it makes from text the creation of the connected node: ours, if this bridge or the last one made it
+      // When a BEAM parses a pid from a string, it uses the creation of the connected node. That is our creation if
+      // this bridge or the previous one made the connection.
       const text = await erpc.call(peer, "erlang", "pid_to_list", [new Pid(name, 1, 0, node.creation)]);
       const pid = await erpc.call(peer, "erlang", "list_to_pid", [text]);
       if (!(pid instanceof Pid && pid.creation === node.creation)) return;
-      // with full trust that is the creation of the mirrored node, too, which may be hidden: it would answer
+      // With full trust, the mirrored node has the same creation and may be hidden. Unlike a stale connection, it would
+      // answer a ping.
       const ping = erpc.call(peer, "net_adm", "ping", [name], { timeoutMs: PING_MS });
       await ping.catch(({ code }: IsthmusError) => code === "CALL_TIMEOUT" && replaced.add(peer.text));
     } catch (error) {

@@ -38,7 +38,7 @@ export interface MirrorStatus {
 export interface MirrorEntryContext {
   readonly from: Router;
   readonly to: Router;
-  /** The present options of `from`; undefined when it is of another site. */
+  /** The current options of `from`, or undefined if it belongs to another site. */
   readonly cluster: () => OwnClusterOptions | undefined;
   /** Set when one of the two clusters is of another site. */
   readonly siteNodes: SiteNodes | undefined;
@@ -132,7 +132,7 @@ export class MirrorEntry {
         atMost(clock, SETTLE_MS, connected),
       );
     } catch (error) {
-      // Its signals meet the same limit, and report it.
+      // The node's signals will hit the same limit and report it.
       if (!isIsthmusError(error)) throw error;
     }
   }
@@ -154,7 +154,7 @@ export class MirrorEntry {
     this.#leaving = true;
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
     for (const node of [...this.#mirrors.keys()]) this.#stop(node, (mirror) => mirror.retire(false));
-    // Lost nodes have kept their own names for as long as they could get a mirror again.
+    // Disconnected nodes kept their own names only because they might have been mirrored again.
     for (const remote of from.map.entries)
       if (remote.cluster === to && remote.isMirrored === false && remote.exportedAs !== from.self)
         from.map.rename(remote, undefined);
@@ -323,7 +323,8 @@ export class MirrorEntry {
   ): Promise<HiddenNode> {
     const { from, to, visible, limits, logger, clock } = this.#context;
     const cluster = this.#context.cluster()!;
-    // this holds while that node is down too, because a mirror would receive its messages and keep it from coming back
+    // The name stays taken while that node is down, because a mirror would receive its messages and keep it from coming
+    // back.
     if (
       name === cluster.node ||
       this.#context.hosts().includes(name) ||
@@ -336,12 +337,12 @@ export class MirrorEntry {
         { context: { node: name } },
       );
     }
-    // nodes that the mirror connects to keep its name for life
+    // The name becomes a permanent atom on every node that the mirror connects to.
     from.foreignNames.charge(to, internWeakly(name), internWeakly(name));
     const own = nodeOptions(cluster, from, limits().maxMessageBytes);
     const flags = visible ? BRIDGE_FLAGS | FLAG.PUBLISHED : BRIDGE_FLAGS;
     const options = { ...own, flags, name, creation, router, logger, clock };
-    // a connection with this name may be that of a real node, whose name the mirrored one has taken
+    // An existing connection under this name may belong to a real node with the same name as the mirrored one.
     const replaces = (peer: string): boolean => this.options.as !== OWN_NAMES || replaced.delete(peer);
     if (this.#dials) return startNode({ ...options, replaces, listen: false });
     const host = cluster.listen?.host;

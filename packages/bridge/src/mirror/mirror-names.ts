@@ -1,6 +1,6 @@
 import { nodeNameProblem, parseNodeName } from "@isthmus/wire";
 
-/** A BEAM does not take an atom for a node name if it has one of these ASCII characters before the `@`. */
+/** A BEAM does not accept a node name that has one of these ASCII characters before the `@`. */
 const NOT_IN_NAME = /[^\w\u0080-\uffff-]/g;
 
 /** Fills in the `as` template of a mirror. Before the `@`, the dots and colons of `{host}` become dashes. */

@@ -22,7 +22,7 @@ import { retire } from "./retirement.ts";
 /** Delays between attempts to start, in milliseconds. */
 const RETRY = { firstMs: 250, maxMs: 30_000 };
 
-/** Mirrors that are stopping, by their node. Its next mirror may have another name, and still has to wait. */
+/** Mirrors that are stopping, by mirrored node. The node's next mirror must wait even if it has a different name. */
 const stopping = new WeakMap<RemoteNode<ClusterNames>, Promise<void>>();
 
 /** What a {@link Mirror} stands for, and where it runs. */
@@ -143,7 +143,7 @@ export class Mirror {
     this.#dialler?.close();
   }
 
-  /** From now on the node's signals no longer leave from this mirror. */
+  /** Stops sending the node's signals through this mirror. */
   #detach(isNodeLost: boolean): void {
     const { from, logger } = this.#context;
     const remote = this.#remote;
@@ -151,7 +151,7 @@ export class Mirror {
     this.#remote = undefined;
     remote.isMirrored = false;
     from.mirrors.delete(this.#atom);
-    // With full trust, the pids of a lost node stay what they are in their own cluster.
+    // With full trust, a disconnected node's pids stay the same as in their own cluster.
     if (!isNodeLost || remote.word === remote.index) from.map.rename(remote, undefined);
     logger.info({ cluster: from.id, mirror: this.name, of: this.of }, "mirror stopped");
   }
@@ -226,7 +226,7 @@ export class Mirror {
     if (dials) this.#dialler = new MirrorDialler({ from, node, visible, replaced, logger, clock });
   }
 
-  /** epmd's own advice would stop the node that is mirrored. */
+  /** Replaces epmd's advice, because following it would stop the mirrored node. */
   #reasonOf({ code, message }: IsthmusError): string {
     if (code !== "EPMD_NAME_TAKEN") return message;
     const [name, host] = this.name.split("@");

@@ -37,7 +37,8 @@ export class Mirrors {
   /** Replaces the entries, which must be checked. Unchanged entries keep their mirrors. */
   configure(given: readonly MirrorOptions[]): void {
     const { router, isVisible } = this.#options;
-    // with full trust a mirror has the creation of its node, which is no tweak for a seal
+    // With full trust a mirror uses its node's creation, which cannot serve as the tweak for sealing pids. A change of
+    // trust therefore restarts the mirrors.
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
     const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
     const before = this.#entries;
@@ -54,8 +55,9 @@ export class Mirrors {
   }
 
   /**
-   * Whether a mirror stops when a node of its name connects. The name of a mirror that does not listen leads to another host, where
-   * there may be a node of the cluster; but not if the bridge has found the mirrored node there.
+   * Whether a mirror stops when a real node with its name connects. The name of a mirror that does not listen points to
+   * another host, which may run a node of this cluster. The exception is when the bridge has found the mirrored node on
+   * that host.
    */
   givesWay(cluster: string, name: string): boolean {
     const mirror = this.status().find((one) => one.from === cluster && one.name === name);

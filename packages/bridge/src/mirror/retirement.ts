@@ -55,7 +55,9 @@ export async function retire(retiring: Retiring): Promise<void> {
   await confirmed;
 }
 
-/** Resolves when `drained` has, and the peer of a mirror's connection has then read everything, or when that takes too long. */
+/**
+ * Waits for `drained`, and then until the peer of a mirror's connection has read everything. Gives up after a timeout.
+ */
 export function untilRead(
   cluster: BridgedCluster,
   connection: Connection,
@@ -65,7 +67,7 @@ export function untilRead(
   const written = (): number => connection.sent + connection.backlog;
   const read = async (): Promise<void> => {
     await drained;
-    // More may be written while a barrier is on its way. A node that never pauses is not waited for.
+    // More may be written while a barrier is in flight. The rounds are limited, because a node may never stop sending.
     for (let round = 0, before = -1; round < CONFIRM_ROUNDS && written() !== before; round++) {
       const answer = cluster.confirmed(connection);
       before = written();

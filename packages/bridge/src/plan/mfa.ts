@@ -28,8 +28,8 @@ const RUNS_ANYTHING: Readonly<Record<string, string>> = {
 };
 
 /**
- * Compiles `module:function/arity`; or as Elixir writes it, `MyApp.Orders.get/1`. The function may contain `*` for any characters;
- * the arity may be `*` or missing for any.
+ * Compiles `module:function/arity`, or the Elixir form `MyApp.Orders.get/1`. In the function name, `*` matches any
+ * characters. An arity that is `*` or missing matches any arity.
  * @returns the problem as the rest of a sentence, when the text is not valid
  */
 export function functionPattern(text: string): FunctionPattern | string {

@@ -78,7 +78,7 @@ export class CompiledRule {
     return this.targets.some((one) => one.matches(target) && (one.literal || !needsLiteral));
   }
 
-  /** Says what it applies to instead, where {@link CompiledRule.isAbout} is false. */
+  /** Describes what the rule does apply to, for cases where {@link CompiledRule.isAbout} is false. */
   otherTargets(subject: Subject): string {
     if (this.subject !== subject) return `not about ${subject === "rpc" ? "function" : subject}s`;
     const written = this.rule.names ?? this.rule.rpc ?? this.rule.groups ?? [];

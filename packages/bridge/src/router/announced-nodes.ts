@@ -4,13 +4,14 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { MirroredNode } from "./cluster.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** Peers can invent names. */
+/** The caches are limited because a peer can make up any number of names. */
 const MAX_CACHED = 10_000;
 
-// Between two sites there is one connection for all nodes. So a name that is registered on one of them crosses as
-// `orders@billing1@10.0.0.5`, and a request to run a function there has the module `erpc@billing1@10.0.0.5`.
+// All traffic between two sites shares one connection, so a signal has to say which node it is for. A name registered
+// on a particular node is sent as `orders@billing1@10.0.0.5`, and a request to run a function on that node uses the
+// module `erpc@billing1@10.0.0.5`.
 
-/** Writes the names that are registered on one node of another site. */
+/** Appends the node to names that are registered on one node of another site. */
 export class NamesAtNode {
   readonly #node: string;
   readonly #written = new Map<Atom, Atom>();
@@ -24,7 +25,7 @@ export class NamesAtNode {
     if (written === undefined) {
       if (this.#written.size >= MAX_CACHED) this.#written.clear();
       const text = `${name.text}@${this.#node}`;
-      // `atom` reports one that is too long
+      // `atom` throws if the name is too long.
       written = text.length > 255 ? atom(text) : internWeakly(text);
       this.#written.set(name, written);
     }
@@ -32,7 +33,7 @@ export class NamesAtNode {
   }
 }
 
-/** Reads such names: the nodes that we have announced to another site. */
+/** The nodes that we have announced to another site. Parses incoming names that have one of them appended. */
 export class AnnouncedNodes {
   readonly #nodes = new Map<string, MirroredNode>();
   readonly #read = new Map<Atom, { readonly name: Atom; readonly node: MirroredNode } | undefined>();
@@ -47,7 +48,7 @@ export class AnnouncedNodes {
     this.#read.clear();
   }
 
-  /** Sets the node that a signal is for, and leaves only the name in it. */
+  /** Strips the node from the signal's name or module, and records it as the node that the signal is for. */
   resolve(delivery: Delivery): void {
     const { signal } = delivery;
     const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;

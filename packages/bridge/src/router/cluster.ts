@@ -28,7 +28,7 @@ interface Common extends HealthContext {
   readonly limits: BridgeLimits;
 }
 
-/** A cluster, and what the bridge remembers of it. Its `Router` adds the way of signals. */
+/** A cluster and the bridge's state for it. The subclass `Router` adds the forwarding of signals. */
 export class BridgedCluster implements ClusterNames {
   /** Its name in the configuration. */
   readonly id: string;
@@ -36,26 +36,31 @@ export class BridgedCluster implements ClusterNames {
   readonly map: CreationMap<ClusterNames>;
   /** Whether it is the cluster of another site. */
   isRemote = false;
-  /** For a cluster of another site: the names of its nodes that its bridge has announced, by the creation word of their processes. */
+  /**
+   * For a cluster at another site: the node names that its bridge has announced, keyed by the creation in their pids.
+   */
   readonly nodeNames = new Map<number, Atom>();
-  /** Whether the bridge itself dials a node: it is configured, or discovery has found it. */
+  /** Whether the bridge dials this node itself, because it is configured or discovery has found it. */
   dials: (node: string) => boolean = () => false;
   /** Where a node listens, if discovery has said so. */
   endpointOf: (node: string) => Endpoint | undefined = () => undefined;
-  /** The bridge's other nodes there, by name: each stands for a node of another cluster. */
+  /** The bridge's mirror nodes in this cluster, by name. Each represents a node of another cluster. */
   readonly mirrors = new Map<Atom, HiddenNode>();
   readonly connected = new ConnectedNodes(() => this.node);
   readonly interceptors = new Interceptors();
   readonly health: NodeHealth;
-  /** Number of links, monitors and requests of its processes to other clusters. */
+  /** The number of links, monitors and spawn requests from this cluster's processes to other clusters. */
   readonly load = { relations: 0 };
-  /** Signals from this cluster: forwarded; without a receiver or its node; denied because of a limit, by error code. */
+  /**
+   * Counts this cluster's signals that were forwarded, that found no receiver or node, and that hit a limit (by error
+   * code).
+   */
   readonly counters = { forwarded: 0, undeliverable: 0, overLimit: new Map<string, number>() };
-  /** What incomplete messages of its nodes may hold. */
+  /** Limits the memory used by partly received messages from this cluster's nodes. */
   readonly fragments: FragmentRoom;
-  /** What may wait for all its nodes. */
+  /** Limits the total size of the send queues to this cluster's nodes. */
   readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
-  /** What its signals may hold while they wait for a connection. */
+  /** Limits the memory used by this cluster's signals while they wait for a connection. */
   readonly waitingRoom: WaitingRoom;
   /** For a cluster of another site: set while that site has yet to announce its nodes. Its signals wait for this. */
   settling: Promise<unknown> | undefined;
@@ -74,13 +79,13 @@ export class BridgedCluster implements ClusterNames {
     this.waitingRoom = new WaitingRoom(common);
   }
 
-  /** The bridge's own node there. */
+  /** The bridge's own node in this cluster. */
   get node(): HiddenNode {
     if (this.#node === undefined) throw new TypeError(`cluster ${this.id} has no node yet`);
     return this.#node;
   }
 
-  /** The bridge's node there has started. Before, {@link BridgedCluster.node} throws. */
+  /** Called once the bridge's node in this cluster has started. Until then, {@link BridgedCluster.node} throws. */
   attach(node: HiddenNode, isRemote: boolean): void {
     this.#node = node;
     if (node.name !== this.self.text) {
@@ -100,7 +105,9 @@ export class BridgedCluster implements ClusterNames {
     return own.nodes().flatMap(({ node }) => own.connection(internWeakly(node)) ?? []);
   }
 
-  /** Whether a node's name is one of the bridge's own there, which no other node may take. */
+  /**
+   * Whether a node name belongs to the bridge or one of its mirrors in this cluster. No other node may use such a name.
+   */
   isOwnName(name: string): boolean {
     return name === this.self.text || this.mirrors.has(internWeakly(name));
   }
@@ -119,7 +126,10 @@ export class BridgedCluster implements ClusterNames {
     return this.isRemote ? this.nodeNames.get(creation) : node;
   }
 
-  /** Whether a node is connected with one of another cluster past the bridge. At another site only its own bridge asks the nodes. */
+  /**
+   * Whether a node is connected directly to a node of another cluster, bypassing the bridge. Nodes at another site are
+   * asked only by that site's bridge.
+   */
   isDirect(node: Atom | undefined, other: BridgedCluster, peer: Atom | undefined): boolean {
     if (node === undefined || peer === undefined) return false;
     return (
@@ -128,7 +138,10 @@ export class BridgedCluster implements ClusterNames {
     );
   }
 
-  /** Dials a node that a pid has mentioned. Discovery may learn of a new node a moment after its first pid, so it tries twice. */
+  /**
+   * Dials a node that was seen in a pid. It tries twice, because discovery may learn of a new node just after the
+   * node's first pid arrives.
+   */
   meet(node: Atom): Promise<unknown> | undefined {
     const own = this.#node;
     if (own === undefined || this.isRemote || this.isOwnName(node.text) || own.connection(node))
@@ -172,7 +185,7 @@ export class BridgedCluster implements ClusterNames {
     return direction;
   }
 
-  /** Applies the present policy and limits. */
+  /** Applies the current policy and limits. */
   protected reconfigure(): void {
     const { policy, limits } = this.#common;
     this.map.limit = limits.maxIdentities;
@@ -188,7 +201,10 @@ export interface Direction {
   readonly from: BridgedCluster;
   readonly to: BridgedCluster;
   readonly translator: Translator;
-  /** The copied body and trace token of the present signal. A large copy keeps `body`, which is then replaced. */
+  /**
+   * The copies of the current signal's body and trace token. A large message takes over `body`, and a new one is
+   * created here.
+   */
   body: CopiedTerm;
   readonly token: CopiedTerm;
   readonly traffic: UnnamedTraffic;
@@ -203,6 +219,8 @@ export interface MirroredNode {
   readonly name: Atom;
   readonly cluster: BridgedCluster;
   readonly node: Atom;
-  /** Set for a node of another site: `node` is its bridge, and these are the names that it knows. */
+  /**
+   * Set for a node at another site. `node` is then that site's bridge, and this converts a name to the form it expects.
+   */
   readonly names?: { of(name: Atom): Atom } | undefined;
 }

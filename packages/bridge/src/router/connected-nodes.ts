@@ -4,28 +4,28 @@ import { internWeakly } from "@isthmus/etf/raw";
 import { parseNodeName } from "@isthmus/wire";
 import { NameBudget } from "./name-budget.ts";
 
-/** Maximum number of remembered nodes, besides connected ones. A budget may have 1 MiB. */
+/** How many nodes are remembered. Connected nodes are never evicted. Each node's name budget can take 1 MiB. */
 const MAX_SEEN = 1000;
 
-/** A node that is or was connected, in its last incarnation. */
+/** The latest incarnation of a node that is or was connected. */
 interface SeenNode {
   readonly creation: number;
   readonly isBridge: boolean;
-  /** Where it connected from, or was dialled. */
+  /** The address that it connected from or was dialled at. */
   readonly address: string;
-  /** Atoms and functions that it knows. */
+  /** The atoms and functions that the node already knows. */
   readonly budget: NameBudget;
 }
 
 /** The nodes of a cluster that are connected to the bridge, and those that were. */
 export class ConnectedNodes {
-  /** Changes when a node connects or is lost, or discovery names others. */
+  /** Changes when a node connects or disconnects, or when discovery reports different nodes. */
   version = 0;
-  /** Whether discovery does not name a connected node any more. */
+  /** Whether a node is still connected but no longer listed by discovery. */
   isLeaving: (node: Atom) => boolean = () => false;
-  /** By node: those of other clusters that it is connected to past the bridge. */
+  /** For each node, the nodes of other clusters that it is connected to directly, bypassing the bridge. */
   readonly direct = new Map<Atom, ReadonlySet<Atom>>();
-  /** Those that are or were connected. */
+  /** The nodes that are or were connected. */
   readonly seen = new Map<Atom, SeenNode>();
   readonly #node: () => HiddenNode;
 
@@ -38,7 +38,7 @@ export class ConnectedNodes {
     return this.#node().connection(node) !== undefined;
   }
 
-  /** Their names, sorted, without other bridges. */
+  /** The sorted names of the connected nodes, excluding other bridges. */
   names(): Atom[] {
     const node = this.#node();
     return node

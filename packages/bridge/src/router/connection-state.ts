@@ -19,19 +19,22 @@ import type { NameMonitor } from "./targets/registered-name.ts";
  * connection is lost, the processes at the other ends are notified.
  */
 export class ConnectionState {
-  /** What the node can decode, and which atoms and functions it knows. */
+  /** Which encodings the node can decode, and which atoms and functions it already knows. */
   readonly decodes: TermTarget;
-  /** The senders of these atoms and functions. */
+  /** Tracks and limits who sends new atoms and functions to the node. */
   readonly budget: NameBudget;
   /** Links with processes of this node, by `linkKey`. */
   readonly links = new Map<string, ClusterLink>();
-  /** Monitors of processes of this node, by the `referenceNumbers` on this node. */
+  /** Monitors that watch processes of this node, keyed by the `referenceNumbers` of the reference on this node. */
   readonly watched = new Map<string, ClusterMonitor>();
-  /** Monitors by processes of this node, by the `referenceNumbers` on this node. */
+  /** Monitors held by processes of this node, keyed by the `referenceNumbers` of the reference on this node. */
   readonly watching = new Map<string, ClusterMonitor>();
-  /** Requests to run a function on this node, without a reply yet. */
+  /** Requests to run a function on this node that have no reply yet. */
   readonly spawns = new Map<string, PendingSpawn>();
-  /** Monitors, links and calls of `rex` by processes of this node that wait for the other node, by `relationKey`. */
+  /**
+   * Monitors, links and `rex` calls from this node's processes that are still queued for the other node, by
+   * `relationKey`.
+   */
   readonly waiting = new Map<string, Delivery>();
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
   readonly unlinking = new Map<string, number | bigint>();
@@ -53,7 +56,10 @@ export class ConnectionState {
     this.decodes = { ...targetOf(connection), names: budget.names };
   }
 
-  /** Handles the DOWN of a monitor in {@link ConnectionState.names}. @returns whether it was one */
+  /**
+   * Handles the DOWN of a monitor in {@link ConnectionState.names}.
+   * @returns whether the reference belonged to such a monitor
+   */
   nameEnded(connection: Connection, ref: Reference): boolean {
     const key = referenceNumbers(ref);
     const monitor = this.names.get(key);
@@ -61,13 +67,15 @@ export class ConnectionState {
     return monitor !== undefined;
   }
 
-  /** What counts for the limit of this node. */
+  /** The number of links, monitors and requests that count towards this node's limit. */
   get size(): number {
     return this.relations + this.waiting.size;
   }
 }
 
-/** Identifies a link on the connection of `own`. No reference has six words. */
+/**
+ * Identifies a link on the connection of `own`. The key has six words, so it cannot collide with that of a reference.
+ */
 export function linkKey(own: Pid, other: Pid): string {
   const words = [own.id, own.serial, other.creation, other.id, other.serial, 0];
   return referenceNumbers({ creation: own.creation, words });

@@ -14,15 +14,21 @@ import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ClusterMonitor } from "./relations/records.ts";
 
-/** All that routers know of tracing. */
+/** The interface through which routers report calls to tracing. */
 export interface CallObserver {
   /** The `seq_trace` token for an allowed message or spawn request, which is sent next. */
   token(delivery: Delivery, target: Connection): TokenSource;
-  /** A signal is not forwarded. @param mfa its function, if the delivery does not have it */
+  /**
+   * Called when a signal is not forwarded.
+   * @param mfa the called function, if `delivery` does not record it
+   */
   failed(delivery: Delivery, outcome: Outcome, mfa?: string): void;
-  /** A monitor or spawn request ends without a word from its process. */
+  /** Called when a monitor or spawn request ends without any signal from the target process. */
   ended(relation: Pick<ClusterMonitor, "direction" | "ref">, outcome: Outcome): void;
-  /** A monitored process has ended, which is the answer of `erpc`. @param isMissing whether there was none */
+  /**
+   * Called when a monitored process exits, which is how `erpc` returns its result.
+   * @param isMissing whether the process did not exist
+   */
   down(monitor: ClusterMonitor, signal: Signal, isMissing: boolean): void;
 }
 
@@ -38,7 +44,7 @@ export interface RouterContext {
   readonly clock: Clock;
 }
 
-/** Counts a link, monitor or request that a process at `source` makes, or with -1 its end. */
+/** Counts a link, monitor or request made by a process on `source`. Pass -1 when it ends. */
 export function countRelation(
   { states }: RouterContext,
   cluster: BridgedCluster,
@@ -61,7 +67,7 @@ export function checkRoom(
 ): void {
   const { maxRelations: limit } = limits;
   const size = states.get(source)?.size ?? 0;
-  // another site limits each of its nodes itself
+  // Another site's bridge applies the per-node limit itself.
   const share = cluster.isRemote ? limit : limit / NODE_SHARE;
   if (size + 1 <= limit / OWN_SHARE || (size < share && cluster.load.relations < limit)) return;
   throw bridgeError(
@@ -71,14 +77,17 @@ export function checkRoom(
   );
 }
 
-/** Charges new atoms, functions and nodes in the next copy to the node of `source`. @returns what `target` can decode */
+/**
+ * Charges the node of `source` for any new atoms, functions and node names in the next copy.
+ * @returns what `target` can decode
+ */
 export function chargeNames(
   { states }: RouterContext,
   { from, translator }: Direction,
   source: Connection,
   target: Connection | undefined,
 ): TermTarget {
-  // other nodes are behind the connection of another site
+  // A connection from another site carries the signals of many nodes.
   translator.sender = from.isRemote ? undefined : source.peer;
   const state = target && states.get(target);
   if (state === undefined) return ANY_TARGET;

@@ -10,7 +10,7 @@ import {
 /** A receiver that can decode everything, for copies that are not sent. */
 export const ANY_TARGET: TermTarget = { node: atom(""), wide: true, records: true, atomCache: true };
 
-/** Longer copies are passed on by reference. */
+/** Copies of this size or larger are passed on by reference. */
 const LONG_BYTES = 32 * 1024;
 
 /**
@@ -21,7 +21,7 @@ export class CopiedTerm implements BodySource {
   /** The copy, and nothing else. */
   readonly out = new TermWriter();
   readonly #copier: TermCopier;
-  /** The buffers of a long copy. */
+  /** The buffers of a large copy. */
   readonly #parts: Buffer[] = [];
   #isStarted = false;
 
@@ -38,7 +38,7 @@ export class CopiedTerm implements BodySource {
     return this.out.atomReferences;
   }
 
-  /** The content of the term: bits of `FOUND`. */
+  /** What the term contains, as `FOUND` bits. */
   get found(): number {
     return this.#copier.found;
   }
@@ -58,13 +58,16 @@ export class CopiedTerm implements BodySource {
     return this;
   }
 
-  /** The same for another part of a signal than its body: atoms are in full, because their numbers are those of the body. */
+  /**
+   * Copies a part of a signal other than its body. Atoms are written in full, because the atom cache references belong
+   * to the body.
+   */
   copyInFull(signal: Signal, start: number, end: number, target: TermTarget): this {
     return this.copy(signal, start, end, { ...target, atomCache: false });
   }
 
   /**
-   * Starts or continues a copy of the body of `signal` that takes several turns.
+   * Starts or continues copying a signal's body over several turns of the event loop.
    * @returns whether it is complete
    */
   advance(signal: Signal, target: TermTarget, units: number): boolean {

@@ -34,7 +34,10 @@ export class Delivery {
   node: Atom | undefined;
   /** Where the routes send a signal to an exported name or function. */
   route: Destination | undefined;
-  /** Set for a message to the members of a group: the decisions so far, so that it counts once against a rate. */
+  /**
+   * Set for a message to a group. Caches the policy decisions, so that the message counts only once against a rate
+   * limit.
+   */
   decided: Map<Decision, boolean> | undefined;
   /** Whether it is a request to run a function; see `forwarded-rpc.ts`. */
   isRpc = false;
@@ -57,15 +60,15 @@ export class Delivery {
   /** Whether the trace token is forwarded. */
   trace = false;
 
-  /** Whether an error or a missing connection has ended it. */
+  /** Whether delivery has failed because of an error or a missing connection. */
   hasFailed = false;
 
   // set for a signal that waits
   /** When it arrived. */
   since: number | undefined;
-  /** Its number among the waiting signals of its cluster; 0 if it has not waited. */
+  /** Its sequence number among the queued signals of its cluster, or 0 if it was never queued. */
   queued = 0;
-  /** Set for a link whose process has exited in the meantime. It gets the record once the link is made. */
+  /** Set on a queued link whose process has since exited. Called with the link's record once the link is made. */
   onLinked: ((link: ClusterLink) => void) | undefined;
 
   constructor(cluster: BridgedCluster) {
@@ -108,7 +111,7 @@ export class Delivery {
     this.resolved = direction;
   }
 
-  /** {@link Delivery.node}, where it must be known. */
+  /** {@link Delivery.node}, for steps that run after the node has been resolved. Throws if it has not. */
   get receiverNode(): Atom {
     return required(this.node, "the node of a receiver");
   }
@@ -123,7 +126,7 @@ export class Delivery {
     return this.direction.queues.find(this.source.peer, this.receiverNode);
   }
 
-  /** The counters of what the signal belongs to; undefined before the receiver is known. */
+  /** The traffic counters that this signal counts towards. Undefined until the receiver is known. */
   get traffic(): Traffic | undefined {
     if (this.route?.traffic !== undefined) return this.route.traffic;
     const unnamed = this.resolved?.traffic;
@@ -144,7 +147,10 @@ export class Delivery {
   }
 }
 
-/** The operation of each signal that takes the four steps. For messages and functions the body decides. The others are notices. */
+/**
+ * The policy operation for each kind of signal that goes through the router's four steps. For messages and function
+ * calls, the body determines the final operation. All other signals are notices (see `flow/notices.ts`).
+ */
 export const OPERATIONS_OF: Readonly<Partial<Record<SignalKind, number>>> = {
   [SIGNAL.SEND]: OPERATION.INFO,
   [SIGNAL.SPAWN_REQUEST]: OPERATION.SPAWN,

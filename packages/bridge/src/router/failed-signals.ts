@@ -14,7 +14,10 @@ import type { Gaps } from "./relations/gaps.ts";
 import type { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn } from "./required.ts";
 
-/** Signals of one cluster that are not delivered: logs them if they are denied, and answers them so that no sender waits. */
+/**
+ * Handles one cluster's undelivered signals. It logs denials, and answers the signals so that no sender is left
+ * waiting.
+ */
 export class FailedSignals {
   readonly #cluster: BridgedCluster;
   readonly #context: RouterContext;
@@ -48,7 +51,8 @@ export class FailedSignals {
       this.#answerRelation(delivery, reason);
       return;
     }
-    // the receiver of a reply is the waiting caller. Without a copy the operation is unknown: it may be a request or a reply
+    // For a reply, the waiting caller is the receiver. If the body was not copied the operation is unknown, so the
+    // message could be either a request or a reply.
     const mayBeReply = !isRpc && (operation < 0 || operation === OPERATION.REPLY || to instanceof Reference);
     const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
     const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
@@ -96,7 +100,10 @@ export class FailedSignals {
     this.#drop(delivery, NOCONNECTION);
   }
 
-  /** Denies a message of which only the start was kept, because it or its label is over a limit, or others needed the room. */
+  /**
+   * Denies a message that was truncated on arrival, because the message or its label exceeded a limit, or because the
+   * memory was needed for other messages.
+   */
   denyTooLong(delivery: Delivery): void {
     const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
     if (refusal !== undefined) {
@@ -114,7 +121,7 @@ export class FailedSignals {
     this.#drop(delivery, SYSTEM_LIMIT);
   }
 
-  /** Drops a signal that no rule has denied. The processes must be able to notice. */
+  /** Drops a signal that no rule has denied, and makes sure that the processes involved can notice the loss. */
   #drop(delivery: Delivery, reason: Reason): void {
     const { kind } = delivery.signal;
     delivery.hasFailed = true;

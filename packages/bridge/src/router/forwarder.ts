@@ -31,11 +31,11 @@ export interface ForwarderParts {
   readonly rpc: ForwardedRpc;
 }
 
-/** Takes the signals of one cluster to their receivers, at once if it can and through a queue if not. */
+/** Delivers one cluster's signals to their receivers, immediately if possible and otherwise through a queue. */
 export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly #context: RouterContext;
-  /** When each of our nodes last failed to connect to a node, in the numbers of {@link Delivery.queued}. */
+  /** When each of our nodes last failed to connect to a node, as a {@link Delivery.queued} sequence number. */
   readonly #failedDials = new WeakMap<SignalQueue, Map<HiddenNode, number>>();
   #lastQueued = 0;
 
@@ -56,8 +56,8 @@ export class Forwarder {
   }
 
   /**
-   * Drops and answers a signal that has to wait, if there is no room for it. After a queue has dropped one signal, it has room for
-   * no other until it moves again, so that the receiver gets an unbroken beginning of what was sent.
+   * Drops and answers a signal that has to wait, if there is no room for it. Once a queue has dropped a signal, it
+   * drops all further ones until it moves again, so that the receiver gets a prefix of what was sent, with no gaps.
    * @returns whether it was dropped
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
@@ -78,7 +78,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Takes a signal as far as it can go now. It can be called again until the result is true. */
+  /** Moves a signal through as many steps as possible now. Call it again until it returns true. */
   advance(delivery: Delivery): Progress {
     try {
       const progress = this.#connect(delivery);

@@ -12,12 +12,15 @@ import { waitForRoom } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
 import type { Forwarder } from "./forwarder.ts";
 
-/** What a copy costs besides its bytes, and the cost of the copies between two looks at the clock. */
+/**
+ * The fixed cost of each copy on top of its size, and the total cost of the copies made between two checks of the
+ * clock.
+ */
 const COPY_BYTES = 1024;
 const STEP_BYTES = 64 * 1024;
 /** The part of a node's backlog that is left to other senders. */
 const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
-/** Each waiting message is many copies, so its sender is paused early. */
+/** Each queued message turns into many copies, so its sender is paused early. */
 const BACKPRESSURE_BYTES = 1024 * 1024;
 
 /** A message for the members of a group in another cluster. */
@@ -89,7 +92,7 @@ function sendToMembers(
       delivery.to = members[next] as Pid;
       const progress = forwarder.advance(delivery);
       if (progress !== true) return progress;
-      // The other members would meet the same error.
+      // The other members would hit the same error.
       next = delivery.hasFailed ? members.length : next + 1;
     }
     return next === members.length;

@@ -9,7 +9,7 @@ const WORDS = ["atoms", "functions"] as const;
 
 type Used = [atoms: number, functions: number];
 
-/** At another site its own bridge limits each node: here all of them have one connection. */
+/** The nodes of another site share one connection here, so the per-node limit is left to that site's bridge. */
 type SendingCluster = { readonly id: string; readonly isRemote: boolean };
 
 /**
@@ -29,7 +29,7 @@ export class NameBudget {
   }
 
   /**
-   * Charges for an atom that is sent outside of a body: a name, or a part of a function's.
+   * Charges for an atom that is sent outside a message body, such as a registered name, a module or a function name.
    * @throws IsthmusError `NAME_LIMIT`
    */
   charge(cluster: SendingCluster, node: Atom, name: Atom): void {
@@ -37,7 +37,7 @@ export class NameBudget {
     this.names.atom(name);
   }
 
-  /** Atoms and functions of the cluster that has brought most. */
+  /** The highest numbers of atoms and of functions that any one cluster has introduced. */
   most(): Readonly<Used> {
     const most: Used = [0, 0];
     for (const { all } of this.#used.values())

@@ -1,7 +1,10 @@
 import type { Signal } from "@isthmus/core/channel";
 import type { Reference } from "@isthmus/etf";
 
-/** A value that an earlier step has made sure of. Without it the error comes here, and not where `undefined` would do harm. */
+/**
+ * Asserts that an earlier step has set a value, so that a bug throws here instead of wherever `undefined` would do
+ * harm.
+ */
 export function required<T>(value: T | undefined, what: string): T {
   if (value === undefined) throw new TypeError(`${what} is missing`);
   return value;

@@ -21,12 +21,14 @@ const LOGGER_PROXY = atom("logger_proxy");
 const NET_KERNEL = atom("net_kernel");
 
 /**
- * The result of the first step. `found`: in another cluster, and `direction`, `to` and `node` are set. `ours`: our own node must
- * handle the signal. `done`: it was answered, denied or intercepted.
+ * The result of the first step:
+ * - `found`: the receiver is in another cluster, and `direction`, `to` and `node` are set.
+ * - `ours`: our own node must handle the signal.
+ * - `done`: the signal was answered, denied or intercepted.
  */
 export type Resolved = "found" | "ours" | "done";
 
-/** The first step of a signal: finds its receiver. */
+/** The first step in routing a signal, which finds its receiver. */
 export class Resolver {
   readonly #routes: Routes;
   readonly #cluster: BridgedCluster;
@@ -48,13 +50,13 @@ export class Resolver {
     const cluster = this.#cluster;
     const { source, signal, mirrored } = delivery;
     const { to } = signal;
-    // A barrier of another bridge. Our own node answers it, which says that we have read everything before it.
+    // This is another bridge's barrier. Our own node answers it, which confirms that we have read everything before it.
     if (to === BARRIER) return "ours";
     if (to instanceof Atom)
       return mirrored === undefined ? this.#name(delivery, to) : this.#mirrored(delivery, to, mirrored);
     if (signal.kind === SIGNAL.SPAWN_REQUEST) return this.#function(delivery);
     if (to === undefined || to.node !== (mirrored?.name ?? cluster.self)) return "ours";
-    // a mirror has no processes, and those of the bridge trap exits
+    // A mirror has no processes, and the bridge's own processes trap exits.
     if (mirrored === undefined && to.creation === cluster.creation)
       return to instanceof Pid && cluster.interceptors.intercept(source, signal, to) ? "done" : "ours";
     return this.#proxy(delivery, to);
@@ -66,7 +68,7 @@ export class Resolver {
     const remote = cluster.map.get(to.node, to.creation);
     const own = remote && openProxy(cluster.map, to, remote);
     if (own === undefined) {
-      // also a proxy of an earlier run without a state file
+      // This also happens for a proxy from an earlier run that had no state file.
       failed.deny(delivery, "a forged or outdated process identifier");
       return "done";
     }
@@ -90,7 +92,7 @@ export class Resolver {
     if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
       const route = exported.pick(source, signal);
-      // `orders@billing1@host` means `orders` to the other site, and another name to the rules here
+      // The other site would read `orders@billing1@host` as `orders`, while the rules here would see a different name.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
         failed.deny(delivery, "a name on one node of another site");
         return "done";
@@ -105,7 +107,8 @@ export class Resolver {
       if (resolved !== undefined) return resolved;
     }
     if (cluster.interceptors.intercept(source, signal, name)) return "done";
-    // at another site only the bridge itself may use processes of ours, such as scopes, and no node behind it
+    // From another site, only its bridge may use our own processes, such as scopes. The nodes behind that bridge may
+    // not.
     const isBridge = !cluster.isRemote || (from instanceof Pid && from.creation === source.peerCreation);
     if (isBridge && processes.whereis(name) !== undefined) return "ours";
     this.#classify(delivery);
@@ -130,7 +133,7 @@ export class Resolver {
     return "done";
   }
 
-  /** A request to run a function. Monitors of `rex` are dropped: ours never exits. */
+  /** Resolves a request to run a function. Monitors of `rex` are dropped, because our `rex` never exits. */
   #function(delivery: Delivery): Resolved {
     const { kind, missingBytes } = delivery.signal;
     if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
@@ -151,8 +154,9 @@ export class Resolver {
   }
 
   /**
-   * A log event of a function that another cluster has called goes to the node of its group leader, where the function may print.
-   * @returns undefined when that is the bridge, whose own node then logs it
+   * When a function called from another cluster logs an event, the event goes to the node of its group leader, which is
+   * where the function may print.
+   * @returns undefined if that node is the bridge, which then logs the event itself
    */
   #log(delivery: Delivery): Resolved | undefined {
     const { signal, mirrored } = delivery;
@@ -171,7 +175,10 @@ export class Resolver {
       delivery.operation = classify(delivery.body.out, false);
   }
 
-  /** Copies the body of a message that is not forwarded. @returns false when it is too long */
+  /**
+   * Copies the body of a message that is not forwarded.
+   * @returns false if it is too large
+   */
   #read(delivery: Delivery): boolean {
     const { bodyStart, bodyEnd, missingBytes } = delivery.signal;
     if (missingBytes > 0 || bodyEnd - bodyStart > SIZES.largeTermBytes) return false;

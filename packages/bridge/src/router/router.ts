@@ -62,11 +62,14 @@ import { Routes } from "./targets/routes.ts";
 
 /** Forwards signals of one cluster to others. The top of this file explains how. */
 export class Router extends BridgedCluster implements SignalRouter {
-  /** Whether nodes may connect: not before every cluster has its node, because their first signal may be for any. */
+  /**
+   * Whether nodes may connect. False until the bridge's node has started in every cluster, because a node's first
+   * signal could be for any of them.
+   */
   isOpen = false;
-  /** Atoms that names of groups and mirrors of other clusters have brought to the nodes of this one. */
+  /** Limits the atoms that other clusters' group and mirror names add to this cluster's nodes. */
   readonly foreignNames = new NameBudget();
-  /** For a cluster of another site: the nodes of ours that it knows by name. */
+  /** For a cluster at another site: which of our nodes that site knows by name. */
   readonly announced = new AnnouncedNodes();
   readonly routes: Routes;
   readonly #context: RouterContext;
@@ -96,18 +99,18 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.#forwarder = new Forwarder({ context, failed, monitors, links, rpc });
   }
 
-  /** Bytes of signals whose receiver's node is being connected. */
+  /** The total size of the signals that are waiting for their receiver's node to connect. */
   get pendingBytes(): number {
     return this.waitingRoom.bytes;
   }
 
-  /** Replaces the routes, and applies the present policy and limits. Links, monitors and connections stay. */
+  /** Replaces the routes and applies the current policy and limits. Links, monitors and connections are kept. */
   configure(): void {
     this.reconfigure();
     this.routes.configure();
   }
 
-  /** Where the names of the routes from this cluster are registered; those with a pattern are left out. */
+  /** Where the names that this cluster's routes lead to are registered. Routes with a pattern are left out. */
   routeNames(): RouteNameStatus[] {
     return this.routes.names();
   }
@@ -135,9 +138,9 @@ export class Router extends BridgedCluster implements SignalRouter {
   }
 
   /**
-   * For our own node: no other node ends a process of the bridge. It handles the signal here, because an error then denies the signal
-   * and does not close the connection.
-   * @returns false for a mirror that is still starting: it must handle the signal itself
+   * Handles a signal for our own node, and stops other nodes from killing the bridge's processes. The signal is handled
+   * here so that an error denies the signal instead of closing the connection.
+   * @returns false for a mirror that is still starting, which must handle the signal itself
    */
   #routeToOwnNode(delivery: Delivery): boolean {
     const { signal, mirrored } = delivery;

@@ -31,7 +31,7 @@ export interface LogRecord {
 
 const COOKIES = [Cookie.of("in_memory")];
 const BRIDGE_NODE = "bridge@isthmus";
-/** The options of a bridge do not allow this: only in tests a bridge does not listen. */
+/** Turns off listening. The bridge's option types do not allow this, because only tests need it. */
 const NO_PORT = false as unknown as NonNullable<OwnClusterOptions["listen"]>;
 
 /** Starts clusters in memory and a bridge between them, and resolves when every node is connected to the bridge. */
@@ -156,7 +156,7 @@ export class TestClusters implements AsyncDisposable {
     } satisfies Omit<NodeOptions, "name">;
   }
 
-  /** Finds a running node: a closed one has no processes. */
+  /** Finds a running node. A closed node is recognized by having no processes. */
   async #find(cluster: string, name: string): Promise<HiddenNode> {
     const isBridge = name === BRIDGE_NODE;
     const node = isBridge ? (await this.#starting)?.node(cluster) : this.#nodes.get(name);

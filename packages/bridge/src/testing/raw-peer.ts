@@ -132,7 +132,10 @@ export class RawPeer {
   }
 }
 
-/** Whether the bridge itself monitors a name, to learn which nodes have it: nothing that another cluster has sent. */
+/**
+ * Whether this is one of the bridge's own monitors, which find out where a name is registered, and not a forwarded
+ * signal.
+ */
 function isOfBridge({ elements: [operation, from] }: Tuple): boolean {
   const isMonitor = operation === MONITOR_P || operation === DEMONITOR_P;
   return isMonitor && from instanceof Pid && from.id === 0 && from.serial === 0;

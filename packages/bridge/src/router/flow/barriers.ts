@@ -3,20 +3,20 @@ import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 
 /** A name that no process has. */
 export const BARRIER: Atom = atom("isthmus_barrier");
-/** The words of its reference. No proxy and no other reference of our node has the last. */
+/** The words of a barrier's reference. The last word is not used by any proxy or any other reference of our node. */
 const WORDS = [0, 0, 0x62617272];
 
 /**
- * Finds out when a node has processed all signals that were sent to it: it answers a monitor of a missing name with DOWN, and
- * processes signals in order.
+ * Finds out when a node has processed all the signals sent to it. A barrier is a monitor of a name that does not exist.
+ * The node processes signals in order, so its DOWN proves that it has handled everything before the barrier.
  */
 export class Barriers {
-  /** One for each barrier without an answer. */
+  /** One callback for each unanswered barrier. */
   readonly #reached: (() => void)[] = [];
 
   /** Resolves when the peer has processed all signals that were sent until now, or the connection is lost. */
   reached(connection: Connection): Promise<void> {
-    // a foreign node would not answer, or even close the connection
+    // A node that is not a BEAM would not answer, and might even close the connection.
     if (connection.closeReason !== undefined || !connection.isBeam) return Promise.resolve();
     const node = atom(connection.localName);
     const ref = new Reference(node, connection.localCreation, WORDS);
@@ -31,7 +31,7 @@ export class Barriers {
     this.#reached.shift()?.();
   }
 
-  /** The connection is lost. */
+  /** Releases everything that waits for a barrier when the connection closes. */
   lost(): void {
     for (const resolve of this.#reached.splice(0)) resolve();
   }

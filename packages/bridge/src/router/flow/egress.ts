@@ -1,4 +1,4 @@
-// Which of our connections a signal leaves on, and what it has to wait for before it may.
+// Chooses which of our connections a signal is sent on, and what the signal must wait for first.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
@@ -12,7 +12,7 @@ import type { Confirmation, Sender } from "./signal-queue.ts";
 /** How often a task that waits for a confirmation checks that the node is still reading. */
 const LOOK_MS = 50;
 
-/** How the receiving cluster knows the sender's node. Undefined when none of its processes has crossed yet. */
+/** The receiving cluster's identity entry for the sender's node. Undefined if no pid of that node has crossed yet. */
 export function senderEntry(
   { translator }: Direction,
   source: Connection,
@@ -68,7 +68,8 @@ export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Conf
   });
   return () => {
     if (isConfirmed) return undefined;
-    // The barrier may be behind a backlog. While the node is reading that, its senders are paused and lose nothing.
+    // The barrier may be stuck behind a backlog. As long as the node is reading it, senders get backpressure and
+    // nothing is dropped.
     const isDraining = asked.some(({ flowControl }) => flowControl.isDraining);
     return isDraining
       ? { reason: "room", until: atMost(clock, LOOK_MS, answers) }
@@ -86,7 +87,10 @@ export function markWritten({ states }: RouterContext, hop: Hop): void {
   }
 }
 
-/** The mirrors that the sender's signals may have left from. An unknown process of another site may be on any of its nodes. */
+/**
+ * The mirrors that may have sent this sender's signals. An unknown process at another site could be on any of its
+ * nodes.
+ */
 function mirrorsOf({ direction, source, sender }: Hop): Iterable<HiddenNode> {
   if (direction.from.isRemote && !(sender instanceof Pid)) return direction.to.mirrors.values();
   const egress = egressOf(direction, source, sender);

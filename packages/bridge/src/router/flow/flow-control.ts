@@ -6,23 +6,29 @@ import type { Delivery } from "../delivery.ts";
 import { required } from "../required.ts";
 import type { Barriers } from "./barriers.ts";
 
-/** The queue is measured after this much traffic, by a barrier. */
+/** After this much traffic, a barrier is sent to measure the queueing delay. */
 const BARRIER_BYTES = 64 * 1024;
-/** A connection that has sent less lately is never paused. */
+/** A connection that has recently sent less than this does not count as flooding. */
 const FLOOD_BYTES = 64 * 1024;
-/** The cost of a signal for its receiver, besides its bytes. */
+/** The fixed cost of a signal for its receiver, added to its size. */
 const SIGNAL_BYTES = 100;
-/** Maximum delay by the queue, besides the round trip. */
+/** The queueing delay that is tolerated on top of the round trip. */
 const QUEUE_MS = 20;
-/** How often the shortest delay may become longer. */
+/** How often the estimate of the round-trip time may increase. */
 const LEARN_MS = 5000;
-/** How often paused connections are read again: answers that others wait for come on them, too. */
+/** How often paused connections are resumed, because they also carry replies that other processes are waiting for. */
 const PAUSE_MS = 50;
-/** Timers in this time. When the bridge itself is busy, each gives a node that reads a chance to show it. */
+/**
+ * `PAUSE_MS` is split into this many timers. When the bridge itself is busy, each timer gives the receiver another
+ * chance to show that it is reading.
+ */
 const TIMERS = 5;
-/** Node.js reads so much from a connection at a time, or more until a message is complete. */
+/** Node.js reads this much from a connection at a time, or more if that is needed to complete a message. */
 const CHUNK_BYTES = 64 * 1024;
-/** A node reads when it takes `readBytes` in `window` such times. After `maxIdle` without it, no one waits for the node any more. */
+/**
+ * A node is making progress if it reads `readBytes` within `window` periods of `PAUSE_MS`. After `maxIdle` periods
+ * without progress, senders no longer wait for it.
+ */
 const NODE = { readBytes: 1024 * 1024, window: 1, maxIdle: 2 };
 /** A trunk to another site is slower, and may reconnect. */
 const SITE = { readBytes: 512 * 1024, window: 10, maxIdle: 10 };
@@ -33,13 +39,15 @@ const countReceiver = (source: Connection, change: 1 | -1): void =>
   void receivers.set(source, (receivers.get(source) ?? 0) + change);
 
 /**
- * Slows down the senders to one node.
+ * Applies backpressure to the connections that send to one node.
  *
- * The node is behind when its connection is blocked, or when it answers a barrier late: the system would take megabytes for it, and
- * the messages of all others would wait behind them. Then connections that send much more than others are read only now and then.
+ * The node is behind when its connection is blocked, or when it answers a barrier late. The barrier is needed because
+ * the operating system would buffer megabytes for the node, and everyone else's messages would wait behind them. While
+ * the node is behind, the heaviest senders are paused and read only at intervals.
  *
- * Only a node that reads is worth this. Senders to any other are not paused, because others need them, too. What waits for it grows
- * to the limit of its connection, which ends it. The node is not notified; `isthmus top` shows it.
+ * Backpressure applies only while the node is making progress. If it has stopped reading, its senders are not paused,
+ * because other nodes depend on them too. Its backlog then grows until it reaches the connection's limit, which closes
+ * the connection. The node is not notified, but `isthmus top` shows the problem.
  */
 export class FlowControl {
   readonly #connection: Connection;
@@ -49,23 +57,29 @@ export class FlowControl {
   /** Cost of recent signals by sending connection, and the total. */
   readonly #bySource = new Map<Connection, number>();
   #bytes = 0;
-  /** Cost since the last barrier, and when that was sent; undefined when it was answered. */
+  /** The cost sent since the last barrier, and the time that barrier was sent (undefined once it is answered). */
   #unmeasured = 0;
   #since: number | undefined;
-  /** The shortest delay of an answer, and when it was set. */
+  /** The shortest time that a barrier took to be answered, and when this estimate was last updated. */
   #bestMs = Number.POSITIVE_INFINITY;
   #learnedAt = 0;
   #isLate = false;
-  /** Connections that are not read, and what each may send when it is read again; infinite when no one else needs it. */
+  /**
+   * The paused connections, with how much each may send once resumed. Infinity marks a connection that serves only this
+   * node, which stays paused until the node catches up.
+   */
   readonly #paused = new Map<Connection, number>();
-  /** What connections may have sent beyond what the node has taken since. */
+  /** How much the resumed connections may have sent in excess of what the node has read. */
   #owed = 0;
   #timer: Timer | undefined;
-  /** Number of times without the minimum, and what the node took in the present window. */
+  /** The number of periods without enough progress, and the bytes that the node has read in the current window. */
   #idle = 0;
   #taken = 0;
 
-  /** @param isSite whether the node is the bridge of another site. What it announces itself is no proof. */
+  /**
+   * @param isSite whether the node is another site's bridge. What a peer claims about itself cannot be trusted for
+   * this.
+   */
   constructor(connection: Connection, barriers: Barriers, clock: Clock, isSite: boolean) {
     this.#connection = connection;
     this.#barriers = barriers;
@@ -73,7 +87,7 @@ export class FlowControl {
     this.#minimum = isSite ? SITE : NODE;
   }
 
-  /** A signal was sent to the node. `size` is the number of bytes that were written. */
+  /** Records a signal that was sent to the node. `size` is the number of bytes written. */
   count(delivery: Delivery, size: number): void {
     const { source } = delivery;
     const cost = Math.max(0, size) + SIGNAL_BYTES;
@@ -88,7 +102,10 @@ export class FlowControl {
       this.#pause(delivery, size, own);
   }
 
-  /** Whether a message must wait: the node reads, and would be disconnected if it got this one now. */
+  /**
+   * Whether a message must wait, because the node is reading but this message would overflow its backlog and disconnect
+   * it.
+   */
   delays(size: number): boolean {
     const { backlog } = this.#connection;
     return backlog > NODE.readBytes && backlog + size > MAX_BACKLOG_BYTES && this.#isReading();
@@ -99,7 +116,7 @@ export class FlowControl {
     return this.#connection.backlog > 0 && this.#isReading();
   }
 
-  /** The connection is no longer blocked, or it is lost. */
+  /** Resumes all senders. Called when the connection is no longer blocked, or has closed. */
   writable(): void {
     this.#idle = 0;
     this.#owed = 0;
@@ -114,21 +131,25 @@ export class FlowControl {
   #pause({ source, direction, mirrored, operation }: Delivery, size: number, own: number): void {
     const { blocked } = this.#connection;
     const { isRemote } = direction.from;
-    // a mirror's connection serves only this node; but a server must not wait for its slow client
+    // A mirror's connection serves only this node, so pausing it harms no other. Replies are exempt, because a server
+    // must not wait for a slow client.
     const isOwn = blocked && mirrored !== undefined && !isRemote && operation !== OPERATION.REPLY;
     const senders = this.#bySource.size;
-    // many that send as much as each other are a flood, too
+    // Many senders with equal shares also count as a flood.
     const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
-    // a node that serves several others must not wait for one of them
+    // A node that serves several others must not be held up by one of them.
     const isServer = required(receivers.get(source), "the count of a sender") > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
     this.#paused.set(source, isOwn ? Number.POSITIVE_INFINITY : Math.max(size, CHUNK_BYTES));
-    source.pause(!isRemote); // a site's connection brings the signals of many nodes
+    source.pause(!isRemote); // A site's connection carries the signals of many nodes.
   }
 
-  /** Also watches how much the node takes, and lets its senders send half as much, so that its queue gets shorter. */
+  /**
+   * Whether the node is making progress. Also starts a timer that measures how much the node reads and lets its senders
+   * send half that amount, so that its queue shrinks.
+   */
   #isReading(): boolean {
     const { sent } = this.#connection;
     const { readBytes, window, maxIdle } = this.#minimum;
@@ -151,7 +172,7 @@ export class FlowControl {
     });
   }
 
-  /** Resumes the connections that were paused first, until they may have sent `bytes`. */
+  /** Resumes connections in the order they were paused, until their combined allowance reaches `bytes`. */
   #resume(bytes: number): void {
     let left = bytes - this.#owed;
     for (const [source, size] of this.#paused) {
@@ -167,7 +188,7 @@ export class FlowControl {
     this.#owed = Math.max(0, -left);
   }
 
-  /** Older traffic counts less. */
+  /** Halves the recorded costs, so that older traffic counts less. */
   #forget(): void {
     this.#bytes /= 2;
     for (const [source, bytes] of this.#bySource) {
@@ -180,7 +201,7 @@ export class FlowControl {
     }
   }
 
-  /** Sends a barrier, or sees whether the last one is late. */
+  /** Sends a barrier, or checks whether the outstanding one is late. */
   #measure(): void {
     const now = this.#clock.now();
     this.#unmeasured = 0;
@@ -198,7 +219,10 @@ export class FlowControl {
     });
   }
 
-  /** A delay that stays longer is a longer round trip; but a flood must not pass for one, so this is learned slowly. */
+  /**
+   * Updates the round-trip estimate. A lasting increase in delay means a longer round trip, but the estimate rises
+   * slowly so that a flood is not mistaken for one.
+   */
   #learn(ms: number): void {
     const now = this.#clock.now();
     if (ms > this.#bestMs && now - this.#learnedAt < LEARN_MS) return;

@@ -7,9 +7,9 @@ import type { RouterContext } from "../context.ts";
 import { confirmEarlier, type Hop, markWritten } from "./egress.ts";
 import type { Confirmation, Progress, Task } from "./signal-queue.ts";
 
-/** How many relations of a lost connection are ended in one step. */
+/** How many links, monitors or requests of a closed connection are ended in one step. */
 const RELATIONS_PER_STEP = 64;
-/** How often a task that waits for a slow reader looks again. */
+/** How often a task that is waiting for a slow reader checks again. */
 const ROOM_POLL_MS = 5;
 
 /** Whether a notice can simply be written. The hot path asks this first, to avoid making a task. */
@@ -18,8 +18,9 @@ export function isClear({ queues, to }: Direction): boolean {
 }
 
 /**
- * Calls `write` after all earlier signals of the sender to the same node, unless the receiver's connection has closed by then.
- * @returns whether that has happened at once
+ * Calls `write` after all of the sender's earlier signals to the same node, unless the receiver's connection has closed
+ * by then.
+ * @returns whether this completed immediately
  */
 export function notify(
   context: RouterContext,
@@ -53,8 +54,9 @@ export function waitForRoom({ clock }: RouterContext, isReading = true): Progres
 }
 
 /**
- * Calls `end` for the relations of a lost connection. The nodes at their other ends first get everything that the bridge has
- * accepted from the lost node, and get nothing newer from it before this is done.
+ * Calls `end` for each link, monitor or request of a closed connection. The nodes at the other ends first receive
+ * everything that the bridge had accepted from the disconnected node, and receive nothing newer from it until this is
+ * done.
  * @param otherEnd the direction and connection toward the node at the other end of a relation
  */
 export function endAll<T>(

@@ -36,7 +36,10 @@ const NODE = 0;
 
 /** Why a task cannot continue yet. `until` never rejects. */
 export interface Wait {
-  /** `room` is for a node that is reading. `node` is for one that has to read or answer first, and may never do so. */
+  /**
+   * `room` means that the node is reading its backlog. `node` means that the node has to read or answer first, and may
+   * never do so.
+   */
   readonly reason: "connection" | "node" | "room";
   readonly until: Promise<unknown>;
 }
@@ -45,10 +48,10 @@ export interface Wait {
 export type Progress = boolean | Wait;
 
 /**
- * Whose order a task must keep:
- * - A pid: the task follows the earlier ones of that process.
- * - A name, in a DOWN: we do not know which process had it, so the task follows all earlier ones.
- * - Undefined: it may be any process, so the task follows all earlier ones, and all later ones follow it.
+ * Determines how a task is ordered:
+ * - A pid: the task follows the earlier tasks of that process.
+ * - A name, in a DOWN: we do not know which process had the name, so the task follows all earlier tasks.
+ * - Undefined: it could be any process, so the task follows all earlier tasks, and all later tasks follow it.
  */
 export type Sender = Signal["from"];
 
@@ -75,7 +78,7 @@ export interface QueueLimits {
 interface Entry {
   readonly tasks: Task[];
   wait: Wait | undefined;
-  /** The bytes that count as being copied. The cluster receives no further large messages while there are too many. */
+  /** The bytes counted as being copied. While the total is too high, the cluster receives no further large messages. */
   busyBytes: number;
   readonly release: () => void;
 }
@@ -89,7 +92,7 @@ export type Confirmation = () => Wait | undefined;
 export class SignalQueue {
   /** Set when a signal was dropped for lack of room, until the queue moves again. */
   isDropping = false;
-  /** The pairs of processes for which the report of a dropped message is waiting here. */
+  /** The pairs of processes that already have a dropped-message report in this queue (see `relations/gaps.ts`). */
   readonly gaps = new Set<string>();
   /** The connection that the newest task came from. */
   lastSource: Connection | undefined;
@@ -135,13 +138,19 @@ export class SignalQueue {
     else this.#await(entry, wait);
   }
 
-  /** Lets a task that the running one has caused take its place in the lane. @returns false when none is running */
+  /**
+   * Queues a task caused by the running task directly behind it in its lane.
+   * @returns false if no task is running
+   */
   follow(task: Task): boolean {
     this.#running?.tasks.push(task);
     return this.#running !== undefined;
   }
 
-  /** Counts the memory of a task. @returns a function that gives it back */
+  /**
+   * Accounts for a task's memory.
+   * @returns a function that releases it
+   */
   #count({ source, bytes, backpressureBytes = BACKPRESSURE_BYTES }: Task, isStalled: boolean): () => void {
     const size = bytes + TASK_BYTES;
     if (isStalled) return this.#limits.waitingRoom.take(source, size);
@@ -256,8 +265,8 @@ export class SignalQueues {
   }
 
   /**
-   * Runs a task at once if nothing of its sender is waiting, and queues it otherwise. A task that another task of the same queue
-   * has caused keeps that one's place.
+   * Runs a task immediately if its sender has nothing queued, and queues it otherwise. A task caused by another task of
+   * the same queue inherits that task's position.
    * @returns whether it is done
    */
   post(to: Atom, task: Task): boolean {

@@ -10,7 +10,7 @@ import { Pid } from "@isthmus/etf";
 import type { Barriers } from "./barriers.ts";
 import type { Sender } from "./signal-queue.ts";
 
-/** A set of processes is one bit for each value of `id % 32`. Two processes with the same bit only cost a needless barrier. */
+/** A set of processes is a bit mask indexed by `id % 32`. A collision only costs an unnecessary barrier. */
 const EVERYONE = -1;
 
 function bitsOf(sender: Sender): number {
@@ -19,7 +19,10 @@ function bitsOf(sender: Sender): number {
 
 /** The processes whose signals on one connection may not have been read yet. */
 class Senders {
-  /** Those that have written since the last barrier was sent, and those that wait for its answer. */
+  /**
+   * The processes that have written since the last barrier was sent, and those covered by a barrier that is still
+   * unanswered.
+   */
   #recent: number;
   #asked = 0;
   #answer: Promise<void> | undefined;

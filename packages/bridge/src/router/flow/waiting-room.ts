@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
 
-/** One connection may use twice as much as it leaves for the others, which is at most two thirds of the limit. */
+/** One connection may use up to twice the space that is still free, which is at most two thirds of the limit. */
 const SHARE = 2;
 
 /**
@@ -29,7 +29,10 @@ export class WaitingRoom {
     return this.#bytes === 0 || own <= limit / OWN_SHARE || (size <= free && own <= free * SHARE);
   }
 
-  /** Counts a waiting signal. @returns a function that gives the room back */
+  /**
+   * Accounts for a waiting signal.
+   * @returns a function that releases its space
+   */
   take(source: Connection, size: number): () => void {
     // A very large message counts for half of the limit, so that others can still wait.
     const counted = Math.min(size, this.#common.limits.maxWaitingBytes / 2);

@@ -7,14 +7,14 @@ import { OPERATION } from "../../policy/operation.ts";
 const IO_REQUEST = atom("io_request");
 const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
-/** Log events may have long reports. */
+/** Log events can contain large reports. */
 const MAX_LOG_ELEMENTS = 2 ** 14;
 /** Reused, because this reads every request of a node whose calls have lately ended with `noproc`. */
 const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
 
 /**
- * The monitor of the caller, for a request or a reply that is not delivered: its reference is in the message. Undefined when the
- * message has none.
+ * Extracts the reference of the caller's monitor from an undelivered request or reply. Undefined if the message
+ * contains none.
  */
 export function callerMonitor(signal: Signal, operation: number): Reference | undefined {
   if (operation === OPERATION.REPLY && signal.to instanceof Reference) return signal.to;
@@ -40,20 +40,23 @@ export function leaderOfLog(signal: Signal): Pid | undefined {
   return leader instanceof Pid ? leader : undefined;
 }
 
-/** Reads a message that is a tuple, after its header; undefined for any other. */
+/**
+ * Calls `read` on a message that is a tuple, positioned after the tuple header. Returns undefined for any other
+ * message.
+ */
 export function readTuple<T>(
   { bytes, bodyStart, bodyEnd, atomRefs }: Signal,
   limits: ConstructorParameters<typeof TermReader>[0] | TermReader,
   read: (reader: TermReader, size: number) => T | undefined,
 ): T | undefined {
-  // most other messages: to fail at them would take longer
+  // Reject non-tuples early, because letting the reader throw would be slower.
   if (bytes[bodyStart] !== TAG.TUPLE || bodyEnd <= bodyStart) return undefined;
   const reader = limits instanceof TermReader ? limits : new TermReader(limits);
   reader.reset(bytes, bodyStart, bodyEnd, atomRefs);
   try {
     return read(reader, reader.tupleHeader());
   } catch (error) {
-    // an ordinary message
+    // This is just an ordinary message.
     if (isIsthmusError(error)) return undefined;
     throw error;
   }

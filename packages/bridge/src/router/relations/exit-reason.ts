@@ -14,8 +14,8 @@ import { REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
 export const SMALL_REASON_BYTES = 1024;
 
 /**
- * Forwards a DOWN or an exit. When its turn has come, `send` gets a copy of the reason, or `refused` if the reason is denied or
- * malformed, or `system_limit` if there is no room for it to wait.
+ * Forwards a DOWN or an exit. When it is the signal's turn, `send` is called with a copy of the reason. It gets
+ * `refused` instead if the reason is denied or malformed, and `system_limit` if there is no room to queue it.
  */
 export function forwardReason(
   context: RouterContext,

@@ -14,10 +14,13 @@ import type { Reason } from "../reasons.ts";
 import type { ClusterLinks } from "./links.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 
-/** When messages between more pairs than this are dropped while one node is dialed, all relations with that node end. */
+/**
+ * If messages are dropped for more process pairs than this while a node is being dialed, all links and monitors with
+ * that node end.
+ */
 const MAX_PAIRS = 1000;
 
-/** A process in its own cluster. Undefined is any process of its node. */
+/** A process, as addressed in its own cluster. Undefined means any process on the node. */
 type End = Pid | Atom | undefined;
 
 /** Ends the monitors and links between the sender and the receiver of a message that was dropped. */
@@ -32,7 +35,9 @@ export class Gaps {
     this.#links = links;
   }
 
-  /** Must be called before the caller of a dropped reply is answered, because its monitor says who it is. */
+  /**
+   * Must be called before the caller of a dropped reply is answered, because the caller is identified by its monitor.
+   */
   report(delivery: Delivery, reason: Reason): void {
     const { source, signal, resolved: direction, node } = delivery;
     if (direction === undefined || node === undefined) return;

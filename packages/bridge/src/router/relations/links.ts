@@ -13,14 +13,16 @@ import { forwardReason, SMALL_REASON_BYTES } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 import type { ClusterLink, LinkEnd } from "./records.ts";
 
-/** The third word of references for monitors of links. No proxy and no other reference of our node has it. */
+/**
+ * The third word of the references of monitors that implement links. No proxy or other reference of our node uses it.
+ */
 const LINK_WORD = 0x6c696e6b;
 const WORD_0 = 2 ** 18;
 
 /**
- * Links between clusters. A process that links to one of another cluster gets its exit signal, but its own exit does not end the
- * other: the bridge only monitors that process. The link is mutual when both processes have linked, when a rule allows `exit`, or
- * after `spawn_link`.
+ * Links between clusters. By default a link is one-way: the linking process gets the exit signal of the remote process,
+ * but its own exit does not kill the remote process, which the bridge only monitors. The link is mutual when both
+ * processes have linked, when a rule allows `exit`, or after `spawn_link`.
  */
 export class ClusterLinks {
   readonly #context: RouterContext;
@@ -38,7 +40,7 @@ export class ClusterLinks {
     const own = signal.from as Pid;
     const other = signal.to as Pid;
     const key = linkKey(own, other);
-    // sent before our unlink arrived, which removes this link as well
+    // The link was sent before our unlink arrived, so that unlink removes it too.
     if (here?.unlinking.has(key) === true) return;
     const ownThere = direction.translator.pid(own);
     // When the sender's node has disconnected, only the other end still has the record.
@@ -63,7 +65,7 @@ export class ClusterLinks {
     this.#endAfterWaiting(link, delivery);
   }
 
-  /** A link that has waited may already be over. Its end follows the other signals of its process. */
+  /** A link that was queued may have ended in the meantime. Its end is sent after the other signals of its process. */
   #endAfterWaiting(link: ClusterLink, { source, signal, direction, receiverNode, onLinked }: Delivery): void {
     onLinked?.(link);
     if (source.closeReason === undefined) return;
@@ -74,7 +76,7 @@ export class ClusterLinks {
     direction.queues.append(receiverNode, { source, sender: signal.from, bytes: 0, step });
   }
 
-  /** Records a link, in place of an earlier one of the same processes. */
+  /** Records a link, replacing any earlier one between the same processes. */
   add(first: LinkEnd, second: LinkEnd, isMutual: boolean): ClusterLink {
     const link: ClusterLink = { first, second, isMutual, monitor: undefined, hasEnded: false };
     const before = this.#context.states.get(first.connection)?.links.get(linkKey(first.own, first.other));
@@ -125,7 +127,7 @@ export class ClusterLinks {
   /** Queues the exit of a process behind its link, which is still waiting. */
   #exitAfter(waiting: Delivery, signal: Signal): void {
     const { source, direction, receiverNode } = waiting;
-    // A reason that there is no room for is cut off, and so becomes `refused`.
+    // If there is no room to queue the reason, it is truncated, and is then delivered as `refused`.
     if (direction.queues.isFull(source, receiverNode, signal.size))
       signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + SMALL_REASON_BYTES);
     const exit = signal.detach();
@@ -193,7 +195,7 @@ export class ClusterLinks {
     return isLinked && remaining.connection.closeReason === undefined ? remaining : undefined;
   }
 
-  /** Monitors the second process. A foreign node without monitors reports only the loss of its connection. */
+  /** Monitors the second process. With a non-BEAM node that does not support monitors, only a disconnect is noticed. */
   #watch(link: ClusterLink): void {
     const { connection: source, own: watcher, other: address } = link.first;
     const { connection: target, own: to, other: watcherThere } = link.second;
@@ -225,7 +227,7 @@ function otherEnd({ first, second }: ClusterLink, than: Connection): LinkEnd {
   return first.connection === than ? second : first;
 }
 
-/** The way of a signal to one end of a link from the other. */
+/** The hop that a signal takes to `end` from the other end of the link. */
 function hopTo(link: ClusterLink, end: LinkEnd): Hop {
   const { cluster, connection, own } = end === link.first ? link.second : link.first;
   return {
@@ -236,5 +238,8 @@ function hopTo(link: ClusterLink, end: LinkEnd): Hop {
   };
 }
 
-/** For all clusters: several may monitor processes of the same node for their links. It stays below 2 ** 50. */
+/**
+ * Shared by all clusters, because several may monitor processes on the same node for their links. It stays below 2 **
+ * 50.
+ */
 let lastNumber = 0;

@@ -19,7 +19,10 @@ export interface ClusterLink {
   /** The process that called `link/1`, or called it first. */
   readonly first: LinkEnd;
   readonly second: LinkEnd;
-  /** Whether the second process is linked on its node, too, and gets exits of the first. Otherwise the bridge monitors it. */
+  /**
+   * Whether the second process is also linked on its own node, and so gets the first one's exit. Otherwise the bridge
+   * only monitors it.
+   */
   isMutual: boolean;
   monitor: ClusterMonitor | undefined;
   hasEnded: boolean;
@@ -31,12 +34,15 @@ export interface ClusterLink {
 export interface ClusterMonitor {
   /** From the monitoring process (the watcher) to the monitored one (the target). */
   readonly direction: Direction;
-  /** The watcher's connection; and the watcher, the reference and the target's address on the watcher's node. */
+  /**
+   * The watcher's connection, followed by the watcher, the reference and the target's address as the watcher's node
+   * sees them.
+   */
   readonly source: Connection;
   readonly watcher: Pid;
   readonly ref: Reference;
   readonly address: Pid | Atom;
-  /** The target's connection; and the same three on the target's node. */
+  /** The target's connection, followed by the same three values as the target's node sees them. */
   readonly target: Connection;
   readonly watcherThere: Pid;
   readonly refThere: Reference;
@@ -45,11 +51,17 @@ export interface ClusterMonitor {
   readonly route?: Destination | undefined;
   /** Set for a monitor that the bridge made for a link. The watcher does not know its reference. */
   readonly link?: ClusterLink;
-  /** Set while the reply to its spawn request is still waiting. A BEAM would close the connection if the monitor ended before. */
+  /**
+   * Set while the reply to its spawn request is still queued. A BEAM would close the connection if the DOWN arrived
+   * first.
+   */
   awaitsReply?: boolean;
   /** The key of `refThere`. `ClusterMonitors.add` sets it; undefined when the monitor has ended. */
   key?: string | undefined;
 }
 
-/** A spawn request without a reply yet: the monitor that its caller may get, and what the caller asked for (bits of a spawn reply). */
+/**
+ * A spawn request that has no reply yet. It holds the monitor that the caller may get, and in `relations` whether the
+ * caller asked for a link or a monitor (as spawn reply flags).
+ */
 export type PendingSpawn = Omit<ClusterMonitor, "address" | "target" | "to"> & { readonly relations: number };

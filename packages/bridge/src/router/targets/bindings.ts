@@ -19,7 +19,7 @@ interface Binding<To> {
   /** Almost every caller has a single monitor, which needs no set. */
   first: Reference | undefined;
   others: Set<Reference> | undefined;
-  /** The newest monitor, until the caller sends a message. */
+  /** The newest monitor, whose request may still follow. Cleared when the caller sends a message. */
   awaited: Reference | undefined;
   /** When the last monitor ended. */
   endedAt: number;
@@ -72,7 +72,7 @@ export class Bindings<To extends { readonly as: Atom }> {
   }
 
   /**
-   * Where the monitors of a signal's sender went.
+   * Finds the destination that the sender's monitors went to.
    * @returns "removed" if the routes no longer lead there, unless the signal is the request of the newest monitor
    */
   find(
@@ -117,7 +117,7 @@ function key(caller: Pid, name: Atom): string {
   return `${pidKey(caller)} ${name.text}`;
 }
 
-/** Whether a message contains a reference. The request of a call contains that of its monitor. */
+/** Whether a message contains a reference. A call's request contains the reference of its monitor. */
 function mentions({ bytes, bodyStart, bodyEnd }: Signal, ref: Reference | undefined): boolean {
   if (ref === undefined) return false;
   const encoded = Buffer.alloc(4 * (ref.words.length + 1));

@@ -1,5 +1,6 @@
-// A node accepts connections before its applications have started, and keeps them while they stop. A registered name shows by
-// itself whether its server runs, but a function does not, so the bridge polls `init:get_status/0` on the nodes that run functions.
+// A node accepts connections before its applications have started, and keeps them while they stop. A registered name
+// tells us whether its server is running, but a function gives no such sign. The bridge therefore polls
+// `init:get_status/0` on the nodes that run functions.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
@@ -9,7 +10,9 @@ import type { NodeChoice } from "./node-choice.ts";
 /** The interval while functions are being called. It grows with the number of nodes, to bound the cost for the bridge. */
 const BUSY_MS = 100;
 const NODES_AT_ONCE = 20;
-/** Started nodes are polled only every so many turns once no function was called for `BUSY_TURNS`. */
+/**
+ * After `BUSY_TURNS` turns without a function call, nodes that have started are polled only once in this many turns.
+ */
 const IDLE_TURNS = 10;
 const BUSY_TURNS = 100;
 /** A node that runs a script reports `starting` for as long as it lives. */
@@ -26,7 +29,7 @@ interface Polled {
   readonly connectedAt: number;
   /** Undefined until the node is first asked. It then counts as starting until it has answered. */
   phase: BootPhase | undefined;
-  /** False while a question is in flight, and for good on a node that cannot answer it. */
+  /** False while a request is in flight, and permanently for a node that cannot answer it. */
   mayAsk: boolean;
 }
 

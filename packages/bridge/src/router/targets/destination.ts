@@ -32,7 +32,7 @@ export class Destination {
   readonly cluster: BridgedCluster;
   /** The name that the caller used. */
   readonly as: Atom;
-  /** The name that the rules judge. */
+  /** The name that the policy rules are checked against. */
   readonly name: Atom;
   /** Undefined if the target has no node that could take the signal. */
   readonly node: Atom | undefined;

@@ -22,7 +22,7 @@ export interface NameTable {
   readonly enforces: boolean;
   /** The bindings of a name in the newest table. */
   currentBindings(as: Atom): Bindings<Destination> | undefined;
-  /** Starts to track where a name of a pattern is registered. */
+  /** Starts tracking where a name that matches a pattern is registered. */
   watch(name: ExportedName, source: Connection): void;
   /** Ends a caller's monitor because the bridge no longer routes to its process. */
   fire(source: Connection, signal: Signal, ref: Reference): void;
@@ -69,7 +69,10 @@ export class ExportedName implements DestinationOwner {
     if (this.chooses && this.targets[0]!.registered === undefined) this.#table.watch(this, source);
   }
 
-  /** A caller stays where its monitor went. If a reload has removed that place, the monitor fires before the caller is moved. */
+  /**
+   * A caller stays with the destination that its monitor went to. If a reload has removed that destination, the monitor
+   * fires before the caller is moved.
+   */
   #bound(source: Connection, signal: Signal): Destination | undefined {
     const bound = this.#bindings.find(signal, this.as, this);
     if (bound !== "removed") return bound;
@@ -111,7 +114,7 @@ const BY_CONTENT = -1;
 const MONITOR_OPERATIONS: readonly number[] = [OPERATION.CALL, OPERATION.MONITOR];
 const MESSAGE_OPERATIONS: readonly number[] = [BY_CONTENT];
 
-/** A guess that only serves to choose a target. The policy then judges the copy that is sent. */
+/** Guesses the operation, only in order to choose a target. The policy later checks the copy that is actually sent. */
 function operationOf(signal: Signal): number {
   const tag = readTuple(signal, { maxElements: 4 }, (reader, size) => (size < 2 ? undefined : reader.term()));
   return tag === GEN_CALL ? OPERATION.CALL : tag === GEN_CAST ? OPERATION.CAST : OPERATION.INFO;

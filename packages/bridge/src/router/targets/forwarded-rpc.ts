@@ -208,7 +208,8 @@ export class ForwardedRpc {
       link.awaitsReply = true;
       relations.push(link);
     }
-    // The reply is the first signal of the new process. A failure has no process, so the caller's proxy gives it a lane.
+    // The reply counts as the new process's first signal. A failed spawn has no process, so the reply is queued in the
+    // lane of the caller's proxy.
     const sender = belongsTo<Pid>(source, started) ? started : watcherThere;
     const hop = { direction: cluster.direction(direction.from), source, sender, target: requester };
     const kept = signal.tokenEnd > 0 ? signal.detach() : undefined;
@@ -232,7 +233,7 @@ export class ForwardedRpc {
     });
   }
 
-  /** A request ends without a result from its function. */
+  /** Records that a request has ended without a result from its function. */
   #ended(request: PendingSpawn, outcome: Outcome): void {
     const { calls, traffic } = this.#parts.context;
     calls.ended(request, outcome);

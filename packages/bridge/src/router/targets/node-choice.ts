@@ -3,7 +3,7 @@ import type { Balance } from "../../plan/options.ts";
 import { type Pattern, pattern } from "../../plan/pattern.ts";
 import type { ConnectedNodes } from "../connected-nodes.ts";
 
-/** Judges the nodes that {@link NodeChoice} chooses from. */
+/** Ranks the nodes that {@link NodeChoice} chooses from. */
 export interface NodeRanking {
   /** A higher rank is better. A node with a negative rank is never chosen. */
   rank(node: Atom): number;
@@ -69,7 +69,7 @@ export class NodeChoice {
       if (rank === ranking.topRank && calls === 0) break;
     }
     if (best < 0) return undefined;
-    // continue after the chosen node, or the one behind an unusable node would get the calls of both
+    // Continue after the chosen node. Otherwise the node that follows an unusable one would get the calls of both.
     this.#turn = best + 1;
     return nodes[best];
   }

@@ -9,7 +9,7 @@ import { Silence } from "./silence.ts";
 export interface FarList {
   /** Undefined for a bridge of an older version, which publishes no list. */
   has(group: Term): boolean | undefined;
-  /** Whether only silent nodes have it. */
+  /** Whether every node that serves this entry is silent. */
   isSilent(group: Term): boolean;
 }
 
@@ -41,7 +41,7 @@ export class NodeHealth {
 
   up(connection: Connection): void {
     this.silent.up(connection);
-    // only the bridge's own node asks questions, not its mirrors
+    // Only the bridge's own node queries other nodes. Its mirrors do not.
     if (connection.localName !== this.#cluster.self.text) return;
     this.phases.up(connection);
     for (const name of this.names) name.up(connection);

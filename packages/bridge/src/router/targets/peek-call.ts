@@ -9,7 +9,7 @@ import type { FunctionCall } from "../../policy/classify.ts";
 import { OPERATION } from "../../policy/operation.ts";
 
 const CAST = atom("cast");
-/** What comes before the function is a reference, or the caller with its tag. */
+/** The limit is small because only a reference, or the caller and its tag, comes before the function. */
 const reader = new TermReader({ maxElements: 64 });
 
 /** The function that a spawn request or a message to `rex` asks for, or undefined if it is malformed. */

@@ -12,7 +12,7 @@ import type { ViaName } from "../../plan/via-name.ts";
 import type { Barriers } from "../flow/barriers.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
-/** The third word of the references of these monitors. No proxy and no other reference of our node has it. */
+/** The third word of these monitors' references. No proxy or other reference of our node uses it. */
 const NAME_WORD = 0x6e616d65;
 const WORD_0 = 2 ** 18;
 /** The interval while no node has the name. */
@@ -53,7 +53,7 @@ interface AtNode {
   readonly connection: Connection;
   /** The key of our monitor; undefined if the name was missing. */
   monitor: string | undefined;
-  /** What that monitor is for. */
+  /** The name or pid that the monitor watches. */
   address: Atom | Pid;
   /** Nodes that cannot be asked count as having the name. */
   has: boolean;
@@ -195,7 +195,7 @@ export class RegisteredName {
     this.#demonitor(at);
     at.has = false;
     if (!had) return;
-    // it may be registered again already, here or on a node that did not have it when we last asked
+    // The name may already be registered again, here or on a node that did not have it when we last asked.
     this.#backoffMs = FIRST_MS;
     this.#askMissing();
     this.#changed();
@@ -221,13 +221,13 @@ export class RegisteredName {
     const found = await erpc.call(peer, module, "whereis_name", [name], options).catch(() => undefined);
     at.isLookingUp = false;
     if (this.#nodes.get(peer) !== at) return;
-    // every node of the route is asked, so each needs to speak only for its own processes
+    // Every node of the route is asked, so only a node's own processes count in its answer.
     if (!(found instanceof Pid) || found.node !== peer || !connection.hasCreation(found.creation))
       this.#lose(at);
     else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);
   }
 
-  /** Replaces our monitor. A node that has the name keeps counting as such until the new monitor says otherwise. */
+  /** Replaces our monitor. A node that had the name still counts as having it until the new monitor fires. */
   #monitor(at: AtNode, address: Atom | Pid): void {
     const { connection } = at;
     const state = this.#context.states.get(connection);
@@ -298,14 +298,14 @@ export class RegisteredName {
       this.#delay = undefined;
       this.#backoffMs = Math.min(this.#backoffMs * 2, STEADY_MS);
       this.#askMissing();
-      // half, because a timer may fire a little early
+      // Compare with half the interval, because a timer may fire a little early.
       if (this.#rechecks && clock.now() - this.#recheckedAt > (STEADY_MS * factor) / 2) this.#recheck();
       this.#schedule();
     });
   }
 }
 
-/** Foreign nodes do not answer, and another site's bridge chooses the node itself. */
+/** Non-BEAM nodes do not answer, and another site's bridge chooses the node itself. */
 function canAsk({ isBeam, peerIsBridge }: Connection): boolean {
   return isBeam && !peerIsBridge;
 }

@@ -21,11 +21,11 @@ import { Target, type TargetParts } from "./target.ts";
 /** Callers can make up names that match a pattern, so both the cache and the number of tracked names are limited. */
 const MAX_CACHED = 16_384;
 const MAX_WATCHED = 1000;
-/** A name of a pattern is no longer tracked once it has not been used for this long. */
+/** A name that matches a pattern is no longer tracked once it has been unused for this long. */
 const UNUSED_MS = 30_000;
 const MAX_ARITY = 255;
 
-/** An exported pattern. Its targets are templates for those of each name that matches. */
+/** An exported pattern. Its targets are templates for the targets of each matching name. */
 interface ExportedPattern {
   readonly as: string;
   readonly targets: readonly Target[];
@@ -103,7 +103,7 @@ export class RouteTable implements NameTable {
     this.#parts.fire(source, signal, ref);
   }
 
-  /** The caller pays for the name's atom on each node that is asked. */
+  /** Starts tracking a name. The caller is charged for the name's atom on each node that is asked. */
   watch(exported: ExportedName, { peer }: Connection): void {
     if (this.isReplaced || this.#watched.size >= MAX_WATCHED) return;
     const { context } = this.#parts;
@@ -180,7 +180,7 @@ export class RouteTable implements NameTable {
   ): Target {
     const { context } = this.#parts;
     const cluster = context.cluster(planned.to);
-    // the functions of one rule take turns together
+    // The functions of one rule share their round-robin position.
     const choice =
       this.#choices.get(planned) ?? new NodeChoice(planned.nodes, planned.balance, cluster.connected);
     this.#choices.set(planned, choice);

@@ -1,4 +1,5 @@
-// What a bridge can serve to one cluster right now. A pool publishes this list on the nodes, and every bridge does on its trunks.
+// What a bridge can serve to one cluster right now. A pool publishes this list on the cluster's nodes, and every bridge
+// publishes it on its trunks.
 
 import { atom, type Term, tuple } from "@isthmus/etf";
 import type { Plan } from "../../plan/plan.ts";

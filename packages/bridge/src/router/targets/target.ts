@@ -16,7 +16,7 @@ const EXCLUDED = -1;
 
 /** Stands in for a via name that no process has, so that the node answers monitors as it does for any missing name. */
 const UNREGISTERED = atom("isthmus_unregistered");
-/** A far site lists the names that it exports by a pattern only as "some cluster". */
+/** Another site lists all the names that it exports through patterns as this single entry. */
 const ANY_PATTERN = tuple(atom("cluster"), atom("_"));
 
 /** Whether the policy lets the current caller use a target on a node. */
@@ -50,7 +50,7 @@ export class Target implements NodeRanking {
   readonly isRule: boolean;
   readonly topRank = RANK.HAS | RANK.ANSWERS | RANK.READY | RANK.CONNECTED;
   owner: DestinationOwner | undefined;
-  /** Where the name is registered. Undefined for functions, and for a name of a pattern that is not in use. */
+  /** Where the name is registered. Undefined for functions, and for a name that matches a pattern but is not in use. */
   registered: RegisteredName | undefined;
   /** The entry to look for in the list of another site. */
   readonly #group: Term;
@@ -128,7 +128,7 @@ export class Target implements NodeRanking {
       const { farList } = this.cluster.health;
       return farList.has(this.#group) !== false || (kind !== "function" && farList.has(ANY_PATTERN) === true);
     }
-    // nodes are asked about a name of a pattern only once it is used, and until then it may be on any of them
+    // Nodes are asked about a name that matches a pattern only once it is used. Until then it could be on any of them.
     if (kind === "pattern" && this.registered?.isKnown !== true) return true;
     return this.registered?.has(node) ?? true;
   }
