@@ -39,7 +39,8 @@ export interface ConnectOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * Which of several connected nodes gets a request: always the first, each in turn, or the one that your function returns.
+   * Chooses the node for each request when several are connected: always the first, round-robin, or the node
+   * that your function returns.
    * @default "first"
    */
   readonly balance?: ClientBalance | undefined;
@@ -56,8 +57,9 @@ export interface ConnectOptions {
    */
   readonly showValuesInErrors?: boolean | undefined;
   /**
-   * A node that stays silent for this long counts as disconnected. The client pings each node, so this need not match the
-   * cluster's `net_ticktime`. @default 60
+   * A node that stays silent for this long counts as disconnected. The client pings each node, so this does
+   * not have to match the cluster's `net_ticktime`.
+   * @default 60
    */
   readonly tickTimeSeconds?: number | undefined;
   /** Aborts `connect`. */
@@ -79,9 +81,9 @@ export interface ClientStatus {
   readonly nodes: readonly { readonly name: string; readonly isConnected: boolean }[];
   readonly requests: RequestCounts;
   readonly subscriptions: number;
-  /** Connections that were lost since the start. */
+  /** How many connections have been lost since the client started. */
   readonly lostConnections: number;
-  /** How often events may have been missed. */
+  /** How many gaps have been reported. A gap is a period in which a subscription may have missed events. */
   readonly gaps: number;
 }
 
@@ -152,7 +154,7 @@ async function firstConnection(
     const node = await startNode({
       ...(Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined)) as object),
       name: options.name ?? (name as ClientName).text,
-      // an unset environment variable must be an error, and must not fall back to the user's cookie
+      // An unset environment variable must cause an error, and must not fall back to the user's cookie.
       cookie: "cookie" in options ? (options.cookie as string) : userCookie(),
       ...(tls === undefined ? {} : { tls: { dial: tls, accept: tls } }),
       listen: false,
@@ -187,7 +189,8 @@ async function firstConnection(
       await abandon();
     } catch (error) {
       await abandon();
-      // when two clients connect with the same name at the same moment, a BEAM rejects one as if its cookie were wrong
+      // When two clients connect with the same name at the same moment, a BEAM rejects one of them as if its
+      // cookie were wrong.
       const mayHaveMet = hasCause(error, ["HANDSHAKE_COOKIE_REJECTED"]) && ++rejections === 1;
       if (isLast || !(isNameError(error) || mayHaveMet)) throw error;
     }
@@ -241,7 +244,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     return () => void events.off(name, listener);
   }
 
-  /** The connections and counters, for a health check and metrics. */
+  /** Returns the state of the connections and the client's counters, for health checks and metrics. */
   status(): ClientStatus {
     const { node, names, lost } = this.#connections;
     const connected = new Set(node.nodes().map((peer) => peer.node));
@@ -255,17 +258,20 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     };
   }
 
-  /** The client's own node. Use it for what only `@isthmus/core` offers, such as links, monitors and process groups. */
+  /**
+   * The client's own node. Use it for features that only `@isthmus/core` offers, such as links, monitors and
+   * process groups.
+   */
   get node(): HiddenNode {
     return this.#connections.node;
   }
 
   /**
-   * Calls a function, as `:erpc.call`.
+   * Calls a function on a node, like `:erpc.call`.
    * @example `await shop.call("MyApp.Catalog", "price", ["book"])`
-   * @param module as Elixir writes it: `MyApp.Catalog`, `:lists` or `lists`
-   * @throws IsthmusError `RPC_FAILED` when the function raised, `CALL_TIMEOUT` (it keeps running), `VALUE_INVALID`,
-   * `SCHEMA_MISMATCH`, and the codes of connections; the signal's reason
+   * @param module the module name in Elixir syntax: `MyApp.Catalog`, `:lists` or `lists`
+   * @throws IsthmusError `RPC_FAILED` if the function raised, `CALL_TIMEOUT` (the function keeps running),
+   *   `VALUE_INVALID`, `SCHEMA_MISMATCH`, or a connection error. If aborted, it throws the signal's reason.
    */
   call<
     Module extends NamesOf<Modules>,
@@ -289,7 +295,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     args: readonly unknown[],
     options: FunctionCallOptions & { readonly schema?: Schema } = {},
   ): Promise<unknown> {
-    // core has the error for arguments that are not an array
+    // If `args` is not an array, pass it on unchanged so that `@isthmus/core` reports the error.
     const terms = Array.isArray(args) ? args.map((value) => toTerm(value, this.#profile)) : (args as Term[]);
     const request = {
       kind: "function",
@@ -306,9 +312,11 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Returns a handle for a GenServer, given its name or a pid that you have received. This does not send anything.
+   * Returns a handle for a GenServer, given its name or a pid that you have received. This does not send
+   * anything.
    * @example `await shop.server("MyApp.Orders").call("get", 42)`
-   * @param address a name as Elixir writes it, `MyApp.Orders`, `:orders` or `orders`; an atom is taken as it is
+   * @param address a name in Elixir syntax: `MyApp.Orders`, `:orders` or `orders`. An atom is used
+   *   unchanged.
    * @typeParam Messages an interface with a function for each message
    */
   server<const Schemas extends MessageSchemas>(
@@ -376,9 +384,9 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Sends a message to all subscribers of a topic, as `Phoenix.PubSub.broadcast/3`.
+   * Sends a message to all subscribers of a topic, like `Phoenix.PubSub.broadcast/3`.
    * @example `await shop.broadcast("MyApp.PubSub", "orders", tuple(atom("paid"), 42))`
-   * @throws IsthmusError as {@link Client.call}
+   * @throws IsthmusError the same errors as {@link Client.call}
    */
   async broadcast(pubSub: string, topic: string, message: unknown, options: CallOptions = {}): Promise<void> {
     const args = [elixirName(pubSub), Buffer.from(topic), message];
@@ -387,7 +395,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
 
   /** Ends all subscriptions, sends buffered messages, and closes all connections. Calls in flight fail. It is safe to call twice. */
   async close(): Promise<void> {
-    // requests that wait for the check after a freeze have not been sent yet
+    // After the process was frozen, requests wait for the liveness check. Let them be sent before closing.
     const checking = this.#requests.counts.running > 0 ? this.#connections.liveness.check() : undefined;
     if (checking !== undefined) await checking;
     this.#closing.abort();

@@ -17,9 +17,9 @@ const MAX_PREPARING_MS = 1000;
 /** Which of several connected nodes gets a request; see `ConnectOptions.balance`. */
 export type ClientBalance = "first" | "round-robin" | ((nodes: readonly string[]) => string);
 
-/** What happens to the connections of a client. */
+/** The events that a client emits about its connections. */
 export interface ClientEvents {
-  /** A node is connected, and its events arrive again. */
+  /** A node has connected, and its events are being delivered again. */
   connect: [{ readonly node: string }];
   /** A node has disconnected. The client will reconnect. */
   disconnect: [{ readonly node: string; readonly reason: IsthmusError }];
@@ -36,7 +36,7 @@ interface ConnectionsOptions {
   readonly balance: ClientBalance;
   readonly discovered: NodeFinder | undefined;
   readonly tickTimeMs: number;
-  /** Chooses another name for our node. Undefined if the program has chosen the name. */
+  /** Generates another name for our node. Undefined if the application chose the name itself. */
   readonly nextName: (() => Promise<string>) | undefined;
 }
 
@@ -52,7 +52,7 @@ export class ClientConnections {
   prepare: (node: string, since: Date | undefined) => Promise<void> | undefined = () => undefined;
   /** Called when discovery has dropped a disconnected node. @param since when we began to miss its events */
   forgotten: (node: string, since: Date) => void = () => undefined;
-  /** Called when our node has got a new name. */
+  /** Called after our node has been renamed. */
   renamed: () => void = () => undefined;
   readonly liveness: Liveness;
   readonly #nextName: ConnectionsOptions["nextName"];
@@ -66,7 +66,9 @@ export class ClientConnections {
   #isKept = false;
   /** Nodes that we are reconnecting to. */
   readonly #reconnecting = new Set<string>();
-  /** When each node was last connected, and how many of its connections in a row were lost soon afterwards. */
+  /**
+   * For each node, when it last connected, and how many connections in a row were lost soon after connecting.
+   */
   readonly #history = new Map<string, { upAt: number; quickLosses: number }>();
   /** When we began to miss each node's events. */
   readonly #lostSince = new Map<string, Date>();
@@ -107,7 +109,9 @@ export class ClientConnections {
     return this.#names.map(({ text }) => text);
   }
 
-  /** Replaces the nodes. Those that are missing in `names` are used until they are disconnected. */
+  /**
+   * Replaces the list of nodes. A connected node that is not in `names` stays in use until it disconnects.
+   */
   use(names: readonly string[]): void {
     this.#leaving = this.names.filter((name) => !names.includes(name) && this.#connected(atom(name)));
     this.#names = [...names, ...this.#leaving].map((name) => atom(name));
@@ -131,7 +135,7 @@ export class ClientConnections {
       } catch (error) {
         signal?.throwIfAborted();
         const left = end - performance.now();
-        // a wrong cookie stays wrong, however long one waits
+        // Retry only after temporary errors. Waiting does not fix a wrong cookie, for example.
         if (left <= 0 || !causesOf(error).some(isTemporary)) throw error;
         const pause = Math.min(left, DELAYS.afterFailure(attempt + 1));
         await setTimeout(pause, undefined, signal && { signal }).catch(() => undefined);
@@ -140,8 +144,8 @@ export class ClientConnections {
   }
 
   /**
-   * Whether any of the other nodes refuses our name. That happens when it belongs to a client that is not connected to the first
-   * node. Nodes that are slow to answer are ignored.
+   * Whether any of the other nodes refuses our name. That happens when the name belongs to another client
+   * that is not connected to the first node. Nodes that are slow to answer are ignored.
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>
@@ -207,9 +211,9 @@ export class ClientConnections {
   }
 
   /**
-   * Runs a request on a connected node, connecting first if there is none. A request is never repeated, because it may
-   * have been executed when its connection was lost.
-   * @param only the node that must get the request, connected or not
+   * Runs a request on a connected node, connecting first if there is none. A request is never retried,
+   * because it may already have been executed when its connection was lost.
+   * @param only the node that must get the request, whether or not it is connected
    */
   async request<T>(
     options: CallOptions,
@@ -289,7 +293,7 @@ export class ClientConnections {
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
     void this.#reconnect(node, true);
-    // last, because a listener may throw
+    // Emit only after starting to reconnect, because a listener may throw.
     this.events.emit("disconnect", { node, reason });
     this.#forget();
   }
@@ -336,19 +340,22 @@ export class ClientConnections {
   }
 }
 
-/** How a handshake fails when another node has our name, or is connecting with it at the same moment. */
+/**
+ * The errors that a handshake fails with when another node has our name, or is connecting with it at the same
+ * moment.
+ */
 const NAME_CODES = ["NODE_NAME_TAKEN", "HANDSHAKE_NOK", "HANDSHAKE_CLOSED"];
 
 export function isNameError(error: unknown): boolean {
   return hasCause(error, NAME_CODES);
 }
 
-/** Whether a connection, or one of several, has failed with one of these codes. */
+/** Whether the connection attempt, or any of several attempts, failed with one of these codes. */
 export function hasCause(error: unknown, codes: readonly string[]): boolean {
   return causesOf(error).some((cause) => isIsthmusError(cause) && codes.includes(cause.code));
 }
 
-/** The errors of all nodes, if there are several. */
+/** Unpacks an error that combines the failures of several nodes. Any other error is its own only cause. */
 function causesOf(error: unknown): readonly unknown[] {
   const { cause } = error as Error;
   return cause instanceof AggregateError && cause.errors.length > 0 ? cause.errors : [error];

@@ -26,7 +26,7 @@ export interface NodeSource {
     readonly passive?: boolean;
     readonly keepsConnections?: boolean;
   }): void | Promise<void>;
-  /** Ends all that was started. */
+  /** Stops everything that `start` began. */
   stop(): Promise<void>;
 }
 
@@ -34,7 +34,7 @@ export function isNodeSource(nodes: string | readonly string[] | NodeSource): no
   return typeof nodes === "object" && nodes !== null && "start" in nodes;
 }
 
-/** Follows a source of node names. A failure or an empty answer removes no node. */
+/** Tracks the nodes that a source reports. After a failure or an empty report, the previous list is kept. */
 export class NodeFinder {
   /** The endpoints from the source's latest report. */
   endpoints: Endpoints | undefined;
@@ -71,7 +71,10 @@ export class NodeFinder {
     this.#listener(this.#nodes);
   }
 
-  /** The first nodes. @throws IsthmusError `NODES_UNREACHABLE` when no node is found in time; the signal's reason */
+  /**
+   * Waits until the source has reported at least one node, and returns the list.
+   * @throws IsthmusError `NODES_UNREACHABLE` when no node is found in time; the signal's reason
+   */
   async first(signal: AbortSignal | undefined, timeoutMs: number): Promise<readonly string[]> {
     signal?.throwIfAborted();
     if (this.#nodes.length > 0) return this.#nodes;

@@ -4,11 +4,12 @@ import { type Term, TermMap, Tuple } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Request } from "./requests.ts";
 
-/** Failures on the other node. Their messages do not say what was sent. */
+/** Errors that happen on the remote node. Their messages do not say what was sent. */
 const FAILED_THERE: ReadonlySet<string> = new Set(["CALL_EXIT", "RPC_FAILED"]);
 
 /**
- * Returns the error that the program gets for a failed request. It is a new one, so that its stack has the caller's line.
+ * Returns the error that the application sees for a failed request. The error is created anew so that its
+ * stack trace includes the caller.
  * @param showsValues whether the message may contain the strings and numbers that were sent
  */
 export function explained(error: unknown, request: Request, showsValues: boolean): unknown {

@@ -1,12 +1,12 @@
 /**
- * Keeps the client's picture of its connections true.
+ * Detects dead connections, and keeps healthy ones from timing out.
  *
- * A serverless platform freezes a process between requests. Meanwhile the other node may close the connection, and the first
- * request after the thaw would be written to a dead socket and fail. So after a freeze, requests wait until each node has
- * answered a ping or has turned out to be disconnected.
+ * A serverless platform freezes a process between requests. Meanwhile the other node may close the
+ * connection, and the first request after the process resumes would be written to a dead socket and fail. So
+ * after a freeze, requests wait until each node has answered a ping or has turned out to be disconnected.
  *
- * The client also pings regularly. A node with a longer `net_ticktime` than ours sends its ticks too rarely for our limit, but
- * its answers prove that it is alive.
+ * The client also pings regularly. A node with a longer `net_ticktime` than ours sends its ticks too rarely
+ * for our timeout, but its replies to the pings prove that it is alive.
  */
 import { setTimeout } from "node:timers/promises";
 import type { HiddenNode } from "@isthmus/core";
@@ -14,7 +14,7 @@ import { atom, tuple } from "@isthmus/etf";
 
 /** How often we note that the process is running. */
 const HEARTBEAT_MS = 500;
-/** A longer time without a heartbeat counts as a freeze. */
+/** If no heartbeat has run for longer than this, we assume that the process was frozen. */
 const FROZEN_MS = 2000;
 /** How long requests wait for the ping after a freeze. */
 const PING_MS = 1000;
@@ -37,7 +37,10 @@ export class Liveness {
     closing.addEventListener("abort", () => clearInterval(timer), { once: true });
   }
 
-  /** Undefined when the connections can be used at once. After a freeze, a promise that resolves when they have been checked. */
+  /**
+   * Returns undefined if the connections can be used at once. After a freeze, returns a promise that resolves
+   * when they have been checked.
+   */
   check(): Promise<void> | undefined {
     const now = Date.now();
     const frozenMs = now - this.#seenAt;
@@ -60,13 +63,13 @@ export class Liveness {
     const verify = async ({ node }: { node: string }): Promise<void> => {
       const late = setTimeout(PING_MS, true, { ref: false });
       const isSilent = await Promise.race([this.#ping(node), late]);
-      // after a whole tick time the node has given us up, even if its notice never reached us
+      // After a whole tick time the node has disconnected us, even if we never saw the connection close.
       if (isSilent === true && frozenMs > this.#tickTimeMs) this.#node.disconnect(node);
     };
     await Promise.all(this.#node.nodes().map(verify));
   }
 
-  /** Asks what `net_adm:ping` asks. Resolves on any answer, and when the connection is lost. */
+  /** Sends the same request as `net_adm:ping`. Resolves on any reply, or when the connection is lost. */
   async #ping(node: string): Promise<void> {
     await this.#node
       .call({ name: NET_KERNEL, node }, tuple(IS_AUTH, atom(this.#node.name)))

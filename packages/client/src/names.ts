@@ -3,14 +3,17 @@ import { hostname, networkInterfaces } from "node:os";
 import { type Atom, atom } from "@isthmus/etf";
 import { registeredName } from "@isthmus/wire";
 
-/** The atom of a module or a registered name as Elixir writes it. */
+/** Converts a module name or registered name in Elixir syntax to its atom. */
 export function elixirName(name: string): Atom {
   return atom(registeredName(name));
 }
 
 /** The numbers that this thread's clients are using in their generated node names. */
 const taken = new Set<number>();
-/** The prefix for socket names that are not files and disappear with their process. Not every system has such names. */
+/**
+ * The prefix for the socket names that we use as locks. These sockets are not files, so they disappear when
+ * their process exits. Only some operating systems have them.
+ */
 const LOCKS = { linux: "\0", win32: "\\\\.\\pipe\\" }[process.platform as string];
 
 /**
@@ -23,7 +26,10 @@ export class ClientName implements Disposable {
   readonly #number: number;
   readonly #lock: Server;
 
-  /** @param attempt how many names have turned out to be taken. The range of numbers grows with it */
+  /**
+   * @param attempt how many names have turned out to be taken. Each attempt picks from a larger range of
+   *   numbers.
+   */
   static async take(host: string, attempt: number): Promise<ClientName> {
     const first = firstNumber() + (attempt === 0 ? 0 : Math.floor(Math.random() * 2 ** (attempt + 2)));
     for (let number = first; ; number++) {
@@ -45,7 +51,7 @@ export class ClientName implements Disposable {
     this.text = `remsh-js-${machine}-${number}@${host}`;
   }
 
-  /** False when another thread or process has the number. */
+  /** Tries to lock the number. Returns false if another thread or process holds it. */
   async #hold(): Promise<boolean> {
     if (LOCKS === undefined) return true;
     const error = await new Promise<unknown>((resolve) => {
@@ -70,7 +76,7 @@ function firstNumber(): number {
       .find((one) => one?.family === "IPv4" && !one.internal);
     return 1 + 100 * Number(own?.address.split(".")[3] ?? 0);
   } catch {
-    // a sandbox may hide them
+    // A sandbox may deny access to the network interfaces.
     return 1;
   }
 }

@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
 
-/** Node.js fires a timer with a longer delay at once. */
+/** The longest delay that a timer supports. With a longer one, Node.js fires the timer immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** Validates `timeoutMs`, and treats one that is too long for a timer as no limit. @throws IsthmusError `OPTION_INVALID` */

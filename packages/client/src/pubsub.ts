@@ -22,16 +22,25 @@ import { isIsthmusError, registeredName } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
 import type { EventSink, EventSource } from "./subscription.ts";
 
-/** Groups of the pool that are joined before any node has said how many it has. Joining too many does no harm. */
+/**
+ * How many of the pool's groups we join before any node has told us its pool size. Joining too many does no
+ * harm.
+ */
 const POOL_SIZE = 64;
 /** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
 const STARTING_MS = 3000;
-/** The same for a node that says it is still starting, as it does while `mix` compiles the application. */
+/**
+ * Replaces `STARTING_MS` for a node that says it is still starting, as it does while `mix` compiles the
+ * application.
+ */
 const COMPILING_MS = 60_000;
 const POLL_MS = 20;
 const MAX_POLL_MS = 1000;
 const POLL_GROWTH = 1.2;
-/** A restarted `pg` scope does not announce itself to hidden nodes, so we ask this often until it answers. */
+/**
+ * A restarted `pg` scope does not announce itself to hidden nodes, so we poll at this interval until it
+ * answers.
+ */
 const DISCOVER_MS = 100;
 
 const STARTING = atom("starting");
@@ -41,13 +50,13 @@ interface Topic {
   readonly topic: string;
   readonly sink: EventSink;
   readonly since: Date;
-  /** Removes its listener from the server. */
+  /** Removes this subscription's listener from the server. */
   stop: () => void;
 }
 
-/** One server of `Phoenix.PubSub`, and our subscriptions with it. */
+/** One `Phoenix.PubSub` server and our subscriptions to it. */
 interface Server {
-  /** As the program wrote it. */
+  /** The server's name as the application spelled it. */
   readonly name: string;
   pubSub: PhoenixPubSub;
   readonly topics: Set<Topic>;
@@ -58,11 +67,14 @@ interface Server {
   readonly watcher: Process;
 }
 
-/** The servers of `Phoenix.PubSub` that a node belongs to while it has subscriptions. */
+/**
+ * The `Phoenix.PubSub` servers that our node has joined. It stays in each for as long as it has subscriptions
+ * there.
+ */
 export class PubSubs {
   readonly #node: HiddenNode;
   readonly #connected: (signal: AbortSignal) => Promise<unknown>;
-  /** By the text of their atom. */
+  /** Keyed by the text of the atom that the server is registered under. */
   readonly #servers = new Map<string, Server>();
   #scope: PgScope | undefined;
 
@@ -107,7 +119,7 @@ export class PubSubs {
     };
   }
 
-  /** Joins all servers again after our node has got a new name, because the groups hold our old pids. */
+  /** Rejoins all servers after our node has been renamed, because the groups still hold our old pids. */
   renamed(): void {
     for (const { pubSub } of this.#servers.values()) pubSub.close();
     this.#scope?.close();
@@ -126,7 +138,8 @@ export class PubSubs {
   }
 
   /**
-   * Resolves when a node that has just connected sends us its events, and then reports a gap to all subscriptions.
+   * Waits until a node that has just connected is sending us its events, and then reports a gap to all
+   * subscriptions.
    * @param since when we began to miss its events. Undefined for a new node
    * @returns undefined when there are no subscriptions
    */
@@ -207,14 +220,17 @@ export class PubSubs {
     return watcher.alive && connection !== undefined && this.#node.connection(atom(node)) === connection;
   }
 
-  /** With only one node, an event proves that this node is back. Its gap must be reported before the event. */
+  /**
+   * If there is only one node, an event proves that this node is back, so report its gap before delivering
+   * the event.
+   */
   #beforeEvent(server: Server): void {
     if (server.away.size === 0) return;
     const [node, other] = this.#scope?.nodes() ?? [];
     if (node !== undefined && other === undefined) reportGap(server, node);
   }
 
-  /** Ends a subscription with an error when all connected nodes have no PubSub server of its name. */
+  /** Fails a subscription if none of the connected nodes has a PubSub server with that name. */
   async #check(server: Server, sink: EventSink, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; !signal.aborted; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
@@ -230,7 +246,7 @@ export class PubSubs {
     }
   }
 
-  /** Resolves when a node knows that this one belongs to a PubSub server. */
+  /** Resolves once `node` knows that we have joined the PubSub server. */
   async #joined(node: string, server: Server, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; ; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
@@ -257,13 +273,13 @@ export class PubSubs {
   async #members(node: string, { pubSub }: Server, signal: AbortSignal) {
     const first = pubSub.groups[0] as Atom;
     const isOfNode = (pid: Pid): boolean => pid.node.text === node;
-    // once we have heard of the node's groups we have joined them all, and the node sees our joins in order
+    // Once we know about the node's groups we have joined all of them, and the node sees our joins in order.
     const knowsPool = this.#scope?.members(first).some(isOfNode) === true;
     const [members, ofLast] = await Promise.all(
       [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, signal)),
     );
     const hasServer = members?.some(isOfNode) === true;
-    // not just our node name: the node may still list the process of a subscription that has ended
+    // Compare the whole pid, because the node may still list our process from a subscription that has ended.
     const hasJoined = ofLast?.some((pid) => equals(pid, pubSub.pid)) === true;
     return { hasServer, hasUs: hasJoined && (knowsPool || !hasServer) };
   }
@@ -277,7 +293,8 @@ export class PubSubs {
       return (await ask()) as Pid[];
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
-      // A Node.js node, as in tests, has no such function. If we know its members, it has ours before it answers again.
+      // A Node.js node, such as one in a test, has no `pg:get_members`. Use our own view of the group
+      // instead. If we know that node's members, it will know ours by the time it answers another call.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);

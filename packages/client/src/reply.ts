@@ -31,10 +31,12 @@ export type OkOf<Reply> = 0 extends 1 & Reply // only for `any`
  * `:error`
  */
 export function ok<Reply>(reply: Reply): OkOf<Reply> {
-  // without this, `await ok(orders.call(...))` would let every error through
+  // Accept a promise too. Otherwise `await ok(orders.call(...))` would let every error through.
   const later = promiseOf(reply);
   if (later !== undefined) return later.then(ok) as OkOf<Reply>;
-  // a string does not remember whether it was an atom, but `ok(await ...)` runs in the turn in which the reply arrived
+  // Both the atom `:error` and the string "error" arrive as the same JavaScript string. `readReply` records
+  // which it was, and that works because `ok(await ...)` runs in the event loop turn in which the reply
+  // arrived.
   if (reply === "error" && errorsAreStrings.shift() === true) return reply as OkOf<Reply>;
   const [tag, ...rest] = elementsOf(adoptTerm(reply));
   const name = tag instanceof Atom ? tag.text : tag;
@@ -43,14 +45,18 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
   throw errorReply(reply, rest.length > 1 ? rest : rest[0]);
 }
 
-/** The elements of a tuple that starts with an atom, or an atom by itself. Nothing for other values. */
+/**
+ * Returns the elements of a tuple that starts with an atom. A bare atom counts as one element, and other
+ * values have none.
+ */
 function elementsOf(reply: unknown): readonly unknown[] {
   if (reply === "error" || reply instanceof Atom) return [reply];
   if (reply instanceof Tuple)
     return adoptTerm(reply.elements[0]) instanceof Atom ? reply.elements.map(adoptTerm) : [];
   if (!Array.isArray(reply)) return [];
   const origin = originOf(reply);
-  // an array that has lost its origin, in JSON for example, may have been a tuple
+  // An array whose Elixir type is no longer known, for example after a trip through JSON, may have been a
+  // tuple.
   if (origin === undefined) return reply.length > 1 ? reply : [];
   const isTagged = origin instanceof Tuple && (origin.elements[0] ?? reply[0]) instanceof Atom;
   return isTagged ? reply : [];
@@ -69,7 +75,7 @@ function errorReply(reply: unknown, reason: unknown): Error {
   );
 }
 
-/** The term of a reply, for the error message only. */
+/** Converts a reply back to a term. This is only used for the error message. */
 function termOf(reply: unknown): Term | undefined {
   if (typeof reply !== "object") return undefined;
   const origin = originOf(reply);

@@ -9,13 +9,13 @@ import { withLimits } from "./options.ts";
 import type { ValueSettings } from "./reply.ts";
 
 /**
- * One call, cast or function call, as subscribers of the tracing channel `isthmus.client.call` get it. `node` is known from
- * `asyncStart` on, `durationMs` and `outcome` in `asyncEnd`.
+ * One call, cast or function call, as published on the tracing channel `isthmus.client.call`. `node` is set
+ * by the time of `asyncStart`, and `durationMs` and `outcome` by the time of `asyncEnd`.
  */
 export interface CallTrace {
   /** `call` and `cast` go to a GenServer, `function` calls a function. */
   readonly kind: "call" | "cast" | "function";
-  /** The server or module as Elixir writes it. */
+  /** The name of the server or module, in Elixir syntax. */
   readonly server: string;
   /** The name of the message, or `name/arity` of the function. */
   readonly operation: string;
@@ -38,7 +38,7 @@ export interface Request {
 
 const calls = tracingChannel<"isthmus.client.call", CallTrace>("isthmus.client.call");
 
-/** Numbers of requests since the start. */
+/** Request counters since the client started. */
 export interface RequestCounts {
   /** Requests in flight. */
   readonly running: number;
@@ -46,7 +46,7 @@ export interface RequestCounts {
   readonly failed: number;
 }
 
-/** Sends requests, counts them, and tells subscribers of the tracing channel. */
+/** Sends requests, counts them, and publishes them on the tracing channel. */
 export class Requests {
   readonly connections: ClientConnections;
   readonly settings: ValueSettings;
@@ -65,7 +65,7 @@ export class Requests {
 
   /**
    * Runs a request on a node.
-   * @throws IsthmusError the error of the request, with what was sent and the caller's line
+   * @throws IsthmusError the request's error, extended with what was sent and with the caller's stack trace
    */
   async run<T>(
     request: Request,

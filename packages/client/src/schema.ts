@@ -26,8 +26,10 @@ interface Issue {
 export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output : unknown;
 
 /**
- * Checks a value. The result remembers the same Elixir types as the value. It is a promise only if the schema is
- * asynchronous, so that other requests are sent at once, in order, and before the program can change their arguments.
+ * Validates a value against a schema. The result keeps the Elixir types of the original value.
+ *
+ * It returns a promise only if the schema is asynchronous. That way, all other requests are sent immediately
+ * and in order, before the application can change their arguments.
  * @param what the subject of the error: "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */
@@ -59,8 +61,8 @@ function accept(result: Validated<unknown>, value: unknown, what: string, showsV
 }
 
 /**
- * Removes the value from a schema library's message. Valibot ends its messages with `received "abc"`, and ArkType with
- * `(was "abc")`. A message that the program has written may have the value anywhere.
+ * Removes the value from a schema library's message. Valibot ends its messages with `received "abc"`, and
+ * ArkType with `(was "abc")`. A custom message may contain the value anywhere.
  */
 function withoutValue(message: string, value: unknown): string {
   const type = `<${value === null ? "null" : Array.isArray(value) ? "array" : typeof value}>`;

@@ -20,10 +20,10 @@ export interface MessageSchema {
   readonly reply?: Schema | undefined;
 }
 
-/** Schemas by the name of the message. */
+/** The schemas for a server's messages, keyed by message name. */
 export type MessageSchemas = Readonly<Record<string, MessageSchema>>;
 
-/** The messages that schemas describe, as functions. */
+/** Turns a set of message schemas into an interface with one function for each message. */
 export type MessagesOf<Schemas extends MessageSchemas> = {
   readonly [Name in keyof Schemas]: (
     ...args: Schemas[Name]["args"] extends Schema<infer Input extends unknown[], unknown> ? Input : unknown[]
@@ -55,10 +55,11 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 
   /**
-   * `GenServer.call`. A name with arguments is a tuple: `call("get", 42)` sends `{:get, 42}`, `call("list")` sends
-   * `:list`. Any other value is sent as it is.
-   * @throws IsthmusError `NO_PROCESS`, `CALL_EXIT`, `CALL_TIMEOUT`, `VALUE_INVALID`, `SCHEMA_MISMATCH`, and the codes of
-   * connections; the signal's reason. With `NO_CONNECTION`, the connection was lost: the request may have been executed.
+   * Calls the server, like `GenServer.call`. A name with arguments is sent as a tuple: `call("get", 42)`
+   * sends `{:get, 42}`, and `call("list")` sends `:list`. Any other value is sent as it is.
+   * @throws IsthmusError `NO_PROCESS`, `CALL_EXIT`, `CALL_TIMEOUT`, `VALUE_INVALID`, `SCHEMA_MISMATCH`, or
+   *   a connection error. If aborted, it throws the signal's reason. `NO_CONNECTION` means that the
+   *   connection was lost, so the request may have been executed.
    */
   call<Name extends NamesOf<Messages>, const Given extends ArgumentsOf<Messages[Name]>>(
     name: Name,
@@ -77,10 +78,11 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 
   /**
-   * `GenServer.cast`: sends a message without waiting for an answer. Resolves when the message has been handed to the operating
-   * system, so the program may exit afterwards. As in Elixir, you do not learn whether the server exists.
-   * @throws IsthmusError `VALUE_INVALID`, `SCHEMA_MISMATCH`, `CALL_TIMEOUT` if the node does not read the message in time, and the
-   * codes of connections; the signal's reason
+   * Sends a message without waiting for a reply, like `GenServer.cast`. Resolves when the message has been
+   * handed to the operating system, so the program may exit afterwards. As in Elixir, you do not learn
+   * whether the server exists.
+   * @throws IsthmusError `VALUE_INVALID`, `SCHEMA_MISMATCH`, `CALL_TIMEOUT` if the node does not read the
+   *   message in time, or a connection error. If aborted, it throws the signal's reason.
    */
   cast<Name extends NamesOf<Messages>>(name: Name, ...args: ArgumentsOf<Messages[Name]>): Promise<void>;
   cast(request: object): Promise<void>;
@@ -95,9 +97,9 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 
   /**
-   * Monitors the process, and resolves with its exit reason: `"normal"`, `"noproc"` when there is none, `"noconnection"`
-   * when its node is lost or this client is closed.
-   * @throws the signal's reason; the codes of connections
+   * Monitors the process, and resolves with its exit reason, such as `"normal"`. The reason is `"noproc"` if
+   * the process does not exist, and `"noconnection"` if its node disconnects or this client is closed.
+   * @throws a connection error, or the signal's reason if aborted
    */
   async down(): Promise<unknown> {
     const limits = withLimits(this.#options);
@@ -155,7 +157,10 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 }
 
-/** The atom of a message that is given by its name. Undefined for any other value. */
+/**
+ * Returns the atom for a message that is given as a name (a string or an atom), and undefined for any other
+ * value.
+ */
 function nameOf(message: unknown): Atom | undefined {
   const name = typeof message === "string" ? atom(message) : adoptTerm(message);
   return name instanceof Atom ? name : undefined;

@@ -18,11 +18,14 @@
  */
 export type AnyModules = Readonly<Record<string, AnyFunctions>>;
 
-/** Functions, or the messages of a server, by name. Without types a result is `any`, as that of `JSON.parse`. */
+/**
+ * Functions, or a server's messages, keyed by name. Without declared types, results are `any`, as with
+ * `JSON.parse`.
+ */
 // biome-ignore lint/suspicious/noExplicitAny: without types, results must be as usable as in JavaScript
 export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>;
 
-/** The names in an interface. */
+/** The string keys of an interface. */
 export type NamesOf<T> = keyof T & string;
 
 /** The arguments that one of the signatures takes. */

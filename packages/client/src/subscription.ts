@@ -20,8 +20,10 @@ export interface SubscriptionLimits {
   /** How many unread events are buffered. If more arrive, the loop fails with `EVENTS_LOST`. @default 10000 */
   readonly maxWaiting?: number | undefined;
   /**
-   * Called when a node was disconnected and its events from that time are lost. Reload your state here. It runs inside the loop,
-   * at the position of the gap. The loop awaits it, and fails if it throws. @default a warning in the log
+   * Called when a node was disconnected and its events from that time are lost. Reload your state here. The
+   * callback runs inside your `for await` loop, at the position of the gap. The loop awaits it, and fails if
+   * it throws.
+   * @default a warning in the log
    */
   readonly onGap?: ((gap: Gap) => unknown) | undefined;
 }
@@ -46,7 +48,7 @@ export interface EventSink {
 /** Where events come from. */
 export interface EventSource {
   stop(): void;
-  /** Resolves when the nodes send events here. */
+  /** Resolves once the nodes are sending their events to us. */
   ready(): Promise<void>;
 }
 
@@ -59,7 +61,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   readonly #source: EventSource;
   readonly #stop: () => void;
   #events: unknown[] = [];
-  /** Events that arrived when `maxWaiting` were waiting. */
+  /** How many events were dropped because the buffer had reached `maxWaiting`. */
   #lost = 0;
   #closed = false;
   #error: Error | undefined;
@@ -100,22 +102,25 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   }
 
   /**
-   * Resolves when the subscription is in force on all connected nodes. Await it before you cause an event that you want to see.
-   * @throws IsthmusError `PUBSUB_MISSING`, and the codes of calls; `AbortError` when the subscription ends before
+   * Resolves when the subscription is active on all connected nodes. Await it before you trigger an event
+   * that you want to receive.
+   * @throws IsthmusError `PUBSUB_MISSING`, or any error of a call. Throws an `AbortError` if the
+   *   subscription ends first.
    */
   ready(): Promise<void> {
     return this.#source.ready();
   }
 
-  /** Whether all events were read, so that the program is idle or waits for the next. */
+  /** Whether the application has read and handled every event received so far. */
   get isRead(): boolean {
     return this.#events.length === 0 && !this.#isHandling;
   }
   #isHandling = false;
 
   /**
-   * The next event.
-   * @throws IsthmusError `EVENTS_LOST`, `SCHEMA_MISMATCH`, `PUBSUB_MISSING`; all end the subscription
+   * Waits for the next event.
+   * @throws IsthmusError `EVENTS_LOST`, `SCHEMA_MISMATCH` or `PUBSUB_MISSING`. Each of them ends the
+   *   subscription.
    */
   async next(): Promise<IteratorResult<Event, undefined>> {
     this.#isHandling = false;

@@ -3,7 +3,7 @@
  * @module @isthmus/core
  */
 
-// so that a program needs no other package to build messages and to recognize errors
+// Re-exported so that a program needs no other package to build messages and recognize errors.
 export {
   Atom,
   atom,

@@ -19,7 +19,7 @@ import type { NodeOptions } from "./node/options.ts";
  * ```
  */
 export class TestCluster implements AsyncDisposable {
-  /** Options with which a node of the program under test finds the nodes of this cluster. */
+  /** Pass these options to the node under test so that it can find this cluster's nodes. */
   readonly options: Required<Pick<NodeOptions, "cookie" | "listen" | "epmd" | "resolver">> = {
     cookie: "test",
     listen: false,
@@ -29,7 +29,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #ports: Record<string, StaticEndpoint> = {};
   readonly #nodes: HiddenNode[] = [];
 
-  /** Starts a node, or one again that was closed. @param name with or without `@127.0.0.1` */
+  /** Starts a node, or restarts one that was closed. @param name with or without `@127.0.0.1` */
   async start(name: string, options: Partial<NodeOptions> = {}): Promise<HiddenNode> {
     const full = name.includes("@") ? name : `${name}@127.0.0.1`;
     const node = await startNode({ ...this.options, listen: { host: "127.0.0.1" }, ...options, name: full });

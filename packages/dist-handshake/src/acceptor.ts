@@ -33,20 +33,26 @@ import { type AcceptedName, type AcceptorState, HandshakeMachine } from "./state
 
 /** What the connecting node says about itself. None of it is authenticated yet. */
 export interface AcceptedPeer {
-  /** Full node name; with `dynamic` the host part only. */
+  /** The full node name, or only the host part if `dynamic` is true. */
   readonly name: string;
-  /** Its flags, with `MANDATORY_25_DIGEST` expanded; only the low 32 bits when it uses the old name message. */
+  /**
+   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. The old name message carries only the low 32 bits.
+   */
   readonly flags: bigint;
   /** 0 when still unknown (old name message, or `dynamic`). */
   readonly creation: number;
-  /** Whether it asks for a node name (`NAME_ME`): answer `{ named, creation }` or `"not_allowed"`. */
+  /**
+   * Whether the peer asks to be assigned a node name (`NAME_ME`). If so, answer `{ named, creation }` or
+   * `"not_allowed"`.
+   */
   readonly dynamic: boolean;
 }
 
 /**
- * The status that the acceptor sends. While we connect to the same node, `simultaneousDecision` chooses
- * between `ok_simultaneous` and `nok`. `alive`: a connection with the node is up. `close`: close without a status. An
- * object is the name and creation for a node that asks for them.
+ * The status that the acceptor sends. If we are connecting to the same node at the same time, use
+ * `simultaneousDecision` to choose between `ok_simultaneous` and `nok`. `alive` says that we already have a
+ * connection to the node, and `close` closes the connection without sending a status. An object assigns a
+ * name and creation to a node that asked for them.
  */
 export type AcceptDecision =
   | "ok"
@@ -90,7 +96,10 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     return { write: [] };
   }
 
-  /** The connection was closed or lost. The error names the likely cause. Has no effect after the end. */
+  /**
+   * Call this when the connection is closed or lost. The resulting error names the likely cause. Does nothing
+   * once the handshake has ended.
+   */
   closed(cause?: unknown): HandshakeStep {
     if (this.ended) return { write: [] };
     const { local } = this.#options;

@@ -137,8 +137,11 @@ function readCookieFile(path: string, checkPermissions: boolean): string {
 }
 
 /**
- * Whether other users can access a file with this mode. Always false on Windows, where the mode says nothing about that. systemd grants
- * a service's user access to a credential with an ACL, which looks like group read permission, although only that user can enter the folder.
+ * Whether other users can access a file with this mode. Always false on Windows, where the mode does not tell
+ * us.
+ *
+ * Group read permission is allowed for systemd credentials. systemd gives the service's user access through
+ * an ACL, which shows up as group read permission even though only that user can enter the directory.
  */
 export function othersCanAccess(path: string, mode: number): boolean {
   if (process.platform === "win32") return false;

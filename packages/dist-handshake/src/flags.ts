@@ -53,8 +53,8 @@ export const FLAG = {
   /** Term tag 67 (OTP 29). */
   NATIVE_RECORDS: 0x40n << 32n,
   /**
-   * Isthmus only: the node is a bridge, so pids of many creations have its node name. A BEAM ignores this flag. Ergo has
-   * bits 62 and 63 for itself.
+   * Specific to Isthmus. The node is a bridge, so pids with many different creations carry its node name. A
+   * BEAM ignores this flag. Bits 62 and 63 are taken by Ergo.
    */
   BRIDGE: 1n << 61n,
 } as const;
@@ -103,7 +103,7 @@ export const HIDDEN_PASS_THROUGH: bigint =
 export const HIDDEN_FULL: bigint =
   HIDDEN_PASS_THROUGH | FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS;
 
-/** `flags` with `MANDATORY_25_DIGEST` replaced by the flags that it stands for. */
+/** Adds the flags that `MANDATORY_25_DIGEST` stands for, if it is set. */
 export function expandFlags(flags: bigint): bigint {
   return (flags & FLAG.MANDATORY_25_DIGEST) === 0n ? flags : flags | MANDATORY_25;
 }
@@ -126,7 +126,10 @@ export function missingMandatory(flags: bigint): string[] {
   return flagNames(MANDATORY_26 & ~expandFlags(flags));
 }
 
-/** Whether a node with these flags is OTP 23 or older. Foreign nodes without V4_NC have no atom cache either. */
+/**
+ * Whether a node with these flags runs OTP 23 or older. Non-BEAM nodes that lack V4_NC do not match, because
+ * they have no atom cache either.
+ */
 export function isOldRelease(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.V4_NC)) === FLAG.DIST_HDR_ATOM_CACHE;
 }

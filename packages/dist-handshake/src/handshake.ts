@@ -3,7 +3,7 @@ import type { Cookie } from "./cookie.ts";
 import { handshakeError } from "./errors.ts";
 import { expandFlags, FLAG, flagNames, isOldRelease } from "./flags.ts";
 
-/** Time limit of each step, as OTP's `net_setuptime`. */
+/** The timeout for each step, like OTP's `net_setuptime`. */
 export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 7000;
 
 /** The size limit for handshake messages. The largest valid one, `named:` with a long name, has about 1000 bytes. */
@@ -11,13 +11,21 @@ export const DEFAULT_MAX_HANDSHAKE_FRAME_BYTES = 4096;
 
 /** Our side of a handshake, in either role. */
 export interface LocalSide {
-  /** Our node name, `name@host`, within Latin-1. With `NAME_ME` in `flags`: the host part only. */
+  /**
+   * Our node name, `name@host`, in Latin-1 characters. If `flags` includes `NAME_ME`, give only the host
+   * part.
+   */
   readonly name: string;
-  /** 1 to 2^32 - 1: from epmd, or random at each start. Ignored with `NAME_ME`. */
+  /**
+   * A number from 1 to 2^32 - 1, assigned by epmd or chosen at random on each start. Ignored with `NAME_ME`.
+   */
   readonly creation: number;
   /** The flags that we announce; usually `HIDDEN_PASS_THROUGH` or `HIDDEN_FULL`. */
   readonly flags: bigint;
-  /** The first is used to connect; all are accepted, so that you can change the cookie node by node. */
+  /**
+   * The first cookie is used to connect, and all of them are accepted. This lets you rotate the cookie one
+   * node at a time.
+   */
   readonly cookies: readonly Cookie[] | ((peer: string) => readonly Cookie[]);
 }
 
@@ -33,7 +41,7 @@ export interface HandshakeOutcome {
   readonly peerFlags: bigint;
   /** Whether the connection is hidden: at least one side does not set `PUBLISHED`. */
   readonly hidden: boolean;
-  /** Our name on this connection; the assigned one after `NAME_ME`. */
+  /** Our name on this connection. With `NAME_ME`, this is the name that the peer assigned. */
   readonly localName: string;
   readonly localCreation: number;
   /** 6 when both have `HANDSHAKE_23`, else 5. */
@@ -42,7 +50,10 @@ export interface HandshakeOutcome {
   readonly replacesOld: boolean;
 }
 
-/** What the driver must do next: write the frames in this order, each with its length prefix; after `error`, close. */
+/**
+ * What the caller must do next: write the frames in order, each with its length prefix, and then close the
+ * connection if `error` is set.
+ */
 export interface HandshakeStep {
   readonly write: readonly Buffer[];
   readonly outcome?: HandshakeOutcome;
@@ -88,7 +99,7 @@ export function cookiesFor(local: LocalSide, peer: string): readonly Cookie[] {
 }
 
 /**
- * The error for a peer whose flags do not suffice; undefined when they do.
+ * Returns an error if the peer's flags are insufficient, and undefined otherwise.
  * @param lowOnly only the low 32 flags are known yet (old name message)
  */
 export function flagsProblem(
@@ -160,7 +171,7 @@ export function howClosed(cause: unknown): string {
   return code === undefined ? "closed the connection" : `lost the connection (${code})`;
 }
 
-/** Returns an expected error as a value; throws any other, which is a bug. */
+/** Returns `error` if it is an `IsthmusError`. Anything else is a bug, and is rethrown. */
 export function expectedError(error: unknown): IsthmusError {
   if (isIsthmusError(error)) return error;
   throw error;

@@ -32,7 +32,7 @@ import { HandshakeMachine, type InitiatorState } from "./states.ts";
 /** Who we are, and which node we expect to answer. */
 export interface InitiatorOptions {
   readonly local: LocalSide;
-  /** The node to connect to. Another name in its answer is an error. */
+  /** The node to connect to. The handshake fails if the peer answers with a different name. */
   readonly peer: string;
   /** Returns an unpredictable 32-bit number. */
   readonly random: () => number;
@@ -76,7 +76,10 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     };
   }
 
-  /** The connection was closed or lost. The error names the likely cause. Has no effect after the end. */
+  /**
+   * Call this when the connection is closed or lost. The resulting error names the likely cause. Does nothing
+   * once the handshake has ended.
+   */
   closed(cause?: unknown): HandshakeStep {
     if (this.ended) return { write: [] };
     const { peer, local } = this.#options;

@@ -95,7 +95,10 @@ function run(stream: Duplex, makeMachine: () => Machine, options: RunOptions): P
 
   return new Promise((resolve, reject) => {
     let timer: Timer | undefined;
-    /** Bytes received before the current chunk, and bytes used by frames: their difference is the start of `rest`. */
+    /**
+     * `received` counts the bytes before the current chunk, and `consumed` counts the bytes used by frames.
+     * Their difference is the offset in the chunk at which `rest` starts.
+     */
     let received = 0;
     let consumed = 0;
     let finished: HandshakeOutcome | undefined;
@@ -237,8 +240,9 @@ function tooLarge(error: IsthmusError, lengthBytes: 2 | 4): IsthmusError {
 const ignore = () => undefined;
 
 /**
- * Ignores `error` events of a stream until the current turn has ended. Its new owner waits for a promise and cannot
- * listen earlier, and an unhandled `error` event would crash the process. The new owner sees that it is `destroyed`.
+ * Ignores a stream's `error` events until the current event loop turn has ended. The stream's new owner is
+ * awaiting a promise and cannot add a listener any earlier, and an unhandled `error` event would crash the
+ * process. The new owner can detect such an error by checking `destroyed`.
  */
 export function ignoreErrorsThisTurn(stream: EventEmitter): void {
   stream.on("error", ignore);

@@ -7,7 +7,9 @@ import { malformed } from "./messages.ts";
  * this table.
  */
 
-/** By state and message (or `start`): the possible next states. Every state may also lead to `failed`. */
+/**
+ * The possible next states for each state and message (or `start`). Every state may also lead to `failed`.
+ */
 export const TRANSITIONS = {
   initiator: {
     idle: { start: ["awaiting_status"] },
@@ -45,7 +47,10 @@ export type InitiatorState =
 export interface AcceptedName {
   readonly peer: string;
   readonly peerCreation: number;
-  /** With `MANDATORY_25_DIGEST` expanded; only the low 32 flags before the complement of an old name message. */
+  /**
+   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. After an old name message, only the low 32 are
+   * known until the complement message arrives.
+   */
   readonly peerFlags: bigint;
   readonly old: boolean;
   /** The flags that we announced to this peer. */
@@ -67,7 +72,7 @@ export type Ended =
   | { readonly kind: "done"; readonly outcome: HandshakeOutcome }
   | { readonly kind: "failed"; readonly error: IsthmusError };
 
-/** The common part of both roles: the order of calls and messages, and failure. */
+/** The logic that both roles share: checking the order of calls and messages, and handling failure. */
 export abstract class HandshakeMachine<
   State extends { readonly kind: string },
   Message extends { readonly kind: string },
@@ -94,8 +99,10 @@ export abstract class HandshakeMachine<
   }
 
   /**
-   * Processes one frame and does not keep it. Errors of the peer are in the step's `error`.
-   * @throws IsthmusError `HANDSHAKE_OUT_OF_ORDER` before the start or after the end; what `decide` throws
+   * Processes one frame, without keeping a reference to it. Errors caused by the peer are returned in the
+   * step's `error`.
+   * @throws IsthmusError `HANDSHAKE_OUT_OF_ORDER` if the handshake has not started or has already ended.
+   *   Unexpected errors from `decide` are rethrown.
    */
   receive(frame: Buffer): HandshakeStep {
     const { kind } = this.current;

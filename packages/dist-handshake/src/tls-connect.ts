@@ -63,8 +63,9 @@ export async function connectTls(
 const servers = new WeakMap<TlsSide, Server>();
 
 /**
- * Runs the TLS handshake as server on an accepted TCP socket. Then call `runAcceptor` with `lengthBytes: 4`. On failure
- * the socket is destroyed. The certificate is read once for each `side`: renew it with a new object.
+ * Runs the TLS handshake as server on an accepted TCP socket. Then call `runAcceptor` with `lengthBytes: 4`.
+ * On failure the socket is destroyed. The certificate is read once per `side` object, so pass a new object to
+ * renew it.
  * @throws IsthmusError rejects with `TLS_*`, `HANDSHAKE_TIMEOUT`, `HANDSHAKE_ABORTED`
  */
 export async function acceptTls(

@@ -99,7 +99,8 @@ const CODES: Readonly<Record<string, Entry>> = {
 };
 
 /**
- * Converts a TLS error into one with our code, with `error` as cause; undefined when it is not a TLS error.
+ * Wraps a TLS error in an `IsthmusError`, with `error` as its cause. Returns undefined if it is not a TLS
+ * error.
  * @param error from a `tls.TLSSocket`, a `tls.Server` (`tlsClientError`) or `tls.createSecureContext`
  */
 export function tlsError(error: unknown): IsthmusError | undefined {

@@ -79,7 +79,9 @@ export function tlsServerOptions(side: TlsSide): TlsOptions {
   };
 }
 
-/** The error for the certificate of an accepted peer; undefined when it is valid. */
+/**
+ * Returns an error if the certificate of an incoming connection is not acceptable, and undefined otherwise.
+ */
 export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError | undefined {
   if (!(side.verify ?? true) || socket.authorized) return undefined;
   if (!hasPeerCertificate(socket) && side.failIfNoPeerCert === false) return undefined;
@@ -89,8 +91,9 @@ export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError |
 }
 
 /**
- * The error when the certificate of a connected peer is not for the host part of `node`, the name that the peer sends
- * in the handshake. For use in `decide`; `inet_tls_dist` makes this check when it has an allow list.
+ * Returns an error if a connected peer's certificate does not match the host part of `node`, the name that
+ * the peer sent in the handshake. Call it from `decide`. `inet_tls_dist` makes the same check when it has an
+ * allow list.
  * @throws IsthmusError `NODE_NAME_INVALID`
  */
 export function tlsNodeProblem(socket: TLSSocket, node: string): IsthmusError | undefined {

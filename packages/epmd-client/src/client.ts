@@ -25,7 +25,7 @@ export interface EpmdRequestOptions extends EpmdAddress {
   readonly timeoutMs?: number;
   /** Aborts the request with `EPMD_ABORTED`. */
   readonly signal?: AbortSignal;
-  /** Longest answer accepted, in bytes. Default 1 MiB. */
+  /** The maximum size of a reply, in bytes. Default 1 MiB. */
   readonly maxReplyBytes?: number;
   readonly clock?: Clock;
 }
@@ -118,7 +118,10 @@ const START =
 
 type Context = Readonly<Record<string, unknown>>;
 
-/** Before the connection is open, epmd is unreachable; afterwards, the answer is missing. */
+/**
+ * A network error means that epmd is unreachable if it happens while connecting, and that there was no reply
+ * if it happens later.
+ */
 function networkError(cause: Error, where: string, connected: boolean, context: Context): Error {
   if (isIsthmusError(cause)) return cause;
   const reason = (cause as NodeJS.ErrnoException).code ?? cause.message;

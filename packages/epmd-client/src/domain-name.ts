@@ -1,4 +1,4 @@
-/** Longest written name, without the final dot (RFC 1035 section 2.3.4). */
+/** The maximum length of a domain name as text, without the final dot (RFC 1035 section 2.3.4). */
 const MAX_NAME = 253;
 const LABEL = /^[a-z0-9_-]{1,63}$/i;
 
@@ -23,8 +23,8 @@ export interface SearchList {
 }
 
 /**
- * The absolute names to look up in turn until one has an answer, as resolv.conf(5) says. A name with a final dot is used
- * unchanged only.
+ * The absolute names to try in order until one resolves, as described in resolv.conf(5). The search list is
+ * not applied to a name that ends with a dot.
  */
 export function searchNames(name: string, { search, ndots }: SearchList): readonly string[] {
   if (name.endsWith(".")) return [withoutFinalDot(name)];

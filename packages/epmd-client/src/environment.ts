@@ -10,12 +10,16 @@ export interface EpmdEnvironment {
   readonly port: number;
   /** `ERL_EPMD_ADDRESS`: IP addresses to listen on, separated by commas or spaces. Empty when not set. */
   readonly addresses: readonly string[];
-  /** Whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set: `epmd -stop`, and `epmd -kill` while nodes are registered, are allowed. */
+  /**
+   * Whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set. It allows `epmd -stop`, and allows `epmd -kill` while
+   * nodes are registered.
+   */
   readonly relaxedCommandCheck: boolean;
 }
 
 /**
- * Reads epmd's variables (erts `epmd.c`, `main`). epmd ignores a value that it cannot use; this throws.
+ * Reads epmd's environment variables (see `main` in erts `epmd.c`). Unlike epmd, which ignores an invalid
+ * value, this function throws.
  * @throws IsthmusError `EPMD_ENVIRONMENT_INVALID`
  */
 export function epmdEnvironment(env: NodeJS.ProcessEnv = process.env): EpmdEnvironment {

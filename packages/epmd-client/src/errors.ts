@@ -1,7 +1,10 @@
 import { type ErrorOf, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 
-/** The codes that this package throws. Those from `EPMD_REQUEST_MALFORMED` on are only logged, as `epmd request refused`. */
+/**
+ * The codes that this package throws. `EPMD_REQUEST_MALFORMED` and the codes after it are only logged, as
+ * `epmd request refused`.
+ */
 export const EPMD_ERRORS = {
   HOST_LOOKUP_FAILED: {
     meaning: "No name server answered the lookup of a host name.",

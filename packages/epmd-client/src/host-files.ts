@@ -31,7 +31,7 @@ export interface LookupPlan {
   readonly hasOtherSources: boolean;
 }
 
-/** Reads from the files, `LOCALDOMAIN` and `RES_OPTIONS` how to look for `host`. */
+/** Works out how to look up `host`, from the configuration files, `LOCALDOMAIN` and `RES_OPTIONS`. */
 export function lookupPlan(host: string, files: HostFiles, env: NodeJS.ProcessEnv = process.env): LookupPlan {
   // later lines win, so the default comes first and the environment last
   const conf = [
@@ -66,8 +66,8 @@ export function hostsEntries(host: string, files: HostFiles): string[] {
 }
 
 /**
- * The host that a BEAM on this machine adds to a long name without one (`inet_config`). Its domain comes from `domain` in resolv.conf,
- * from the host name, or from the host's canonical name.
+ * The host that a BEAM on this machine appends to a long node name that has no host part (see `inet_config`).
+ * The domain comes from `domain` in resolv.conf, from the host name, or from the host's canonical name.
  * @returns undefined if the configuration files have no domain for it
  */
 export function ownLongHost(files: HostFiles = MACHINE_FILES): string | undefined {

@@ -11,17 +11,20 @@ import { epmdError } from "./errors.ts";
 import { type HostFiles, hostsEntries, type LookupPlan, lookupPlan, MACHINE_FILES } from "./host-files.ts";
 import { askNameServers, delay } from "./name-servers.ts";
 
-/** The time limit of a lookup. It is just below that of an epmd request, so that the error names the real cause. */
+/**
+ * The timeout for a lookup. It is slightly shorter than the timeout for an epmd request, so that the error
+ * names the real cause.
+ */
 const LIMIT_MS = 4750;
 /** How long the name servers may be silent before the system's other sources are asked as well. */
 const SILENCE_MS = 1500;
-/** An answer that took longer than this is remembered, because connecting to a node looks its host up twice. */
+/** An answer that took longer than this is cached, because connecting to a node looks up its host twice. */
 const SLOW_MS = 400;
 const KEEP_MS = 10_000;
 
 type Addresses = readonly LookupAddress[];
 
-/** What a lookup reads and asks. */
+/** The files, name servers and system resolver that a lookup uses. */
 export interface HostSources extends HostFiles {
   /** Name servers to ask instead of the machine's. */
   readonly servers?: readonly string[];
@@ -31,7 +34,10 @@ export interface HostSources extends HostFiles {
 
 const MACHINE: HostSources = { ...MACHINE_FILES, system: (host) => promises.lookup(host, { all: true }) };
 
-/** A lookup in progress, shared by everyone who asks for the name. It is cancelled when the last of them has left. */
+/**
+ * A lookup in progress, shared by all callers that ask for the same name. It is cancelled when no caller is
+ * waiting for it any more.
+ */
 interface Shared {
   readonly found: Promise<Addresses>;
   readonly abort: AbortController;
@@ -42,7 +48,7 @@ class HostFinder {
   readonly #sources: HostSources;
   readonly #running = new Map<string, Shared>();
   readonly #kept = new Map<string, Addresses>();
-  /** Calls of the system cannot be cancelled, so they outlive the lookups that started them. */
+  /** Calls to the system resolver cannot be cancelled, so they outlive the lookups that started them. */
   readonly #systemCalls = new Map<string, Promise<Addresses>>();
   #systemQueue: Promise<unknown> = Promise.resolve();
 
@@ -99,7 +105,8 @@ class HostFinder {
   }
 
   async #search(host: string, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses> {
-    // Other systems have name servers that are in no file, such as those of a VPN. Bun and Deno have their own resolvers.
+    // Outside Linux, some name servers (a VPN's, for example) are not listed in any file. Bun and Deno have
+    // their own resolvers.
     if (process.platform !== "linux" || !isNodeJs()) return await this.#askSystem(host);
     const plan = lookupPlan(host, this.#sources);
     const inFile = inOrder(hostsEntries(host, this.#sources));
@@ -136,7 +143,10 @@ class HostFinder {
     return call;
   }
 
-  /** While the name servers are silent the system is slow too, so these calls share one thread and leave the other free. */
+  /**
+   * When the name servers do not answer, the system resolver is slow too. These calls therefore run one at a
+   * time, which leaves the second lookup thread free.
+   */
   #askSystemInTurn(host: string, signal: AbortSignal): Promise<Addresses> {
     const answer = this.#systemQueue.then(() => (signal.aborted ? [] : this.#askSystem(host)));
     this.#systemQueue = answer.catch(() => undefined);
@@ -178,7 +188,10 @@ export function connectToHost(options: TcpNetConnectOpts): Socket {
   return socket.once("close", cancel).once("connect", () => socket.off("close", cancel));
 }
 
-/** Like a BEAM, we take the machine's own name for loopback when nothing else knows it. RFC 6761 says the same of `localhost`. */
+/**
+ * Like a BEAM, we resolve the machine's own name to loopback if no other source knows it. RFC 6761 asks the
+ * same for `localhost`.
+ */
 function ownAddresses(host: string): Addresses {
   const own = hostname().toLowerCase();
   const name = host.toLowerCase();

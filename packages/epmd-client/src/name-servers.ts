@@ -1,6 +1,6 @@
-// Looks a host up in DNS without a thread. The system's resolver waits for one query after the other, so one dead server or a slow
-// search domain costs it seconds. Here a query that is slow stays open while the next one starts, and the order decides only
-// which answer counts.
+// Looks up a host in DNS without using a thread. The system resolver sends its queries one after another, so
+// a dead server or a slow search domain delays it by seconds. Here, a slow query stays open while the next
+// one starts, and the order only decides which answer is used.
 import { promises } from "node:dns";
 
 /** How long a query runs alone before the next server, or the rest of the search list, is asked too. */
@@ -13,7 +13,7 @@ const PREFERRED_FAMILY_MS = 3000;
 const ROUNDS = 2;
 const QUERY = { timeout: 5000, tries: 1 };
 
-/** The addresses of a name, which are empty if it has none, or undefined if no server answered. */
+/** The addresses of a name. The list is empty if the name has none, and undefined if no server answered. */
 export type Answer = readonly string[] | undefined;
 
 /** One lookup in DNS. */
@@ -33,7 +33,8 @@ export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   const { names, families, servers = new promises.Resolver().getServers(), signal } = lookup;
   const resolvers = servers.map((server, i) => {
     const resolver = new promises.Resolver(QUERY);
-    // a new resolver starts with the machine's first server, and knows the interface of a link-local one
+    // A new resolver already uses the machine's first server, and knows its interface if the address is
+    // link-local.
     if (i > 0 || lookup.servers !== undefined) resolver.setServers([server]);
     return resolver;
   });

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { epmdError } from "./errors.ts";
 
-/** "normal" is 77, "hidden" is 72. epmd stores the number and does not interpret it. */
+/** "normal" is encoded as 77 and "hidden" as 72. epmd stores the number without interpreting it. */
 export type EpmdNodeType = "normal" | "hidden" | number;
 
 /** What epmd stores about a node. */

@@ -15,7 +15,7 @@ import { epmdError } from "./errors.ts";
 import { alive2Format } from "./reply-reader.ts";
 import { type Alive2Fields, encodeAlive2Request } from "./requests.ts";
 
-/** Options of {@link register}. */
+/** Tells {@link register} which node to register with which epmd, and how to keep it registered. */
 export interface RegisterOptions extends Alive2Fields {
   /** The epmd to register with. Default the local one. */
   readonly epmd?: EpmdAddress;
@@ -48,13 +48,13 @@ export type RegistrationChange =
 export interface Registration extends AsyncDisposable {
   readonly name: string;
   /**
-   * The node's creation. It stays that of the first registration, because the node's pids contain it. 1 to 3 when
-   * `highVersion` is below 6.
+   * The node's creation. It keeps the value from the first registration, because the node's pids contain it.
+   * It is between 1 and 3 if `highVersion` is below 6.
    */
   readonly creation: number;
   /** Whether the name is registered now. */
   readonly registered: boolean;
-  /** Removes the name; resolves when epmd has confirmed it. May be called repeatedly. */
+  /** Unregisters the name, and resolves when epmd has confirmed that. It is safe to call more than once. */
   close(): Promise<void>;
 }
 
@@ -115,7 +115,7 @@ type State =
   | { readonly at: "registered"; readonly socket: Socket }
   | { readonly at: "waiting"; readonly timer: Timer }
   | { readonly at: "trying"; readonly abort: AbortController }
-  /** Lost, with `keep` off. */
+  /** The registration was lost and `keep` is false, so we do not retry. */
   | { readonly at: "lost" }
   | { readonly at: "closed"; readonly done: Promise<void> };
 
@@ -183,7 +183,8 @@ class KeptRegistration implements Registration {
     socket.on("error", (cause) => lose(`the connection to epmd failed (${cause.message})`, cause));
     socket.on("end", () => lose("epmd closed the connection"));
     socket.on("data", () => {
-      // epmd never sends here. Registering again is safe, and a wrong server cannot keep us busy.
+      // epmd never sends data after its reply. Registering again is safe, and closing the socket keeps a
+      // misbehaving server from flooding us.
       lose("epmd sent unexpected bytes");
       socket.destroy();
     });

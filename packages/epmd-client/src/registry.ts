@@ -23,8 +23,8 @@ export type RegisterResult =
   | { readonly ok: false; readonly reason: "taken" | "invalid" | "limit" };
 
 /**
- * The table of epmd: registered names, their connections, and a creation counter per name that continues when a name is
- * registered again. It does no I/O. Names are compared as bytes.
+ * epmd's table of registered names and their connections. Each name also has a creation counter, which
+ * continues when the name is registered again. This class does no I/O, and compares names as bytes.
  */
 export class NodeRegistry {
   readonly #maxNames: number;
@@ -48,7 +48,7 @@ export class NodeRegistry {
 
   /**
    * Registers `node` for the connection `owner`, which must not have a name yet.
-   * @param seconds seconds since 1970, the first creation of a new name
+   * @param seconds the current Unix time, which is used as the first creation of a new name
    */
   register(owner: number, node: ReplyNode, seconds: number): RegisterResult {
     if (!isRegistrableName(node.name) || node.extra.length > MAX_NAME_BYTES)
@@ -98,7 +98,7 @@ export class NodeRegistry {
   }
 }
 
-/** 32 bits; 0 to 3 have a special meaning for old nodes. */
+/** Truncates a counter to 32 bits and skips 0 to 3, which have a special meaning for old nodes. */
 function legalCreation(counter: number): number {
   return Math.max(counter >>> 0, 4);
 }

@@ -116,7 +116,7 @@ export function decodeAlive2Reply(reply: Buffer): Alive2Reply {
 }
 
 /**
- * Decodes the answer to PORT2 into a copy. The extra field may be missing, as for a BEAM.
+ * Decodes the reply to PORT2, copying its data. Like a BEAM, it accepts a reply without the extra field.
  * @throws IsthmusError `EPMD_REPLY_MALFORMED`
  */
 export function decodePort2Reply(reply: Buffer): EpmdNodeInfo | undefined {
@@ -141,9 +141,10 @@ export function decodePort2Reply(reply: Buffer): EpmdNodeInfo | undefined {
 const NAMES_LINE = /^name (.*) at port (\d{1,5})$/su;
 
 /**
- * Ignores lines that epmd cannot have written: a node's name may contain a newline. A reply that is cut off is an error,
- * not a shorter list.
- * @throws IsthmusError `EPMD_REPLY_MALFORMED`, also when the number at its start is not a port
+ * Decodes the reply to NAMES. Lines in an unexpected format are skipped, because a node name may contain a
+ * newline. A truncated reply causes an error instead of a shorter list.
+ * @throws IsthmusError `EPMD_REPLY_MALFORMED`, including when the reply does not start with a valid port
+ *   number
  */
 export function decodeNamesReply(reply: Buffer): EpmdNames {
   const lines = reply.toString("utf8", 4).split("\n");

@@ -2,7 +2,7 @@ import { epmdError } from "./errors.ts";
 import { checkInteger, type EpmdNodeType, encodeName, encodeNodeType, MAX_NAME_BYTES } from "./names.ts";
 import type { ReplyNode } from "./replies.ts";
 
-/** Longest body of a request; epmd closes the connection of a longer one. */
+/** The maximum size of a request body. epmd closes the connection if a request is larger. */
 export const MAX_REQUEST_BYTES = 3057;
 
 const ALIVE2 = 120;
@@ -32,13 +32,13 @@ export interface Alive2Fields {
   readonly extra?: Uint8Array;
 }
 
-/** A decoded request. Buffers are views of the request: copy what must be kept. */
+/** A decoded request. Its buffers are views into the received bytes, so copy any that you keep. */
 export type EpmdRequest =
   /** The name has no NULs; the registry checks the rest. */
   | ({ readonly type: "alive2" } & ReplyNode)
   | { readonly type: "port2"; readonly name: Buffer }
   | { readonly type: "names" }
-  /** All names, with those that are no longer registered. */
+  /** Lists all names, including those that are no longer registered. */
   | { readonly type: "dump" }
   /** `epmd -kill`: ends epmd. */
   | { readonly type: "kill" }
@@ -101,7 +101,7 @@ export function decodeRequest(body: Buffer): EpmdRequest {
   }
 }
 
-/** The name that is the rest of a request, with or without a final NUL. */
+/** Reads the name that makes up the rest of a request. It may end with a NUL. */
 function onlyName(body: Buffer, request: string): Buffer {
   const end = body[body.length - 1] === 0 ? body.length - 1 : body.length;
   const name = body.subarray(1, end);

@@ -66,7 +66,7 @@ export function epmdResolver(options: EpmdResolverOptions = {}): NodeResolver {
   };
 }
 
-/** Address of a node for {@link staticResolver}. Default of `host`: the one in the node's name. */
+/** A node's address for {@link staticResolver}. `host` defaults to the host in the node name. */
 export interface StaticEndpoint {
   readonly host?: string;
   readonly port: number;

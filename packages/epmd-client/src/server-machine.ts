@@ -19,17 +19,21 @@ export interface ServerConnectionOptions {
   readonly relaxedCommandCheck?: boolean;
 }
 
-/** What the driver must do: send `reply`, then `next`. */
+/** What the caller must do: send `reply` if there is one, and then do what `next` says. */
 export interface ServerAction {
   readonly reply?: Buffer;
   /**
-   * "wait": for more bytes, within the time limit. "hold": keep the connection of a registered node without time limit.
-   * "refused": the same for a refused node. "close": close the connection.
+   * "wait" means wait for more bytes, subject to the timeout. "hold" keeps a registered node's connection
+   * open with no timeout, and "refused" does the same for a node whose registration was refused. "close"
+   * closes the connection.
    */
   readonly next: "wait" | "hold" | "refused" | "close";
   /** Why the connection is closed or the registration refused; for the log. */
   readonly problem?: { readonly code: EpmdErrorCode; readonly message: string };
-  /** What else must be closed, after `epmd -kill` or `epmd -stop`: the server, or the connection with this number. */
+  /**
+   * What else to close: the whole server after `epmd -kill`, or the connection with this ID after
+   * `epmd -stop`.
+   */
   readonly closes?: "server" | number;
 }
 
@@ -40,7 +44,10 @@ export class ServerConnection {
   readonly #options: ServerConnectionOptions;
   readonly #splitter: FrameSplitter;
   #body: Buffer | undefined;
-  /** Whether the length came in an earlier chunk. epmd then does not read beyond the request. */
+  /**
+   * Whether the length prefix arrived in an earlier chunk. In that case, epmd does not read past the end of
+   * the request.
+   */
   #lengthKnown = false;
   #received = 0;
   #state: "reading" | "answered" | "closed" = "reading";
@@ -58,8 +65,8 @@ export class ServerConnection {
   }
 
   /**
-   * Processes received bytes; never throws.
-   * @param seconds seconds since 1970, the first creation of a new name
+   * Processes received bytes. It never throws.
+   * @param seconds the current Unix time, which is used as the first creation of a new name
    */
   receive(chunk: Buffer, seconds: number): ServerAction {
     if (this.#state === "closed" || chunk.length === 0) return WAIT;
@@ -100,7 +107,7 @@ export class ServerConnection {
     }
   }
 
-  /** The connection is closed: its name is free again. */
+  /** Call this when the connection has closed, to free its registered name. */
   closed(): void {
     this.#state = "closed";
     this.#splitter.stop();
@@ -165,8 +172,8 @@ function forbidden(message: string): ServerAction {
 }
 
 /**
- * Whether epmd treats a peer as local: it has a loopback address, or the same address as the server.
- * `remote` and `local` are IP addresses in the form of Node.js.
+ * Whether epmd treats a peer as local, which it does if the peer has a loopback address or the same address
+ * as the server. `remote` and `local` are IP addresses as Node.js reports them.
  */
 export function isLocalPeer(remote: string | undefined, local: string | undefined): boolean {
   if (remote === undefined) return false;

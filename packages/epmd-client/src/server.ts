@@ -51,8 +51,9 @@ export interface EpmdServer extends AsyncDisposable {
   /** Registered nodes, the newest first. */
   names(): { readonly name: string; readonly port: number; readonly creation: number }[];
   /**
-   * Listens on these addresses and on loopback from now on. Registered nodes stay registered.
-   * @throws IsthmusError as {@link startEpmdServer}; the server then keeps its previous addresses
+   * Switches to listening on these addresses and on loopback. Registered nodes stay registered.
+   * @throws IsthmusError the same errors as {@link startEpmdServer}. The server then keeps its previous
+   *   addresses.
    */
   setAddresses(addresses: readonly string[]): Promise<void>;
   /** Closes all connections and thereby removes all registrations. May be called repeatedly. */
@@ -113,7 +114,7 @@ class EmbeddedEpmd implements EpmdServer {
       .map(({ name, port, creation }) => ({ name: name.toString("utf8"), port, creation }));
   }
 
-  /** Listens on all addresses with the same port, or on none. */
+  /** Listens on the same port on every address. If that fails for one address, it closes the others too. */
   async listen(wanted: readonly string[], port: number): Promise<void> {
     this.#port = port;
     try {
@@ -138,7 +139,8 @@ class EmbeddedEpmd implements EpmdServer {
 
   async #bind(wanted: readonly string[]): Promise<void> {
     const addresses = withLoopback(wanted);
-    // first, because a wildcard address cannot be bound while a specific one is, and the other way round
+    // Close the old listeners first, because a wildcard address and a specific one cannot be bound at the
+    // same time.
     for (const [address, listener] of this.#listeners) {
       if (addresses.includes(address)) continue;
       listener.close();
@@ -151,7 +153,7 @@ class EmbeddedEpmd implements EpmdServer {
         this.#listeners.set(address, listener);
         this.#port = (listener.address() as AddressInfo).port;
       } else if (wanted.includes(address) && !(address === "::" && wanted.includes("0.0.0.0"))) {
-        // a host may lack IPv6, so loopback and "all addresses" are satisfied by one family
+        // A host may lack IPv6, so one address family is enough for loopback and for "all addresses".
         throw listenFailed(address, this.#port, "the host has no such address");
       }
     }
@@ -193,7 +195,8 @@ class EmbeddedEpmd implements EpmdServer {
     const connection: Connection = { id, socket, machine, timer: undefined };
     this.#connections.set(id, connection);
     this.#unregistered.add(connection);
-    // The limit starts at accept, as in OTP 29, so that a slow sender cannot extend it.
+    // The timeout starts when the connection is accepted, as in OTP 29, so that a slow sender cannot extend
+    // it.
     connection.timer = this.#clock.after(this.#options.packetTimeoutMs ?? 60_000, () => {
       this.#logRefusal(connection, "EPMD_REQUEST_TIMEOUT", "The peer sent no complete request in time.");
       socket.destroy();
@@ -201,7 +204,7 @@ class EmbeddedEpmd implements EpmdServer {
     socket.on("data", (chunk) => this.#act(connection, machine.receive(chunk, this.#seconds())));
     // "close" follows every error.
     socket.on("error", () => undefined);
-    // The name is free at once: the next registration of the same node may already be on its way.
+    // Free the name immediately, because the same node may already be registering again.
     socket.on("end", () => machine.closed());
     socket.on("close", () => {
       connection.timer?.cancel();
@@ -228,7 +231,7 @@ class EmbeddedEpmd implements EpmdServer {
         this.#noteRegistration(connection);
         return;
       case "refused":
-        // No time limit, but it may be closed to make room for others.
+        // The connection has no timeout now, but it may still be closed to make room for others.
         connection.timer?.cancel();
         socket.write(action.reply!);
         return;
@@ -352,7 +355,7 @@ export async function ensureEpmdServer(options: EpmdServerOptions = {}): Promise
         await listNames({ port: options.port ?? epmdEnvironment().port });
         return undefined;
       } catch (reason) {
-        // The other epmd may just have stopped, or not listen yet.
+        // The other epmd may have just stopped, or may not be listening yet.
         const unreachable = isIsthmusError(reason) && reason.code === "EPMD_UNREACHABLE";
         if (unreachable && attempt < ENSURE_ATTEMPTS) continue;
         const port = error.context["port"];

@@ -19,9 +19,9 @@ import type { Wire } from "./wire.ts";
 export interface AcceptorOptions {
   /** Our site's name. */
   readonly site: string;
-  /** How many handshakes may be in progress. One more closes the oldest. @default 64 */
+  /** The maximum number of handshakes in progress. Beyond it, the oldest is closed. @default 64 */
   readonly maxPending?: number;
-  /** How long a handshake may take. Milliseconds. @default 10000 */
+  /** How long a handshake may take, in milliseconds. @default 10000 */
   readonly handshakeMs?: number;
   readonly logger?: Logger;
   readonly clock?: Clock;
@@ -39,7 +39,7 @@ interface Accepted extends CheckedLink, AcceptedLink {
  */
 export class TrunkAcceptor {
   readonly site: string;
-  /** Connections that were refused, by the error's code. */
+  /** The number of refused connections for each error code. */
   readonly refused = new Map<string, number>();
   readonly #options: AcceptorOptions;
   readonly #clock: Clock;

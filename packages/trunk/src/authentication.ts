@@ -14,7 +14,7 @@ export interface CredentialOptions {
   readonly certificate?: boolean;
 }
 
-/** Checked {@link CredentialOptions}. */
+/** {@link CredentialOptions} after validation. */
 export interface Credentials {
   readonly secret: Buffer | undefined;
   readonly certificate: boolean;
@@ -47,7 +47,7 @@ export function checkSites(site: string, peer: string): void {
   );
 }
 
-// The role is part of a proof, so that neither side's proof can be sent back as the other's.
+// Each proof includes the sender's role, so that one side's proof cannot be reflected back as the other's.
 const DIALING = "isthmus trunk 2 dialing\0";
 const ACCEPTING = "isthmus trunk 2 accepting\0";
 
@@ -57,7 +57,7 @@ export interface Transcript {
   readonly accepting: Buffer;
 }
 
-/** The session that the accepting side names along with its proof. */
+/** The session that the accepting side announces along with its proof. */
 export interface SessionState extends Resumption {
   readonly resumed: boolean;
 }
@@ -67,7 +67,10 @@ export function dialingProof(secret: Buffer, transcript: Transcript): Buffer {
   return hmac(secret, DIALING, transcript).digest();
 }
 
-/** Proves that the accepting side knows the secret, and covers the session that it names. */
+/**
+ * Proves that the accepting side knows the secret. The proof also covers the session that this side
+ * announces.
+ */
 export function acceptingProof(secret: Buffer, transcript: Transcript, session: SessionState): Buffer {
   const acknowledged = Buffer.alloc(8);
   acknowledged.writeBigUInt64BE(BigInt(session.acknowledged));

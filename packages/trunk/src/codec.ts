@@ -36,7 +36,10 @@ export function encodeMessage(...message: Message): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }
 
-/** Binary fields are views into the bytes. @throws IsthmusError `TRUNK_PROTOCOL` */
+/**
+ * Decodes a handshake message. Its binary fields are views into `bytes`, not copies.
+ * @throws IsthmusError `TRUNK_PROTOCOL`
+ */
 export function decodeMessage(bytes: Buffer): Message {
   if (bytes.length > MAX_HANDSHAKE_BYTES) throw malformed("a message of the handshake is too long");
   let message: unknown;
@@ -85,7 +88,8 @@ export function encodeHello({ resume, ...hello }: Hello): Buffer {
 }
 
 /**
- * The versions of a hello, which any version of the protocol can read; the rest is for {@link decodeHello}.
+ * Reads only the version list of a hello, which every protocol version can parse. {@link decodeHello} reads
+ * the rest.
  * @throws IsthmusError `TRUNK_PROTOCOL`
  */
 export function helloVersions(message: Message): readonly TrunkVersion[] {
@@ -181,12 +185,12 @@ const REMOTE_CODES: readonly TrunkErrorCode[] = [
   "TRUNK_REPLACED",
 ];
 
-/** The last message of a connection that ends for this reason. */
+/** Encodes the GOODBYE that tells the peer why we are ending the connection. */
 export function encodeGoodbye(reason: IsthmusError): Buffer {
   return encodeMessage(KIND.GOODBYE, reason.code, reason.message.slice(0, MAX_CHARS));
 }
 
-/** The reason in a GOODBYE of the peer. @throws IsthmusError `TRUNK_PROTOCOL` */
+/** Converts the peer's GOODBYE to an error. @throws IsthmusError `TRUNK_PROTOCOL` */
 export function decodeGoodbye(message: Message): IsthmusError {
   const remoteCode = textField(message, 1);
   const text = textField(message, 2).slice(0, MAX_CHARS);

@@ -16,7 +16,7 @@ import type { TrunkVersion } from "./protocol.ts";
 import { runHandshake } from "./run-handshake.ts";
 import type { Wire } from "./wire.ts";
 
-/** Opens a connection for a link to a remote site. Its promise settles soon after `signal` is aborted. */
+/** Opens a connection for a link to a remote site. The promise must settle soon after `signal` is aborted. */
 export type OpenWire = (signal: AbortSignal, link: string) => Promise<Wire>;
 
 /** Describes a link that this site dials, and how to reach the remote site. */
@@ -24,8 +24,8 @@ export interface DialOptions extends LinkOptions {
   /** Our site's name. */
   readonly site: string;
   /**
-   * The result of `webSocket(...)` or `natsDialer(...)`. With a list, the entries are tried in turn. The one that worked last
-   * comes first, because only the process that holds the session can resume it.
+   * The result of `webSocket(...)` or `natsDialer(...)`. With a list, the entries are tried in turn. The most
+   * recently successful one is tried first, because only the process that holds the session can resume it.
    */
   readonly open: OpenWire | readonly OpenWire[];
   /** @default 200 ms to 10 s */
@@ -111,7 +111,7 @@ class Dialer {
     else this.#handshake(wire);
   }
 
-  /** Waits for a connection, but not longer than allowed, even when `open` ignores its signal. */
+  /** Opens a connection, and enforces the timeout even if `open` ignores its signal. */
   async #openWithin(open: OpenWire): Promise<Wire> {
     const attempt = new AbortController();
     const { handshakeMs } = this.#checked.limits;

@@ -56,9 +56,10 @@ export interface Handshake {
   /** Set once the handshake has succeeded. */
   readonly established: Established | undefined;
   /**
-   * Takes a message of the peer. @returns the answer
-   * @throws IsthmusError `TRUNK_VERSION`, `TRUNK_AUTHENTICATION`, `TRUNK_SITE`, `TRUNK_LINK_UNKNOWN`, `TRUNK_PROTOCOL`, or the
-   * code with which the peer refuses
+   * Handles a message from the peer.
+   * @returns the reply to send, if any
+   * @throws IsthmusError `TRUNK_VERSION`, `TRUNK_AUTHENTICATION`, `TRUNK_SITE`, `TRUNK_LINK_UNKNOWN`,
+   *   `TRUNK_PROTOCOL`, or the code that the peer sent with its refusal
    */
   receive(message: Buffer): Buffer | undefined;
 }
@@ -74,7 +75,7 @@ export interface DialingOptions extends Introduction {
   readonly versions?: readonly TrunkVersion[];
 }
 
-/** The side that connects: HELLO, PROOF, READY. */
+/** The dialing side, which sends HELLO, PROOF and READY. */
 export class DialingHandshake implements Handshake {
   readonly first: Buffer;
   established: Established | undefined;
@@ -168,7 +169,7 @@ export interface AcceptingOptions {
 export class AcceptingHandshake implements Handshake {
   readonly first = undefined;
   established: Established | undefined;
-  /** The site and link that the peer names; undefined before its hello. */
+  /** The site and link named in the peer's hello. Undefined until the hello has arrived. */
   peer: Pick<Hello, "site" | "link"> | undefined;
   readonly #options: AcceptingOptions;
   #exchange: HelloExchange | undefined;
@@ -274,7 +275,10 @@ function terms(ours: Hello, theirs: Hello, version: TrunkVersion): SessionTerms 
   };
 }
 
-/** The highest major number that both speak, with the lower minor number. @throws IsthmusError `TRUNK_VERSION` */
+/**
+ * Picks the highest major version that both sides support, with the lower of their two minor versions.
+ * @throws IsthmusError `TRUNK_VERSION`
+ */
 function common(ours: readonly TrunkVersion[], theirs: readonly TrunkVersion[]): TrunkVersion {
   const shared = ours.flatMap(([major, minor]) =>
     theirs

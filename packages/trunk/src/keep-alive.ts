@@ -31,7 +31,7 @@ export class KeepAlive {
     this.#timer?.cancel();
   }
 
-  /** A message came from the peer. */
+  /** Call this whenever a message arrives from the peer. */
   received(): void {
     this.#active = true;
   }

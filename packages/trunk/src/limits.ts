@@ -40,7 +40,7 @@ const SMALLEST: TrunkLimits = {
   handshakeMs: 1,
 };
 
-/** The limits with their defaults. @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
+/** Fills in the defaults and validates the limits. @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
 export function trunkLimits(given: Partial<TrunkLimits> = {}): TrunkLimits {
   const limits = { ...DEFAULT_TRUNK_LIMITS, ...given };
   for (const key of Object.keys(SMALLEST) as (keyof TrunkLimits)[]) {

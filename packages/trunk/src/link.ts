@@ -22,21 +22,24 @@ import { Session, type SessionCounters } from "./session.ts";
 import type { Wire } from "./wire.ts";
 
 /**
- * `down`: there is no session. `up`: connected. `suspended`: the connection is gone, and the session waits for the next one;
- * its stream can be written to as before.
+ * A link is `down` when it has no session, and `up` when it is connected. It is `suspended` while its session
+ * waits for a new connection. The session's stream stays writable during that time.
  */
 export type TrunkState = "down" | "up" | "suspended";
 
 /** Options of a link that both the dialing and the accepting side have. */
 export interface LinkOptions extends CredentialOptions {
-  /** The remote site's name; another site is refused. */
+  /** The remote site's name. A peer with any other name is refused. */
   readonly peer: string;
-  /** Distinguishes links between the same two sites; both sites give the same name. @default "main" */
+  /**
+   * Distinguishes several links between the same two sites. Both sites must use the same name.
+   * @default "main"
+   */
   readonly link?: string;
   /**
-   * Called when a session starts. The stream delivers each byte once and in order, over any number of connections. It is closed,
-   * with an error, when the session is lost; end or destroy it to start a new session.
-   * @param metadata that of the remote site
+   * Called when a session starts. The stream delivers each byte once and in order, across reconnections. It
+   * is closed with an error when the session is lost. End or destroy it to start a new session.
+   * @param metadata the remote site's metadata
    */
   readonly onSession: (stream: Duplex, metadata: Buffer) => void;
   /** Up to 1 KiB of data to pass to the remote site's `onSession`. @default empty */
@@ -52,11 +55,11 @@ export interface TrunkStatus {
   readonly state: TrunkState;
   /** The peer's address; undefined without a connection. */
   readonly wire: string | undefined;
-  /** Times that a session was resumed. */
+  /** How many times a session was resumed. */
   readonly resumptions: number;
   /** Sessions that were lost. */
   readonly losses: number;
-  /** Bytes that wait to be sent or acknowledged, and bytes that wait for the reader. */
+  /** `outgoingBytes` are waiting to be sent or acknowledged, and `incomingBytes` are waiting to be read. */
   readonly outgoingBytes: number;
   readonly incomingBytes: number;
   /** The counters of the current session. */
@@ -65,7 +68,7 @@ export interface TrunkStatus {
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
-/** {@link LinkOptions} with their defaults, checked. */
+/** {@link LinkOptions} after validation, with the defaults filled in. */
 export interface CheckedLink extends Introduction {
   readonly peer: string;
   readonly link: string;
@@ -88,12 +91,12 @@ export function checkLink(site: string, options: LinkOptions): CheckedLink {
   return { site, peer, link, onSession, metadata, limits, credentials: credentials(options) };
 }
 
-/** A link to a remote site: one session after another, each over any number of connections. */
+/** A link to a remote site. It has one session at a time, and each session can span several connections. */
 export class TrunkLink {
   readonly site: string;
   readonly peer: string;
   readonly name: string;
-  /** Called when a connection is needed; set by the dialing side. */
+  /** Called when the link needs a new connection. The dialing side sets this. */
   onWireLost: ((reason: IsthmusError) => void) | undefined;
   /** Called once, when the link is closed. */
   onClosed: (() => void) | undefined;
@@ -132,8 +135,8 @@ export class TrunkLink {
   }
 
   /**
-   * Waits until the remote site has acknowledged everything, at most `ms` milliseconds.
-   * @returns whether it has; false also when the session was lost meanwhile
+   * Waits up to `ms` milliseconds for the remote site to acknowledge everything that was written.
+   * @returns true if it did, and false after a timeout or if the session was lost
    */
   async drain(ms: number): Promise<boolean> {
     const session = this.#session;
@@ -184,7 +187,7 @@ export class TrunkLink {
     return session === undefined ? undefined : { session: session.id, acknowledged: session.taken };
   }
 
-  /** No connection could be made. */
+  /** Records why a connection attempt failed. */
   unreachable(reason: IsthmusError): void {
     this.#lastReason = reason;
   }
@@ -305,7 +308,7 @@ export class TrunkLink {
     });
   }
 
-  /** The session is lost, and the next one needs a connection. */
+  /** Ends the session. If it had a connection, asks for a new one for the next session. */
   #fail(reason: IsthmusError): void {
     const connected = this.#wire !== undefined;
     this.#lose(reason);

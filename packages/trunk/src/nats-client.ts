@@ -6,7 +6,7 @@ import { CONNECTION_ID_BYTES, MAX_MESSAGE_BYTES } from "./protocol.ts";
 
 export type { NatsOptions } from "./nats-target.ts";
 
-/** The part of a connection of the npm package `nats` that is used here. */
+/** The subset of the `nats` package's connection API that we use. */
 export interface NatsConnection {
   readonly info?: { readonly max_payload: number; readonly host: string; readonly port: number };
   publish(subject: string, payload?: Uint8Array): void;
@@ -120,7 +120,7 @@ export async function watchDenied(
   }
 }
 
-/** The error for a subject that may not be used. */
+/** The error for a subject that the server does not allow us to use. */
 export function natsDenied(what: "publish" | "subscribe", subject: string): IsthmusError {
   return trunkError(
     "TRUNK_DENIED",

@@ -45,8 +45,8 @@ export interface NatsListener extends AsyncDisposable {
 }
 
 /**
- * Listens for remote sites over NATS, and reconnects to NATS by itself. Only one process of a site may listen at a time: use
- * a lease for several.
+ * Listens for remote sites over NATS, and reconnects to NATS automatically. Only one process per site may
+ * listen at a time, so use a lease if you run several.
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, `TRUNK_UNREACHABLE`, `TRUNK_OPTIONS_INVALID`
  */
 export async function startNatsListener(options: NatsListenerOptions): Promise<NatsListener> {
@@ -101,7 +101,7 @@ class Listener implements NatsListener {
     );
   }
 
-  /** No connection could be made; the next attempt follows. */
+  /** Logs a failed connection attempt and schedules the next one. */
   failed(error: unknown): void {
     if (this.#stopped.signal.aborted) return;
     this.#logger.warn(

@@ -1,19 +1,23 @@
 import { trunkError } from "./errors.ts";
 
-/** Subjects of one link, as one of its sites uses them. */
+/** The NATS subjects of one link, as seen from one of its two sites. */
 export interface LinkSubjects {
-  /** For the first message of a connection, from the dialing site. */
+  /** The dialing site publishes the first message of a connection here. */
   readonly hello: string;
-  /** For all other messages, from us and to us. */
+  /** All other messages use these two subjects, one for each direction. */
   readonly outgoing: string;
   readonly incoming: string;
-  /** Published by the listening site when it starts to listen: earlier connections are gone. */
+  /**
+   * The listening site publishes here when it starts to listen, which means that its earlier connections are
+   * gone.
+   */
   readonly listening: string;
 }
 
 /**
- * All subjects are `PREFIX.FROM.TO.KIND.LINK`: FROM is the site that publishes, TO the one that subscribes, KIND is `hello`,
- * `data` or `listening`, and LINK the words of the link's name, which are two clusters.
+ * Builds the NATS subjects, which all have the form `PREFIX.FROM.TO.KIND.LINK`. FROM is the site that
+ * publishes, and TO is the site that subscribes. KIND is `hello`, `data` or `listening`. LINK has one token
+ * for each word of the link's name, and those words are the names of two clusters.
  */
 export class NatsSubjects {
   readonly #prefix: string;
@@ -36,7 +40,7 @@ export class NatsSubjects {
     return this.dialing(peer, site, link).listening;
   }
 
-  /** The first messages of all connections to a site. */
+  /** The wildcard subject that matches the first message of every connection to `site`. */
   hellos(site: string): string {
     return `${this.#prefix}.*.${token(site)}.hello.>`;
   }
@@ -56,7 +60,10 @@ export class NatsSubjects {
   }
 }
 
-/** Turns a name into one subject token. Other characters than these become `=` and the hex digits of each UTF-8 byte. */
+/**
+ * Turns a name into one subject token. Each UTF-8 byte other than an ASCII letter, a digit, `_` or `-` is
+ * escaped as `=` and two hex digits.
+ */
 function token(name: string): string {
   return Array.from(Buffer.from(name), (byte) =>
     /[A-Za-z0-9_-]/.test(String.fromCharCode(byte))

@@ -5,8 +5,8 @@ import { trunkError } from "./errors.ts";
 /** How to reach NATS. */
 export interface NatsOptions {
   /**
-   * Servers of one NATS system, such as `nats://host:4222`. `tls://` requires encryption. `user:password@` or `token@` in an
-   * address replace the options below.
+   * The servers of one NATS system, such as `nats://host:4222`. Use `tls://` to require encryption. A
+   * `user:password@` or `token@` in an address overrides the options below.
    */
   readonly servers: string | readonly string[];
   readonly token?: string;

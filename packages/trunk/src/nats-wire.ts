@@ -53,13 +53,13 @@ export class NatsWire implements Wire {
     else this.fail(trunkError("TRUNK_BROKEN", "The remote site closed the connection over NATS."));
   }
 
-  /** The server does not let us publish to this subject. */
+  /** Fails the wire if it needs `subject`, which the server has not allowed us to publish to. */
   denied(subject: string): void {
     const { hello, outgoing } = this.#options.subjects;
     if (subject === hello || subject === outgoing) this.fail(natsDenied("publish", subject));
   }
 
-  /** Closes it, and reports why. */
+  /** Closes the wire and reports the reason. */
   fail(reason: IsthmusError): void {
     const { events } = this;
     this.failure ??= reason;
@@ -77,13 +77,13 @@ export class NatsWire implements Wire {
 
   #publish(message: Buffer): void {
     const { connection, id } = this.#options;
-    // the owner of the connection closes the wire when it is gone
+    // If the NATS connection is gone, its owner will close this wire.
     if (connection.isClosed() || connection.isDraining()) return;
     connection.publish(this.#subject, Buffer.concat([id, message]));
   }
 }
 
-/** Why a connection to NATS ended, as an error of the wires over it. */
+/** The error that wires fail with when their NATS connection has ended. */
 export function natsClosed(cause: unknown): IsthmusError {
   const why = cause instanceof Error ? `: ${cause.message}` : "";
   return trunkError(

@@ -1,4 +1,7 @@
-/** A protocol version. Another major number is incompatible; a higher minor one only adds to it. */
+/**
+ * A protocol version. Different major versions are incompatible, and a higher minor version only adds
+ * features.
+ */
 export type TrunkVersion = readonly [major: number, minor: number];
 
 /** The versions that this implementation speaks, best first. */
@@ -8,25 +11,30 @@ export const TRUNK_VERSIONS: readonly TrunkVersion[] = [[2, 0]];
 export const SUBPROTOCOL = "isthmus-trunk";
 
 /**
- * Kinds of the messages that start and end a connection: MessagePack arrays that start with the kind. A later minor version may
- * add fields at the end; unknown ones are ignored.
+ * The kinds of message that start and end a connection. Each message is a MessagePack array whose first
+ * element is its kind. A later minor version may append fields, and unknown fields are ignored.
  */
 export const KIND = {
-  /** `[kind, map]`: the site, and what it supports. */
+  /** `[kind, map]`: introduces the site and says what it supports. */
   HELLO: 1,
-  /** `[kind, proof]`: the dialing side knows the secret. */
+  /** `[kind, proof]`: proves that the dialing side knows the secret. */
   PROOF: 2,
-  /** `[kind, session, resumed, acknowledged, proof]`: so does the accepting side, and this is the session. */
+  /**
+   * `[kind, session, resumed, acknowledged, proof]`: names the session, and proves that the accepting side
+   * knows the secret.
+   */
   WELCOME: 3,
   /** `[kind]`: the dialing side has accepted the session. */
   READY: 4,
-  /** `[kind, code, text]`: the last message of a connection; after READY it ends the session too. */
+  /** `[kind, code, text]`: the last message on a connection. After READY, it also ends the session. */
   GOODBYE: 5,
 } as const;
 
 /**
- * Kinds of the messages of a session: the kind in one byte, the sender's position and the position that it acknowledges in six
- * bytes each, then data. Kinds from {@link FIRST_ARRAY} on are MessagePack; other unknown ones are ignored.
+ * The kinds of frame within a session. A frame consists of its kind (one byte), the sender's position (six
+ * bytes), the position that the sender acknowledges (six bytes), and then the data. A first byte of
+ * {@link FIRST_ARRAY} or higher starts a MessagePack message instead. Frames of any other unknown kind are
+ * ignored.
  */
 export const FRAME = {
   DATA: 0,
@@ -64,9 +72,12 @@ export interface Resumption {
   readonly acknowledged: number;
 }
 
-/** The first message of both sides. */
+/** The first message that each side sends. */
 export interface Hello {
-  /** The dialing side offers; the accepting side names the one that it chose. */
+  /**
+   * The dialing side lists the versions that it supports, and the accepting side answers with the one it
+   * chose.
+   */
   readonly versions: readonly TrunkVersion[];
   readonly site: string;
   readonly link: string;
@@ -82,7 +93,7 @@ export interface Hello {
   readonly resume: Resumption | undefined;
 }
 
-/** What two hellos agree on. */
+/** The session parameters negotiated from the two hellos. */
 export interface SessionTerms {
   readonly version: TrunkVersion;
   readonly windowBytes: number;

@@ -8,7 +8,7 @@ import type { Wire } from "./wire.ts";
 export interface HandshakeResult {
   /** The callee must set `wire.events` before it returns. */
   established(established: Established): void;
-  /** The wire is closed. */
+  /** Called after the wire has been closed. */
   failed(reason: IsthmusError): void;
 }
 

@@ -16,7 +16,10 @@ import {
 } from "./protocol.ts";
 import type { Wire } from "./wire.ts";
 
-/** How long an acknowledgement may wait for outgoing data to carry it. A quarter of the window is acknowledged at once. */
+/**
+ * How long an acknowledgement may wait to be piggybacked on outgoing data. Once a quarter of the window needs
+ * acknowledging, it is sent immediately.
+ */
 const ACK_DELAY_MS = 20;
 
 type Chunks = readonly { readonly chunk: Buffer }[];
@@ -34,7 +37,7 @@ export interface SessionCounters {
   bytesReceived: number;
   /** Frames that were sent again after a reconnection. */
   resent: number;
-  /** Frames that arrived again, and were ignored. */
+  /** Duplicate frames that were received and ignored. */
   repeated: number;
 }
 
@@ -44,7 +47,7 @@ export interface SessionOwner {
   broken(reason: IsthmusError): void;
   /** The session cannot continue. */
   failed(reason: IsthmusError): void;
-  /** The stream was closed here. */
+  /** The stream was closed on our side. */
   closed(): void;
   /** Everything was acknowledged. */
   idle(): void;
@@ -84,11 +87,14 @@ export class Session extends Duplex implements CopyingStream {
 
   // The sending side. `#frames` covers the positions from `#acknowledged` to `#sent`.
   readonly #frames: Frame[] = [];
-  /** Buffers of acknowledged frames, for reuse. Without it, large messages spend most of their time in garbage collection. */
+  /**
+   * Buffers of acknowledged frames, kept for reuse. Without this pool, garbage collection takes most of the
+   * time needed to send a large message.
+   */
   #spare: Buffer[] = [];
   #acknowledged = 0;
   #sent = 0;
-  /** Position at the last loss of a connection. */
+  /** The value of `#sent` when a connection was last lost. */
   #sentBefore = 0;
   /** The write in progress, and how much of it has not been put into frames yet. */
   #chunks: Chunks = [];
@@ -98,7 +104,7 @@ export class Session extends Duplex implements CopyingStream {
   #written: (() => void) | undefined;
   #finished: (() => void) | undefined;
 
-  // receiving
+  // The receiving side.
   #received = 0;
   /** Position that we have acknowledged. */
   #confirmed = 0;
@@ -159,7 +165,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#keepAlive.start();
   }
 
-  /** The wire is gone; data waits for the next one. */
+  /** Called when the wire is gone. Outgoing data is kept for the next wire. */
   detach(): void {
     this.#wire = undefined;
     this.#sentBefore = this.#sent;
@@ -168,7 +174,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#timer = undefined;
   }
 
-  /** Takes a message of the wire that is attached. */
+  /** Handles a message from the attached wire. */
   receive(message: Buffer): void {
     this.#keepAlive.received();
     let data: Buffer | undefined;
@@ -254,7 +260,10 @@ export class Session extends Duplex implements CopyingStream {
     return data;
   }
 
-  /** The peer has acknowledged everything before `position`. */
+  /**
+   * Frees the frames before `position`, which the peer has acknowledged, and sends more data if any is
+   * waiting.
+   */
   #release(position: number): void {
     if (position > this.#sent) throw malformed("it acknowledged more than was sent");
     if (position <= this.#acknowledged) return;

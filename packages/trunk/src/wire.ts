@@ -7,7 +7,10 @@ import type { IsthmusError } from "@isthmus/wire";
 export interface Wire {
   /** The peer's address, for the log. */
   readonly description: string;
-  /** Names in the peer's certificate, which the carrier has verified; undefined without one. */
+  /**
+   * The names in the peer's certificate, as verified by the transport. Undefined if there is no verified
+   * certificate.
+   */
   readonly certificateNames: readonly string[] | undefined;
   /** Whether sending copies the message, so that its buffer can be reused once the peer has it. @default false */
   readonly copies?: boolean;

@@ -29,11 +29,17 @@ export interface WebSocketOptions {
   /** `ws://host:port/path` or `wss://host:port/path`. */
   readonly url: string;
   readonly tls?: WebSocketTls;
-  /** Address of an HTTP proxy, `http://user:password@host:port`; `false` for none. @default by the environment */
+  /**
+   * The address of an HTTP proxy, such as `http://user:password@host:port`, or `false` for no proxy.
+   * @default taken from the environment variables
+   */
   readonly proxy?: string | false;
   /** The CA certificates to trust for an HTTPS proxy, in PEM format. @default the system's */
   readonly proxyCa?: string | Buffer;
-  /** The variables `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`. @default process.env */
+  /**
+   * Where to read the environment variables `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`.
+   * @default process.env
+   */
   readonly environment?: Environment;
   /** Additional headers of the request, for a gateway that needs them. */
   readonly headers?: Readonly<Record<string, string>>;
@@ -143,8 +149,9 @@ function checkSite(site: string, certificate: PeerCertificate): Error | undefine
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * The proxy for a WebSocket URL by the usual variables: `HTTPS_PROXY` for `wss:`, `HTTP_PROXY` for `ws:`, else
- * `ALL_PROXY`; none for hosts in `NO_PROXY`. Names in lower case come first.
+ * Finds the proxy for a WebSocket URL in the usual environment variables: `HTTPS_PROXY` for `wss:` and
+ * `HTTP_PROXY` for `ws:`, with `ALL_PROXY` as the fallback. Hosts in `NO_PROXY` get no proxy. Lowercase
+ * variable names take precedence.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID` when the variable is not a valid address
  */
 export function proxyFromEnvironment(url: URL, environment: Environment): URL | undefined {
@@ -166,8 +173,8 @@ export function proxyUrl(address: string): URL {
 }
 
 /**
- * `NO_PROXY`: `*`; names, each with the domains below it; addresses; ranges of addresses, `10.0.0.0/8`. Names and addresses may have a
- * port.
+ * Whether the URL matches a `NO_PROXY` list. An entry is `*`, a host name (which includes its subdomains), an
+ * IP address, or a CIDR range such as `10.0.0.0/8`. Names and addresses may have a port.
  */
 function isExcepted(url: URL, list: string): boolean {
   const host = url.hostname.replace(/^\[|\]$/g, "").toLowerCase();

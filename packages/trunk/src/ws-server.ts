@@ -26,12 +26,15 @@ export interface WebSocketListenerOptions {
   readonly acceptor: TrunkAcceptor;
   /** @default "0.0.0.0" */
   readonly host?: string;
-  /** @default a free one */
+  /** @default any free port */
   readonly port?: number;
-  /** Path of the trunk. A GET of it followed by `/health` is answered with 200. @default "/trunk" */
+  /**
+   * The URL path of the trunk. A GET request for this path followed by `/health` is answered with 200.
+   * @default "/trunk"
+   */
   readonly path?: string;
   readonly tls?: WebSocketListenerTls;
-  /** How many unauthenticated connections may be open. One more closes the oldest. @default 256 */
+  /** The maximum number of unauthenticated connections. Beyond it, the oldest is closed. @default 256 */
   readonly maxConnections?: number;
   readonly logger?: Logger;
 }
@@ -60,7 +63,7 @@ export async function startWebSocketListener(options: WebSocketListenerOptions):
   const server = makeServer(options.tls);
   const exclude = closeOldestFirst(server, options.maxConnections ?? 256);
   server.requestTimeout = server.headersTimeout = REQUEST_MS;
-  // only on Bun and Deno
+  // This event fires only on Bun and Deno.
   server.on("request", (request: IncomingMessage, response) => {
     response.writeHead(Number.parseInt(refusal(acceptor, path, request) ?? "426", 10)).end();
   });
@@ -94,7 +97,7 @@ export async function startWebSocketListener(options: WebSocketListenerOptions):
   logger.info({ host, port: listening, path, tls: options.tls !== undefined }, "trunk listens");
   const close = async (): Promise<void> => {
     for (const webSocket of webSockets.clients) {
-      // others are closing already, which takes `closeTimeout` at most
+      // The other WebSockets are already closing, which takes at most `closeTimeout`.
       if (webSocket.readyState === webSocket.OPEN) webSocket.terminate();
     }
     server.closeAllConnections();
@@ -119,7 +122,7 @@ function makeServer(tls: WebSocketListenerTls | undefined): Server {
       ...(ca === undefined ? {} : { ca, requestCert: true, rejectUnauthorized: true }),
     });
     const [start] = server.listeners("connection");
-    // other run times have none
+    // Runtimes other than Node.js have no such listener.
     if (start === undefined) return server;
     return server.removeAllListeners("connection").on("connection", (socket: Socket) => {
       socket.on("error", () => socket.destroy()).setTimeout(REQUEST_MS, () => socket.destroy());
@@ -132,7 +135,9 @@ function makeServer(tls: WebSocketListenerTls | undefined): Server {
   }
 }
 
-/** The status line that answers a request; undefined to accept a site. */
+/**
+ * Returns the HTTP status to answer a request with, or undefined if the WebSocket upgrade should go ahead.
+ */
 function refusal(acceptor: TrunkAcceptor, path: string, request: IncomingMessage): string | undefined {
   const asked = request.url?.split("?", 1)[0];
   if (asked === `${path}/health`) return "200 OK";
