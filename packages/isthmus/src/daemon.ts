@@ -46,7 +46,7 @@ export interface DaemonOptions {
   readonly clock?: Clock;
 }
 
-/** How the status names each state of a standby. */
+/** The name that the status uses for each standby state. */
 const STATES = {
   standby: "standby",
   starting: "starting",
@@ -254,7 +254,7 @@ class RunningDaemon implements Daemon {
     this.#served = admin;
   }
 
-  /** What a start and a reload both do with their configuration. */
+  /** The steps that follow both a start and a reload, once the configuration is active. */
   #activated(): void {
     // not rate-limited, because a start and a reload must report the same warnings as `isthmus check`
     logWarnings(this.#options.logger, this.#config);

@@ -1,6 +1,6 @@
-// When two nodes connect to each other at the same time, the attempt of the name that sorts last wins. A BEAM starts such an attempt
-// for every call to a node that is not connected. If a firewall silently drops these attempts, each of them lasts for seconds, and a
-// bridge whose name sorts first is refused for as long as callers keep calling.
+// When two nodes connect to each other at the same time, the node whose name sorts last wins. A BEAM starts a
+// connection attempt for every call to a node that is not connected. If a firewall silently drops these attempts, each
+// one hangs for seconds. A bridge whose name sorts first is then refused for as long as the calls keep coming.
 import type { OwnClusterOptions } from "@isthmus/bridge";
 import { simultaneousDecision } from "@isthmus/dist-handshake";
 import { DEFAULT_EPMD_PORT } from "@isthmus/epmd-client";

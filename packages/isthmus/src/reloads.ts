@@ -8,7 +8,7 @@ import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wi
 
 export interface ReloadsOptions {
   /**
-   * Reads the configuration and applies it. If it throws, nothing may have changed.
+   * Reads the configuration and applies it. If it throws, it must not have changed anything.
    * @param onRead must be called with each file's path before that file is read
    * @returns fields for the log
    */
@@ -69,7 +69,10 @@ export class Reloads {
     this.#schedule();
   }
 
-  /** Waits for a reload in progress, starts no other, and runs `shutDown`. Until that is done, SIGHUP does not end the process. */
+  /**
+   * Waits for any reload in progress, blocks new ones, and runs `shutDown`. Until that is done, SIGHUP does not end the
+   * process.
+   */
   async stop(shutDown: () => Promise<void>): Promise<void> {
     this.#stopped = true;
     this.#timer?.cancel();

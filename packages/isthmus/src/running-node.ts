@@ -11,8 +11,9 @@ export type CallNode = (module: string, name: string, args: readonly Term[]) => 
 export const COOKIE_VARIABLE = "ISTHMUS_COOKIE";
 
 /**
- * The cookie for a command that asks a node: from a file, from `ISTHMUS_COOKIE`, or that of this user.
- * @param variable the one to name when there is no cookie
+ * Finds the cookie for a command that connects to a node. It comes from a file, from `ISTHMUS_COOKIE`, or from the
+ * user's own cookie file.
+ * @param variable the environment variable to mention in the error when there is no cookie
  * @throws IsthmusError `COOKIE_INVALID`, `COOKIE_FILE_UNREADABLE`, `COOKIE_FILE_PERMISSIONS`
  */
 export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {

@@ -28,7 +28,7 @@ export interface Active {
 
 /** The lease to compete for, and the service to run while holding it. */
 export interface StandbyOptions<T extends Active> {
-  /** The lease to acquire. It must be free for this use: not held, and not being acquired. */
+  /** The lease to acquire. No other code may be holding or acquiring it. */
   readonly lease: Lease;
   /** Starts the service. If this fails, the lease is released and acquired again later. */
   readonly start: () => Promise<T>;
@@ -41,13 +41,16 @@ export interface StandbyOptions<T extends Active> {
 /** What a {@link Standby} reports about itself. */
 export interface StandbyStatus {
   readonly state: StandbyState;
-  /** False until the lease service has accepted this process as a contender, and while it refuses it or does not answer. */
+  /**
+   * False until the lease service has accepted this process as a contender, and whenever the service rejects it or does
+   * not answer.
+   */
   readonly accepted?: boolean;
-  /** How often it became active. */
+  /** How many times this process has become active. */
   readonly activations: number;
-  /** How often it lost the lease. */
+  /** How many times this process has lost the lease. */
   readonly losses: number;
-  /** Why the lease cannot be acquired; otherwise why it was lost last, or why the last start failed. */
+  /** Why the lease cannot be acquired. If it can, why it was last lost or why the last start failed. */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
@@ -105,7 +108,7 @@ export class Standby<T extends Active> {
     };
   }
 
-  /** Stops the service, which may drain, and releases the lease. May be called again. */
+  /** Stops the service, which may drain, and releases the lease. It is safe to call this more than once. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;

@@ -21,10 +21,10 @@ const VARIABLES = [
 const OLD_GROUP = "230.1.1.251";
 
 /**
- * The topology that skycluster's variables `LIBCLUSTER_*` describe. Without `LIBCLUSTER_STRATEGY`, as on Gigalixir, it
- * has the strategy of the other variables. Without any, it is that of dns_cluster with `DNS_CLUSTER_QUERY`, as in each new Phoenix
- * application.
- * @returns undefined without any of the variables
+ * Builds the topology that skycluster's `LIBCLUSTER_*` variables describe. If `LIBCLUSTER_STRATEGY` is not set, as on
+ * Gigalixir, the strategy is inferred from the other variables. If none of them is set, `DNS_CLUSTER_QUERY` gives a
+ * dns_cluster topology, as in every new Phoenix application.
+ * @returns undefined if none of these variables is set
  * @throws IsthmusError `ENVIRONMENT_INVALID`, which names the variable and never shows its value
  */
 export function environmentTopology(env: Environment = process.env): TopologySpecification | undefined {

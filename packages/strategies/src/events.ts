@@ -2,7 +2,7 @@ import type { IsthmusError, Logger } from "@isthmus/wire";
 
 /** An event of a topology. */
 export type TopologyEvent =
-  /** Discovery has a different set of nodes. Our own is not included. */
+  /** The set of discovered nodes has changed. It does not include our own node. */
   | {
       readonly type: "nodes";
       readonly topology: string;
@@ -10,7 +10,10 @@ export type TopologyEvent =
       readonly added: readonly string[];
       readonly removed: readonly string[];
     }
-  /** An answer lacks suspiciously many nodes. The missing `nodes` are kept; it is suspicious answer number `answers`. */
+  /**
+   * Suspiciously many nodes are missing from a discovery result, so these `nodes` are kept for now. `answers` counts
+   * the suspicious results so far.
+   */
   | {
       readonly type: "shrink_held";
       readonly topology: string;
@@ -19,7 +22,7 @@ export type TopologyEvent =
     }
   /** A wanted node is connected, whichever side dialed. */
   | { readonly type: "connected"; readonly topology: string; readonly node: string }
-  /** An attempt failed; `attempt` counts from 1 after each connection. */
+  /** A connection attempt failed. `attempt` starts again from 1 after each successful connection. */
   | {
       readonly type: "connect_failed";
       readonly topology: string;
@@ -33,10 +36,10 @@ export type TopologyEvent =
       readonly type: "disconnected";
       readonly topology: string;
       readonly node: string;
-      /** Reason of the loss, if known. */
+      /** Why the connection was lost, if known. */
       readonly reason: IsthmusError | undefined;
     }
-  /** Discovery failed; the last good answer stays valid. */
+  /** Discovery failed. The last good result stays in effect. */
   | { readonly type: "discovery_failed"; readonly topology: string; readonly error: IsthmusError };
 
 /** Any node connected or disconnected, as `net_kernel:monitor_nodes` reports it. */
@@ -49,7 +52,7 @@ export type ClusterEvent =
   | TopologyEvent
   | NodeEvent
   | { readonly type: "topology_added" | "topology_replaced" | "topology_removed"; readonly topology: string }
-  /** No node is dialed any more. */
+  /** The cluster is draining, and no longer dials any node. */
   | { readonly type: "draining" };
 
 /** Replaces events that were dropped because the reader was too slow. */
@@ -58,7 +61,7 @@ export interface OverflowEvent {
   readonly dropped: number;
 }
 
-/** Receives events. Its errors are logged. */
+/** Receives events. Errors that it throws are logged. */
 export type TopologyListener = (event: TopologyEvent) => void;
 
 /** As {@link TopologyListener}, for the events of a cluster. */
@@ -74,13 +77,13 @@ export interface EventStreamOptions {
   readonly snapshot?: boolean;
 }
 
-/** What a stream has not read yet. */
+/** The events that a stream's reader has not consumed yet. */
 interface Unread<E> {
   readonly events: E[];
   readonly limit: number;
   dropped: number;
   ended: boolean;
-  /** Continues a reader that waits. */
+  /** Wakes a waiting reader. */
   wake(): void;
 }
 
@@ -103,7 +106,7 @@ export class EventHub<E extends { readonly type: string }> {
     return () => this.#listeners.delete(own);
   }
 
-  /** The events of `first`, then every event from now on. */
+  /** Yields the events in `first`, then every event from now on. */
   stream(options: EventStreamOptions, first: readonly E[] = []): AsyncIterableIterator<E | OverflowEvent> {
     const { signal, limit = 1000 } = options;
     const ended = this.#closed || signal?.aborted === true;
@@ -154,7 +157,7 @@ export class EventHub<E extends { readonly type: string }> {
     }
   }
 
-  /** Ends all streams, after the events that wait in them. */
+  /** Ends all streams once their queued events have been read. */
   close(): void {
     this.#closed = true;
     this.#listeners.clear();

@@ -1,4 +1,4 @@
-/** The nodes that sent heartbeats, and the time of the last one in milliseconds. */
+/** Tracks the nodes that have sent heartbeats, and the time of each node's last heartbeat in milliseconds. */
 export class Heartbeats {
   readonly #maxNodes: number;
   readonly #lastHeartbeats = new Map<string, number>();
@@ -32,7 +32,7 @@ export class Heartbeats {
     return silent;
   }
 
-  /** Restarts all expiries, after a time without connection. */
+  /** Restarts every node's expiry time. Used after a period in which we could not receive heartbeats. */
   renew(now: number): void {
     for (const node of this.#lastHeartbeats.keys()) this.#lastHeartbeats.set(node, now);
   }

@@ -1,4 +1,7 @@
-/** Calls `work` for every item, at most `limit` at once. The first rejection rejects, and starts no more work. */
+/**
+ * Calls `work` for every item, at most `limit` at a time. After the first rejection, the result rejects and no more
+ * work is started.
+ */
 export async function inParallel<T, R>(
   items: readonly T[],
   limit: number,

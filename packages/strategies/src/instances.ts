@@ -28,19 +28,19 @@ export const usePort = about(
   v.optional(flag, false),
 );
 
-/** The options of every platform. */
+/** The options that all platform strategies share. */
 export interface InstancesOptions {
-  /** @default that of our own node */
+  /** @default our own node's basename */
   readonly nodeBasename: string | undefined;
   readonly pollingInterval: number;
   readonly usePort?: boolean;
 }
 
-/** A round can have several pages. */
+/** Long enough for a poll that fetches several pages. */
 const ROUND_TIMEOUT_MS = 60_000;
 
 /**
- * A strategy that asks a platform in rounds, and names a node for each instance.
+ * A strategy that polls a platform and builds a node name for each instance.
  * @param wanted describes the query, for the warning when it finds nothing
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when the basename is not valid in a node name
  */

@@ -1,9 +1,9 @@
-/** A JSON value that is an object; any other value has no members. */
+/** A JSON object. Any other JSON value is treated as an object with no members. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 const NOTHING: JsonObject = {};
 
-/** `value` if it is an object, else an object without members. Answers of services are read with it. */
+/** Returns `value` if it is an object, and an empty object otherwise. Used to read services' responses safely. */
 export function asObject(value: unknown): JsonObject {
   return isObject(value) ? value : NOTHING;
 }
@@ -17,7 +17,7 @@ export function asObjects(value: unknown): readonly JsonObject[] {
   return Array.isArray(value) ? value.map(asObject) : [];
 }
 
-/** `value` if it is text and not empty. */
+/** Returns `value` if it is a non-empty string. */
 export function asText(value: unknown): string | undefined {
   return typeof value === "string" && value !== "" ? value : undefined;
 }

@@ -27,7 +27,9 @@ export class MergedNodes {
     this.#context = context;
   }
 
-  /** @param nodes `[]` for a part that only reports failures, so that no one waits for its answer */
+  /**
+   * @param nodes pass `[]` for a part that only reports failures, so that the merged report does not wait for its nodes
+   */
   add(nodes?: readonly string[]): NodesPart {
     const part: Part = { nodes, error: undefined };
     this.#parts.add(part);
@@ -45,7 +47,7 @@ export class MergedNodes {
     if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
     else if (this.#context.keepsConnections && discovery.error.context["empty"] && this.#hasOthers(part))
-      // only this part is empty: the nodes of the others must not be forgotten
+      // only this part is empty, so the other parts' nodes must be kept
       Object.assign(part, {
         nodes: [],
         endpoints: undefined,

@@ -19,7 +19,10 @@ export function nodeName(basename: string, host: string): string {
   );
 }
 
-/** The names of the node `basename` at each host, without duplicates. Hosts that no node name can have are skipped. */
+/**
+ * Builds the node name for `basename` on each host, without duplicates. Hosts that are not valid in a node name are
+ * skipped.
+ */
 export function nodeNames(
   basename: string,
   hosts: Iterable<string>,
@@ -34,12 +37,15 @@ export function nodeNames(
   return [...names];
 }
 
-/** An IP address as `inet:ntoa` writes it, which is how node names have it. Other text is returned unchanged. */
+/**
+ * Formats an IP address as `inet:ntoa` does, which is the form used in node names. Any other string is returned
+ * unchanged.
+ */
 export function canonicalAddress(address: string): string {
   return isIPv6(address) ? new SocketAddress({ address, family: "ipv6" }).address : address;
 }
 
-/** Text in which `*` matches any characters and `?` one (`app*@10.0.0.*`), or a regular expression. */
+/** A glob in which `*` matches any characters and `?` matches one (`app*@10.0.0.*`), or a regular expression. */
 export type NamePattern = string | RegExp;
 
 const MAX_PATTERN_LENGTH = 255;
@@ -68,7 +74,7 @@ export const basenames = parsed("a non-empty string, or a list of strings", (val
   ),
 );
 
-/** The option `node_basename` where it may be missing. */
+/** The optional form of `node_basename`. */
 export const ownBasename = about(`${BASENAME} Default: this node's basename.`, v.optional(basenames));
 
 /** Whether one of `patterns` matches. Without patterns every name does. */
@@ -82,7 +88,7 @@ export function matchesAny(name: string, patterns: readonly NamePattern[] | unde
   );
 }
 
-/** Backtracks to the last `*` only, so that the time is bounded by the length of the pattern times that of the name. */
+/** Backtracks only to the last `*`, so the running time is at most the pattern's length times the name's length. */
 function matches(pattern: string, name: string): boolean {
   let p = 0;
   let star = -1;

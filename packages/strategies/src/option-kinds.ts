@@ -63,9 +63,12 @@ export function schemaOf(spec: OptionKind<unknown> | v.GenericSchema): v.Generic
   return { ...(required ? schema : v.optional(schema, () => fallback)), aliases, secret };
 }
 
-/** Kinds of options. Numbers and booleans are also accepted as text, as they come from the environment. */
+/**
+ * The kinds of options. Numbers and booleans are also accepted as strings, because they may come from environment
+ * variables.
+ */
 export const option = {
-  /** Text that is not empty. */
+  /** A non-empty string. */
   text: <const C extends Common<string>>(common?: C) => of(schemas.text, common),
   /** A whole number. */
   integer: <const C extends Common<number> & { readonly min: number; readonly max: number }>(common: C) =>
@@ -76,7 +79,7 @@ export const option = {
   ) => of(schemas.milliseconds(common.min, common.max), common),
   /** True or false, also as the words true, false, yes, no, 1, 0. */
   boolean: <const C extends Common<boolean>>(common?: C) => of(schemas.flag, common),
-  /** One of some words, also as an Elixir atom such as `:ip`. */
+  /** One of the given words, which may also be written as an Elixir atom such as `:ip`. */
   oneOf: <const W extends string, const C extends Common<W>>(words: readonly W[], common?: C) =>
     of(schemas.oneOf(words), common),
   /** An HTTP URL without user and password; with `query` it may have a query string. */

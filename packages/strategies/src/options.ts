@@ -42,7 +42,7 @@ export function optionNames(specs: OptionSchemas): Map<string, string> {
 }
 
 /**
- * Reads the options of `strategy`, with names in camelCase, in snake_case, or of other programs.
+ * Reads the options of `strategy`. Their names may be in camelCase, in snake_case, or aliases from other programs.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` for unknown names, missing and wrong values
  */
 export function readOptions<S extends OptionSchemas>(
@@ -96,7 +96,7 @@ function show(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 60)}...` : text;
 }
 
-/** `pollingInterval` as `polling_interval`. */
+/** Turns `pollingInterval` into `polling_interval`. */
 export function snakeCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

@@ -9,7 +9,7 @@ export interface PollAnswer {
   /** Whether the list may be incomplete. @default false */
   readonly partial?: boolean;
   readonly endpoints?: Endpoints;
-  /** Milliseconds until the next round instead of the interval. */
+  /** Overrides the interval before the next round, in milliseconds. */
   readonly nextMs?: number;
   /** How many machines or tasks the source lists, for the warning when none has a node. */
   readonly instances?: number;
@@ -29,7 +29,7 @@ export interface PollOptions {
   readonly random?: () => number;
 }
 
-/** A running loop of rounds. */
+/** A running polling loop. Each poll is called a round. */
 export interface Polling {
   /** Starts a round now, or as soon as the current one and a service's `Retry-After` are over. */
   refresh(): void;
@@ -41,14 +41,14 @@ const DEFAULT_TIMEOUT_MS = 15_000;
 const LONGEST_BACKOFF_MS = 30_000;
 
 /**
- * Asks a source in rounds, one at a time, and reports each result. After failures the delay doubles, up to 30 seconds or
- * the interval if that is longer.
+ * Polls a source, one round at a time, and reports each result. After each failure the delay doubles, up to 30 seconds
+ * or the interval, whichever is longer.
  */
 export function startPolling(context: StrategyContext, options: PollOptions): Polling {
   return new PollLoop(context, options);
 }
 
-/** A strategy that only polls. @param options also as a function, for a source that needs the context */
+/** A strategy that only polls. @param options may be a function, for a source that needs the context */
 export function pollingStrategy(
   options: PollOptions | ((context: StrategyContext) => PollOptions),
 ): Strategy {

@@ -4,7 +4,7 @@ import type { Strategy, StrategyContext } from "./strategy.ts";
 
 /** The entry of our own node in a registry. */
 export interface Registration {
-  /** The registry drops the entry after so many milliseconds without a renewal. */
+  /** The registry drops the entry after this many milliseconds without a renewal. */
   readonly ttlMs: number;
   /** Renews the entry, or writes it when the registry lacks it. */
   renew(self: string, signal: AbortSignal): Promise<void>;
@@ -14,7 +14,7 @@ export interface Registration {
 const WITHDRAW_MS = 2000;
 
 /**
- * A strategy with lookups in a registry. It renews `registration` three times in each TTL, until our node drains.
+ * A strategy that looks up nodes in a registry. It renews `registration` three times per TTL, until our node drains.
  * @param lookUp starts the lookups, each as a part of `merged`
  */
 export function registryStrategy(

@@ -4,7 +4,7 @@ import type { Clock, IsthmusError, Logger } from "@isthmus/wire";
 export interface Endpoint {
   /** @default the host in its name */
   readonly host?: string | undefined;
-  /** @default the answer of epmd at that host */
+  /** @default the port that epmd on that host reports */
   readonly port?: number | undefined;
 }
 
@@ -29,8 +29,8 @@ export interface StrategyContext {
   /** Our own node name, `name@host`. A strategy may report it; it is never dialed. */
   readonly self: string;
   /**
-   * Reports what is known now, at any time and any number of times. Calls after the abort of `signal` are ignored. A
-   * failure removes no node: the last good answer stays valid.
+   * Reports the current result. It may be called at any time and any number of times, but calls are ignored once
+   * `signal` is aborted. A failure removes no nodes, because the last good result stays in effect.
    */
   report(discovery: Discovery): void;
   readonly logger: Logger;
@@ -38,9 +38,15 @@ export interface StrategyContext {
   readonly clock: Clock;
   /** Aborted when the strategy must stop. */
   readonly signal: AbortSignal;
-  /** Whether to behave as libcluster where it differs, such as an empty list instead of a failure. */
+  /**
+   * Whether to behave like libcluster where the two differ, such as by reporting an empty list instead of a failure.
+   */
   readonly compat: boolean;
-  /** Whether connections stay open whatever is reported. If so, a strategy need not repeat nodes when in doubt. @default false */
+  /**
+   * Whether connections stay open no matter what is reported. If so, a strategy does not need to keep reporting nodes
+   * that it is unsure about.
+   * @default false
+   */
   readonly keepsConnections?: boolean;
   /** Port of the nodes' epmds. @default `ERL_EPMD_PORT` of the environment, or 4369 */
   readonly epmdPort?: number | undefined;
@@ -56,7 +62,7 @@ export interface Strategy {
   start(context: StrategyContext): void | Promise<void>;
   /** Asks the source now. */
   refresh?(): void;
-  /** Our node is about to leave: stops announcing it, and deregisters it. */
+  /** Called when our node is about to leave. Stops announcing the node and deregisters it. */
   drain?(): void;
   /** Stops everything that was started. */
   stop(): Promise<void>;
@@ -69,8 +75,8 @@ export interface ClusterHooks {
   /** See {@link StrategyContext.epmdPort}. */
   readonly epmdPort?: number | undefined;
   /**
-   * Rejects when there is no connection. Resolves at once for a connected node. `signal` is aborted when the connection
-   * is not needed any more. `endpoint` is given if discovery knows it.
+   * Connects to a node, and rejects if that fails. Resolves at once if the node is already connected. `signal` is
+   * aborted when the connection is no longer needed. `endpoint` is given if discovery knows it.
    */
   connect(node: string, signal: AbortSignal, endpoint?: Endpoint): Promise<void>;
   /** Rejects when the node stays connected; the next round retries. */
@@ -78,18 +84,19 @@ export interface ClusterHooks {
   /** All connected nodes, including hidden ones. Called in each round; must not throw. */
   listNodes(): readonly string[];
   /**
-   * Whether a connected node answers. A node that discovery does not name any more is asked once, and disconnected if it does not.
-   * Without it the connection itself must notice.
+   * Checks whether a connected node responds. A node that discovery no longer lists is checked once, and disconnected
+   * if it does not respond. Without this hook, the connection itself must detect a dead node.
    */
   answers?(node: string): Promise<boolean>;
   /**
-   * Calls `listener` for each new connection, whichever side dialed. Without it the next round detects the connection.
+   * Calls `listener` for each new connection, whichever side dialed. Without this hook, the next round detects the
+   * connection.
    * @returns a function that unsubscribes
    */
   onNodeUp?(listener: (node: string) => void): () => void;
   /**
-   * Calls `listener` for each lost connection, also for one that is replaced at once. Without it the next round detects
-   * the loss.
+   * Calls `listener` for each lost connection, even one that is replaced at once. Without this hook, the next round
+   * detects the loss.
    * @returns a function that unsubscribes
    */
   onNodeDown?(listener: (node: string, reason?: IsthmusError) => void): () => void;

@@ -13,7 +13,7 @@ export interface TelemetryDone {
 export interface TelemetryFailed {
   readonly node: string;
   readonly topologies: readonly string[];
-  /** libcluster's word for a failed connect; the message of the error for a failed disconnect. */
+  /** For a failed connect, libcluster's name for the reason. For a failed disconnect, the error message. */
   readonly reason: "unreachable" | "not_part_of_network" | (string & {});
   readonly error: IsthmusError;
 }
@@ -76,7 +76,7 @@ export function publish<K extends keyof Messages>(name: K, make: () => Messages[
   if (target.hasSubscribers) target.publish(make());
 }
 
-/** libcluster's word for the reason of a failed connect. */
+/** libcluster's name for the reason why a connect failed. */
 export function connectReason(error: IsthmusError): TelemetryFailed["reason"] {
   return error.code === "CONNECT_IGNORED" || error.code === "NODE_CLOSED"
     ? "not_part_of_network"

@@ -35,7 +35,7 @@ export async function readTextFile(path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads a file while options are being checked, which cannot wait. @throws Error whose message gives the reason */
+/** Reads a file synchronously, for use while options are being checked. @throws Error whose message gives the reason */
 export function readTextFileSync(path: string): string {
   const stats = statSync(path);
   // A device such as /dev/zero has size 0 but no end.

@@ -31,9 +31,9 @@ export interface ConnectingOptions {
   readonly random?: () => number;
 }
 
-/** What happens to missing nodes. */
+/** What happens to nodes that disappear from discovery. */
 export interface RemovalOptions {
-  /** What happens to a connected node that discovery does not name any more. @default "immediately" disconnected */
+  /** What happens to a connected node that discovery no longer lists. @default "immediately" disconnected */
   readonly removal?: Removal;
   /**
    * Which answers must be confirmed before nodes are removed. It has no effect with `when_lost`, which never disconnects.
@@ -41,8 +41,9 @@ export interface RemovalOptions {
    */
   readonly guard?: ShrinkGuardOptions;
   /**
-   * Behaves as libcluster: every answer is trusted, some failures count as empty answers, and the delay between attempts
-   * is `intervalMs`. Given `removal`, `guard` and `backoff` take precedence. @default false
+   * Behaves like libcluster: every result is trusted, some failures count as empty results, and the delay between
+   * attempts is `intervalMs`. An explicit `removal`, `guard` or `backoff` takes precedence.
+   * @default false
    */
   readonly compat?: boolean;
 }
@@ -57,7 +58,10 @@ export interface TopologyOptions extends ConnectingOptions, RemovalOptions, Conn
 /** The state of one node. */
 export interface TopologyNode {
   readonly node: string;
-  /** `waiting`: for the next attempt, or until fewer attempts run. `idle`: not dialed, while draining. */
+  /**
+   * A `waiting` node is waiting for its next attempt, or for other attempts to finish. An `idle` node is not dialed
+   * because we are draining.
+   */
   readonly state: "connected" | "connecting" | "waiting" | "idle";
   /** Failed attempts since the last connection. */
   readonly attempts: number;
@@ -72,25 +76,27 @@ export interface TopologyStatus {
   readonly topology: string;
   /** Every wanted node. */
   readonly nodes: readonly TopologyNode[];
-  /** Wanted nodes that are missing in the last answer, until that is confirmed. */
+  /** Nodes that were missing from the last result, but are still wanted until their absence is confirmed. */
   readonly kept: readonly string[];
-  /** Connected nodes that discovery does not name any more: in their grace period, or known until they are lost. */
+  /**
+   * Connected nodes that discovery no longer lists. They are in their grace period, or are kept until they disconnect.
+   */
   readonly leaving: readonly string[];
-  /** Milliseconds since the last answer of discovery; undefined before the first. */
+  /** Milliseconds since the last discovery result. Undefined before the first one. */
   readonly answeredMs: number | undefined;
-  /** Code of the last discovery if it failed. */
+  /** The error code of the last discovery, if it failed. */
   readonly discoveryError: string | undefined;
 }
 
 /** A set of nodes that is kept connected. Created by {@link startTopology}. */
 export interface Topology extends AsyncDisposable {
-  /** Its nodes now, and the last error. */
+  /** The topology's current nodes, and the last error. */
   status(): TopologyStatus;
-  /** Asks the strategy, and dials every missing node, whatever its backoff. */
+  /** Asks the strategy again, and dials every missing node regardless of its backoff. */
   refresh(): void;
   /**
-   * Prepares our node to leave: no node is dialed or disconnected any more, so that a peer that disconnects us stays
-   * away. Discovery continues, without announcing us. It cannot be undone.
+   * Prepares our node to leave. No more nodes are dialed or disconnected, so a peer that disconnects from us is not
+   * reconnected. Discovery continues, but no longer announces our node. This cannot be undone.
    */
   drain(): void;
   /**
@@ -102,18 +108,21 @@ export interface Topology extends AsyncDisposable {
   events(
     options?: Omit<EventStreamOptions, "snapshot">,
   ): AsyncIterableIterator<TopologyEvent | OverflowEvent>;
-  /** Stops discovery, attempts and events; connections stay. May be called again. */
+  /**
+   * Stops discovery, connection attempts and events. Existing connections stay open. It is safe to call this more than
+   * once.
+   */
   stop(): Promise<void>;
 }
 
 const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 500, maxMs: 15_000 };
 
 /**
- * Keeps the nodes that a strategy discovers connected: every wanted node that is not connected is dialed, all at once,
- * each with its own backoff. A failed discovery changes nothing.
+ * Keeps the nodes that a strategy discovers connected. All missing nodes are dialed concurrently, each with its own
+ * backoff. A failed discovery changes nothing.
  *
- * The hooks' owner logs connections. The topology logs `cannot connect`: a new error as a warning, repeated ones as
- * information at the 2nd, 4th, 8th... attempt.
+ * Logging connections is left to the code that provides the hooks. The topology logs `cannot connect`, as a warning for
+ * a new error, and at info level for a repeated error on the 2nd, 4th, 8th... attempt.
  */
 export function startTopology(options: TopologyOptions): Topology {
   const { name, strategy, compat = false } = options;

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The files of the console, by path; they are next to `src` and `dist`. */
+/** The console's files, by URL path. Their folder is next to `src` and `dist`. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
   "/console.css": ["console.css", "text/css; charset=utf-8"],
@@ -10,12 +10,15 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   "/icon.svg": ["icon.svg", "image/svg+xml"],
 };
 
-/** Names of nodes and processes come from peers: even if one became markup, nothing of it could run or load. */
+/**
+ * Node and process names come from peers. Even if one were rendered as markup, this policy stops it from running or
+ * loading anything.
+ */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/** The answer for a path of the console; undefined for any other path. */
+/** Returns the response for one of the console's paths, or undefined for any other path. */
 export function consoleFile(path: string) {
   const found = Object.hasOwn(FILES, path) ? FILES[path] : undefined;
   if (found === undefined) return undefined;

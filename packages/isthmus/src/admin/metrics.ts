@@ -79,8 +79,8 @@ export const METRICS = {
 } as const;
 
 /**
- * The metrics of a bridge in the text format of Prometheus. They are computed from the status on each scrape, so they cost nothing
- * per message.
+ * The metrics of a bridge in Prometheus text format. They are computed from the status on each scrape, so they cost
+ * nothing per message.
  */
 export class Metrics {
   readonly #registry = new Registry();
@@ -90,7 +90,7 @@ export class Metrics {
 
   constructor() {
     collectDefaultMetrics({ register: this.#registry });
-    // a histogram of prom-client can only observe single values
+    // prom-client's histogram can only observe individual values, and we already have bucket counts
     const durations = {
       name: "isthmus_call_duration_seconds",
       help: "Time from a request to its answer, as the bridge sees it.",
@@ -142,7 +142,7 @@ export class Metrics {
       this.#add("isthmus_rule_decisions_total", allowed, { rule, decision: `${would}allowed` });
       this.#add("isthmus_rule_decisions_total", denied, { rule, decision: `${would}denied` });
     }
-    // a counter that starts with its first event hides that event from rate()
+    // start counters at 0, because rate() misses the first event of a counter that only appears with that event
     for (const { id: cluster } of bridge.clusters)
       this.#add("isthmus_denied_total", 0, { cluster, name: "(other)", reason: "no route" });
     for (const { count, ...labels } of bridge.deniedBy) this.#add("isthmus_denied_total", count, labels);

@@ -8,7 +8,10 @@ const NOWHERE_MS = 5_000;
 const DAY_MS = 86_400_000;
 const MAX_NAMES = 20;
 
-/** What needs attention besides the reasons of `/readyz`, as sentences. The one about a refused reload may have several lines. */
+/**
+ * Describes the problems that need attention, other than those that `/readyz` reports. The description of a refused
+ * reload may have several lines.
+ */
 export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number): readonly string[] {
   const { bridge, configuration, certificates, lostLogLines } = status;
   const nowhere = (bridge?.names ?? []).filter(({ nowhereMs = 0 }) => nowhereMs >= NOWHERE_MS);

@@ -6,11 +6,11 @@ import type { DaemonStatus } from "./status.ts";
 export interface Readiness {
   readonly ready: boolean;
   readonly state: DaemonStatus["state"];
-  /** What is missing; empty when everything is in order. */
+  /** What is missing. Empty when everything is healthy. */
   readonly reasons: readonly UnreadyReason[];
 }
 
-/** One reason why the bridge or a cluster is not in order. */
+/** One reason why the bridge or a cluster is not healthy. */
 export interface UnreadyReason {
   /** Missing when the reason concerns the whole bridge. */
   readonly cluster?: string;
@@ -18,11 +18,12 @@ export interface UnreadyReason {
 }
 
 /**
- * A cluster is in order when the bridge is registered there and connected to a node. A cluster of another site is in order when the
- * trunk is up. The bridge is ready when at least one cluster is in order, so that one unreachable cluster does not take it away
- * from the others. A standby is ready once the lease service has accepted it, because only then could it take over. In a
- * pool, a rolling upgrade stops the next bridge as soon as this one is ready, so the pool can veto readiness.
- * @param only judges only this cluster
+ * A cluster is healthy when the bridge is registered there and connected to a node. A cluster of another site is
+ * healthy when the trunk is up. The bridge is ready when at least one cluster is healthy, so that one unreachable
+ * cluster does not take the bridge out of service for the others. A standby is ready once the lease service has
+ * accepted it, because only then could it take over. In a pool, a rolling upgrade stops the next bridge as soon as this
+ * one is ready, so the pool can veto readiness.
+ * @param only if given, only this cluster is considered
  */
 export function readiness(
   clusters: Readonly<Record<string, ClusterOptions>>,

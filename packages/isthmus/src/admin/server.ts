@@ -22,7 +22,7 @@ export interface AdminOptions {
   /** The path of a Unix socket that only the process's user can open. Only there does `/tap` show message contents. @default none */
   readonly socket?: string | undefined;
   readonly status: () => DaemonStatus;
-  /** @param cluster the only one that counts */
+  /** @param cluster if given, only this cluster is considered */
   readonly readiness: (status: DaemonStatus, cluster?: string) => Readiness;
   /** @default no taps */
   readonly tap?: StartTap;
@@ -32,7 +32,7 @@ export interface AdminOptions {
 /** The HTTP server that reports the state of a bridge. */
 export interface Admin {
   readonly port: number;
-  /** Stops the server and aborts open requests. May be called again. */
+  /** Stops the server and aborts open requests. It is safe to call this more than once. */
   close(): Promise<void>;
 }
 
@@ -49,7 +49,7 @@ interface Answer {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Answers by path. */
+/** The function that produces the response for each path. */
 type Reports = ReadonlyMap<string, () => Promise<Answer>>;
 
 /**
@@ -111,7 +111,7 @@ function cached<T>(make: () => T): () => T {
   };
 }
 
-/** @param isOwner whether only the user of the process can connect */
+/** @param isOwner whether only the user who owns this process can connect */
 function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket>, isOwner: boolean): Server {
   const server = createServer({
     maxHeaderSize: MAX_HEADER_BYTES,
@@ -137,7 +137,7 @@ function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
     response.once("finish", () => socket.destroySoon());
-    // notices a client that leaves a tap
+    // keep reading, so that we notice when a tap's client disconnects
     socket.resume().once("end", () => socket.end());
     void reply(request, response);
   });

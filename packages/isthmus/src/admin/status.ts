@@ -2,7 +2,7 @@ import type { BridgeStatus } from "@isthmus/bridge";
 import type { RefusedReload } from "../reloads.ts";
 import type { StandbyStatus } from "../standby.ts";
 
-/** A certificate that the bridge shows to others. */
+/** A certificate that the bridge presents to others. */
 export interface CertificateStatus {
   /** Its place in the configuration, such as `clusters.shop.tls.certificate`. */
   readonly key: string;
@@ -11,7 +11,7 @@ export interface CertificateStatus {
   readonly expires: string;
 }
 
-/** The state of `isthmus run`. It has no secrets in it. */
+/** The state of `isthmus run`. It contains no secrets. */
 export interface DaemonStatus {
   readonly version: string;
   /** `standby`: another bridge holds the lease. */
@@ -19,18 +19,18 @@ export interface DaemonStatus {
   readonly uptimeSeconds: number;
   /** Undefined without `high_availability`. */
   readonly availability: (StandbyStatus & { readonly lease: string; readonly name: string }) | undefined;
-  /** Undefined unless the bridge runs. */
+  /** Undefined unless the bridge is running. */
   readonly bridge: BridgeStatus | undefined;
   readonly configuration: {
     readonly file: string;
-    /** The SHA-256 of the text that is in force, as `sha256sum` prints it. */
+    /** The SHA-256 of the active configuration's text, as `sha256sum` prints it. */
     readonly digest: string;
-    /** The last reload, unless it succeeded. */
+    /** The last reload, if it failed. */
     readonly refused: RefusedReload | undefined;
   };
   readonly certificates: readonly CertificateStatus[];
-  /** Lines that the log has lost, because its disk was full or its reader stopped. */
+  /** The number of log lines that were dropped because the disk was full or the log's reader stalled. */
   readonly lostLogLines: number;
-  /** What needs attention besides the reasons of `/readyz`, as sentences. */
+  /** Descriptions of the problems that need attention, other than those that `/readyz` reports. */
   readonly problems: readonly string[];
 }

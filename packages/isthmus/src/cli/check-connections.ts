@@ -107,7 +107,7 @@ function unmatchedPatterns(
     const wanted = pattern(text);
     const matches = (node: string): boolean => wanted.matches(node);
     const nodes = clusters.flatMap((cluster) => cluster.nodes);
-    // The nodes of another site are not known here.
+    // We do not know the nodes of another site, so we cannot tell that a pattern matches none of them.
     if (clusters.length < ids.length || nodes.some(matches)) return [];
     const peer = clusters.flatMap(({ asked }) => asked.flatMap(({ peers = [] }) => peers)).find(matches);
     if (peer !== undefined)

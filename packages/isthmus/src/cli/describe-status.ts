@@ -6,7 +6,7 @@ import type { Readiness } from "../admin/readiness.ts";
 import type { DaemonStatus } from "../admin/status.ts";
 import { printable } from "../log.ts";
 
-/** Longer lists of nodes are cut. */
+/** Longer lists of nodes are truncated. */
 const MAX_NODES = 20;
 
 /** The text of `isthmus status`. The state comes from another process, so control characters are escaped. */
@@ -127,7 +127,7 @@ function placesOf({ nodes, unknown }: BridgeStatus["names"][number]): string {
   return where.length === 0 ? "on no connected node" : listed(where);
 }
 
-/** The groups and nodes of other clusters that clusters see. */
+/** Describes the groups and mirrored nodes that each cluster sees from other clusters. */
 export function describeShared({ groups, mirrors }: BridgeStatus): string[] {
   const lines: string[] = [];
   for (const { from, to, shared, members, leftOut, withoutScope, ...entry } of groups) {
@@ -164,7 +164,7 @@ function times(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }
 
-/** `3d 4h`: the two largest units. */
+/** Formats a duration with its two largest units, such as `3d 4h`. */
 function duration(seconds: number): string {
   const units = [
     ["d", Math.floor(seconds / 86_400)],

@@ -116,7 +116,7 @@ function describeOwn(config: BridgeConfig, id: string, cluster: OwnClusterOption
   return lines;
 }
 
-/** How the nodes of cluster `to` are called in cluster `from`. */
+/** Describes the names that the nodes of cluster `to` have in cluster `from`. */
 function describeNames({ pairs }: BridgeConfig, { from, to, as }: MirrorOptions): string {
   if (as === undefined) return "under their own names at the bridge's host";
   if (as !== "{name}@{host}") return `as ${as}`;

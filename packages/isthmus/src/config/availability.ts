@@ -77,7 +77,7 @@ type LeaseInput = v.InferOutput<typeof leaseSchema>;
 /** The lease settings, with secrets and certificates loaded. */
 export interface AvailabilityConfig {
   readonly lease: LeaseInput["lease"];
-  /** Differs between two configurations if switching needs a restart. It reveals no secrets. */
+  /** Changes when the settings change in a way that needs a restart. It reveals no secrets. */
   readonly fingerprint: string;
   /** The name of the lease. */
   readonly name: string;

@@ -9,7 +9,10 @@ export interface OwnCertificate extends Validity {
 /** We warn two weeks before a certificate expires. For a short-lived one, we wait until the last fifth of its lifetime. */
 const SOON_MS = 14 * 86_400_000;
 
-/** The certificate of a PEM file that decides when the file stops working. A chain needs all of its links, but one valid CA is enough. */
+/**
+ * Picks the certificate that determines when a PEM file stops working. Every certificate of a chain must be valid, but
+ * in a CA bundle one is enough.
+ */
 export function decidingCertificate(all: readonly Validity[], isChain: boolean): Validity {
   const byEnd = all.toSorted((a, b) => a.to.getTime() - b.to.getTime());
   const isUsable = (one: Validity): boolean => dateProblem(one, Date.now()) === undefined;

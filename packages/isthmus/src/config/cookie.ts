@@ -10,7 +10,8 @@ const cookieText = v.pipe(
   v.nonEmpty("is empty."),
   v.maxLength(255, "is longer than 255 characters."),
   v.check(
-    // A release keeps a newline at the end of RELEASE_COOKIE, such as that of a Secret made with `echo`.
+    // Allow a trailing newline, because a release keeps it as part of RELEASE_COOKIE. A Secret made with `echo` has
+    // one.
     (value) => !hasControlCharacter(value.replace(/(?<=.)\r?\n$/, "")),
     "has a line end or another control character; write one line of text.",
   ),

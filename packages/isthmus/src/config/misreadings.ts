@@ -16,7 +16,7 @@ export const TEMPLATE =
 
 type Signs = readonly (readonly [sign: RegExp, message: string])[];
 
-/** What a shell, Kubernetes, Helm, Jinja, EEx or Elixir should have replaced. */
+/** Template placeholders that a shell, Kubernetes, Helm, Jinja, EEx or Elixir should have replaced. */
 const PLACEHOLDERS: Signs = [
   [
     /(?:^|[\s:@/=_.-])\$[A-Z_][A-Z0-9_]+(?:$|[\s:@/.-])|(?:^|[\s:@/])%[A-Z][A-Z0-9_]{2,}%(?:$|[\s:@/])/,
@@ -31,7 +31,7 @@ const PLACEHOLDERS: Signs = [
 
 const FROM_FILE = "To read it from a file, write { file: PATH }.";
 
-/** What people leave in the place of a secret. A random secret does not look like any of these. */
+/** Dummy values that people write instead of a real secret. A random secret does not look like any of these. */
 const STAND_INS: Signs = [
   [
     /^(?:Bearer |Basic )?(?:\$[a-z_]+|\$\{[^{}]+\}|<[\w -]+>|__\w+__|@\w+@|x{4,}|\*{3,}|\.{3}|(?:change|replace)[ _-]?(?:me|this)[\w -]*|todo|your[ _-][\w -]+)$/i,
@@ -78,11 +78,12 @@ export function doubtAboutSecret(text: string): string | undefined {
 /** Why the string at `path` is probably not what was meant. */
 export function doubtAbout(text: string, path: OptionPath, schema: v.GenericSchema): string | undefined {
   const key = path.findLast((one) => typeof one === "string");
-  // the syntax of a shell belongs in a command, and we do not know what a custom module expects
+  // shell syntax is expected in a command, and we do not know what a custom module expects
   if (key === "command" || path.includes("options")) return undefined;
   if (key === "cookie" && /^:["\w]/.test(text))
     return "starts with a colon, which is part of the cookie here. Write the cookie without Elixir's atom syntax.";
-  // the bridge warns about wrappings in its cookies itself, because it also sees those that come from files
+  // the bridge itself warns about stray characters around a cookie, because it also sees the cookies that come from
+  // files
   if (key === "cookie" && path[0] === "clusters") return firstOf([...PLACEHOLDERS, ...STAND_INS], text);
   if (holdsSecret(path)) return doubtAboutSecret(text);
   const placeholder = firstOf(PLACEHOLDERS, text);

@@ -20,7 +20,7 @@ export interface ShownLine {
   readonly column: number;
 }
 
-/** An error message lists this many problems. Its context has all of them. */
+/** An error message lists at most this many problems. The error's context has all of them. */
 const MAX_LISTED = 100;
 
 export function inFileOrder(problems: readonly ConfigProblem[]): ConfigProblem[] {

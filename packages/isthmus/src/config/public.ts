@@ -1,5 +1,5 @@
-// The loader as the package exports it. Programs that were written before function routes existed read `route.name` as a string, so
-// the type of a route is a parameter, and its default is a route with a name.
+// The configuration loader as the package exports it. Programs written before function routes existed read `route.name`
+// as a string. To keep them compiling, the route type is a type parameter that defaults to a route with a name.
 import type { AnyRouteOptions, RouteOptions } from "@isthmus/bridge";
 import * as config from "./config.ts";
 import type { LoadOptions } from "./load.ts";

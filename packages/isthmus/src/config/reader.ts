@@ -104,7 +104,7 @@ export class ConfigReader {
     return resolvePath(name, this.#sources);
   }
 
-  /** Announces a file that somebody else is about to read. A refused reload is retried when that file changes. */
+  /** Records a file that other code is about to read, so that a refused reload is retried when that file changes. */
   dependsOn(path: string): void {
     this.#sources.onRead(path);
   }

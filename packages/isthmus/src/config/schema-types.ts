@@ -25,7 +25,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Keys that earlier versions had. */
+/** Keys that existed in earlier versions and have been removed. */
 const GONE: ReadonlyMap<string, string> = new Map([
   ["narrow", "was removed together with the support for OTP 23. Remove it, and run OTP 25 or later."],
   ["max_narrowed", "was removed together with the support for OTP 23. Remove it."],
@@ -55,7 +55,7 @@ function unknownKey(key: string, entries: v.ObjectEntries): string {
   return GONE.get(key) ?? `is not a key here. ${hint}`;
 }
 
-/** What Erlang, Node.js and our own other sections call a key. */
+/** Other names that people may use for a key, taken from Erlang, Node.js or another section of our own file. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["certfile", "certificate"],
   ["keyfile", "key"],

@@ -17,7 +17,7 @@ export function absent(reference: unknown): string {
   return `a-secret-that-is-not-on-this-machine: ${createHash("sha256").update(JSON.stringify(reference)).digest("hex")}`;
 }
 
-/** Whether the value at `path` is a secret of any form, or the path of its file. */
+/** Whether the value at `path` is a secret in any form, including the path of a file that holds one. */
 export function isSecret(path: OptionPath): boolean {
   return path.slice(-2).some((key) => SECRET_KEYS.includes(String(key)));
 }

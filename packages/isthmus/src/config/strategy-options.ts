@@ -28,7 +28,7 @@ export function strategyOptions(
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    // an option that accepts other forms than a plain list may split a string itself
+    // only warn about plain lists, because an option that accepts other forms may split a string itself
     const isList = options?.some((one) => typeof one === "object" && one.type === "array");
     if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
@@ -36,7 +36,10 @@ export function strategyOptions(
   return Object.fromEntries(Object.entries(given).map(([key, value]) => [key, read(key, value)]));
 }
 
-/** Earlier versions resolved these paths from the working directory, so a file that exists only there is still used. */
+/**
+ * Resolves a path from the configuration's folder. Earlier versions used the working directory, so a file that exists
+ * only there is still used.
+ */
 function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (name === "" || name.startsWith("file:")) return name;
   const path = reader.path(name);

@@ -253,13 +253,13 @@ function readSiteTls(reader: ConfigReader, name: string, { tls, certificate }: S
     key: reader.pem(tls?.key, [...at, "key"], "private key"),
     passphrase: reader.secret(tls?.passphrase, [...at, "passphrase"]),
     servername: tls?.server_name,
-    // a certificate that has the site's name does not also need the host name
+    // if the certificate must carry the site's name, it does not also need the host name
     site: certificate === true ? name : undefined,
   });
   return Object.keys(read).length === 0 ? undefined : read;
 }
 
-/** An address without user, password and query. */
+/** Removes the user, password and query from an address, so that it is safe to print. */
 function publicAddress(address: string): string {
   if (!URL.canParse(address)) return "an address";
   const { protocol, host, pathname } = new URL(address);

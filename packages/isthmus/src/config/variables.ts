@@ -1,4 +1,4 @@
-/** The most defaults that may be nested in each other, as in `${A:-${B:-c}}`. */
+/** The maximum nesting depth of defaults, as in `${A:-${B:-c}}`. */
 const MAX_NESTING = 16;
 const NAME_AND_DEFAULT = /^([A-Za-z_][A-Za-z0-9_]*)(?::-(.*))?$/s;
 

@@ -1,5 +1,5 @@
-// The text of a configuration file, its values, and the way back from a value's path to its line. Problems and warnings are collected
-// here, whoever finds them.
+// Holds a configuration file's text and values, and maps a value's path back to its line. All problems and warnings are
+// collected here, no matter which code finds them.
 import { type OptionPath, pathText } from "@isthmus/wire";
 import type * as v from "valibot";
 import { LineCounter } from "yaml";
@@ -57,7 +57,10 @@ export class YamlSource {
     return isExact ? tree?.scalar?.written : undefined;
   }
 
-  /** Adds a problem, unless it only follows from an unset variable. If the value was probably misread, the message says that too. */
+  /**
+   * Adds a problem, unless it is only a consequence of an unset variable. If the value was probably misread, the
+   * message says that too.
+   */
   add(path: OptionPath, message: string, on: "key" | "value" = "value"): void {
     if (on === "value" && this.#unresolved.has(pathText(path))) return;
     const doubt = this.#doubts.get(pathText(path));
@@ -216,7 +219,10 @@ function mask(line: string, column: number, offset: number, spans: readonly Span
   return { text: text + line.slice(at), column: shownColumn };
 }
 
-/** A bare variable reveals nothing, even after an authorization scheme. A variable with a default may. */
+/**
+ * Whether the text is only a variable reference, possibly after an authorization scheme. That is safe to show, but a
+ * variable with a default may reveal a secret.
+ */
 function isReference(text: string): boolean {
   return /^["']?(Bearer |Basic )?\$\{[A-Za-z_][A-Za-z0-9_]*\}["']?$/.test(text);
 }

@@ -8,9 +8,15 @@ import { Composer, type CST, type ErrorCode, Lexer, type LineCounter, Parser, ty
 export const MAX_DEPTH = 100;
 /** Every key, value, punctuation mark, space and line break counts. A route has about 30. */
 const MAX_TOKENS = 3_000_000;
-/** Once a file has this many tokens, we count all of them before parsing on. Counting is much cheaper than parsing. */
+/**
+ * Once a file reaches this many tokens, we count the rest before we continue parsing. Counting is much cheaper than
+ * parsing.
+ */
 const LARGE_FILE_TOKENS = 100_000;
-/** A reload runs inside the bridge, which should keep forwarding messages. This many tokens take a few milliseconds. */
+/**
+ * The parser yields to the event loop after this many tokens, which take a few milliseconds. A reload runs inside the
+ * bridge, which should keep forwarding messages.
+ */
 const TOKENS_PER_TURN = 2000;
 
 /** A problem that makes the whole file unreadable. */
@@ -108,7 +114,7 @@ function describe({ code, pos: [at], message }: YAMLError, text: string): string
 /** A word processor's quote at the start of a value. YAML treats it as an ordinary letter. */
 const TYPOGRAPHIC_QUOTE = /[“”„«‘’](?<=[:\-[{,][ \t]*.)/u;
 
-/** Refuses characters that look like other ones, except in comments. No process is called "orders\u00a0". */
+/** Rejects lookalike characters outside comments. Nobody really names a process "orders\u00a0". */
 function refuseLookalikes(text: string): void {
   const values = text.replace(/(?<=^|[ \t])#.*/gm, (comment) => " ".repeat(comment.length));
   const found = invisibleCharacter(values);

@@ -20,7 +20,7 @@ export interface Case {
 
 /** BEAMs that are known to fail a case. */
 export interface Fault {
-  /** Ranges of erts versions, each including the first and excluding the second. */
+  /** Ranges of erts versions. The lower bound is inclusive and the upper bound is exclusive. */
   readonly erts: readonly (readonly [string, string])[];
   /** A sentence that names the release with the fix. */
   readonly fixed: string;

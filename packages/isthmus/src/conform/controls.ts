@@ -39,7 +39,7 @@ export interface Control {
   readonly kind: Kind;
   /** The elements after the operation. */
   readonly fields: readonly Field[];
-  /** Whether the body is a term of its own that follows the control message. */
+  /** Whether the body is a separate term that follows the control message. */
   readonly hasPayload: boolean;
   /** The flag that both nodes must have. */
   readonly flag: FlagName | undefined;

@@ -121,7 +121,7 @@ export class Peer {
     this.send(tuple(...this.elements(name, fields)), hasPayload ? bytesOf(fields.body ?? NIL) : undefined);
   }
 
-  /** Sends any bytes as control message and payload. */
+  /** Sends arbitrary bytes as the control message and payload. */
   send(control: Buffer, payload?: Buffer): void {
     this.wire.frame(this.frameOf(control, payload));
   }

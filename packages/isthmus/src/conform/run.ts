@@ -40,7 +40,7 @@ export type Outcome = "passed" | "failed" | "known" | "not asked";
 /** The result of one case. */
 export interface Result extends Pick<Case, "number" | "says" | "since"> {
   readonly outcome: Outcome;
-  /** What the node did, or why it was not asked. */
+  /** What the node did, or why the case was skipped. */
   readonly reason?: string;
   readonly bytes: readonly Line[];
 }

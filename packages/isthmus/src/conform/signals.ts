@@ -24,7 +24,7 @@ export class SignalDecoder {
   readonly #cache = new Map<number, Atom>();
   readonly #sequences = new Map<bigint, Sequence>();
 
-  /** @param flags those that both nodes have */
+  /** @param flags the flags that both nodes announced */
   constructor(flags: bigint) {
     this.#flags = flags;
   }
@@ -111,7 +111,7 @@ export class SignalDecoder {
   }
 }
 
-/** A term for a line of the report. */
+/** Formats a term for the report. */
 export function shown(term: Term | undefined): string {
   return term === undefined ? "nothing" : inspectTerm(term, { maxLength: 160 });
 }

@@ -10,7 +10,10 @@ export interface Line {
   /** A description of the message, as far as it can be decoded. */
   readonly meaning: string;
   readonly length: number;
-  /** Its first bytes, with the length in front. Digests are shown as `xx`, because a digest and its challenge allow brute-forcing the cookie. */
+  /**
+   * The first bytes of the message, including the length prefix. Digests are shown as `xx`, because a digest and its
+   * challenge allow brute-forcing the cookie.
+   */
   readonly hex: string;
 }
 
@@ -22,7 +25,7 @@ export class Transcript {
   readonly lines: Line[] = [];
   #connections = 0;
 
-  /** The recorder for one more connection. */
+  /** Returns the recorder for a new connection. */
   connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
     const connection = ++this.#connections;
     let flags = -1n;

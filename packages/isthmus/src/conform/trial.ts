@@ -27,7 +27,7 @@ export interface Access {
   readonly port: number;
   readonly cookie: Cookie;
   readonly tls: TlsSide | undefined;
-  /** The port at which the node looks for the epmd of our host. */
+  /** The port on which the node expects our host's epmd. */
   readonly epmdPort: number;
   readonly timeoutMs: number;
 }
@@ -103,14 +103,14 @@ export class Trial {
     throw new NotAsked("This case needs an echo process. Name one with --process.");
   }
 
-  /** A node of ours with a new name. */
+  /** Creates one of our nodes, with a new name. */
   local(changes: Partial<Identity> = {}): Local {
     const { prefix, home, cookie } = this.subject;
     const name = `${prefix}_${this.#label}_${++this.#names}@${home.name}`;
     return { name, flags: PLAIN_FLAGS, creation: CREATION, digest: (of) => digest(of, cookie), ...changes };
   }
 
-  /** A connection before its handshake. */
+  /** Opens a connection without starting the handshake. */
   async open(): Promise<Wire> {
     return this.adopt(await openSocket(this.subject));
   }
@@ -123,7 +123,7 @@ export class Trial {
     return new Wire(socket, { lengthBytes, timeoutMs, maxBytes: MAX_FRAME_BYTES, record });
   }
 
-  /** A connection after its handshake. */
+  /** Opens a connection and completes the handshake. */
   async connect(changes: Partial<Identity> = {}): Promise<Peer> {
     const [wire, local] = [await this.open(), this.local(changes)];
     return new Peer(wire, local, await initiate(wire, local));
@@ -241,7 +241,7 @@ export class Trial {
     const arrivals = on(server, "connection", {
       signal: AbortSignal.timeout(Math.max(timeoutMs, PATIENCE_MS)),
     });
-    // some nodes answer only when they are connected
+    // do not wait for the answer, because some nodes send it only once they have connected
     const unknown = this.ask(asker, process, "send", "inbox", local.name, tuple("hello", 1)).catch(
       (error: unknown) => (error instanceof NotAsked ? error : undefined),
     );

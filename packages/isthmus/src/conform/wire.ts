@@ -19,7 +19,7 @@ export interface WireOptions {
   readonly timeoutMs?: number;
   /** A larger message is a {@link Deviation}. @default without limit */
   readonly maxBytes?: number;
-  /** Gets all bytes, message by message. */
+  /** Called with the bytes of every message, in both directions. */
   readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
 }
 
@@ -29,7 +29,7 @@ export class Wire {
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
   readonly timeoutMs: number;
-  /** After the handshake, lengths have four bytes. */
+  /** After the handshake, the length prefix is four bytes. */
   isHandshake = true;
   readonly #options: WireOptions;
   #chunks: Buffer[] = [];
@@ -59,7 +59,7 @@ export class Wire {
     return this.isHandshake ? (this.#options.lengthBytes ?? 2) : 4;
   }
 
-  /** The parts as one message, with its length in front. */
+  /** Joins the parts into one message with a length prefix. */
   framed(...parts: readonly Buffer[]): Buffer {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     return Buffer.concat([this.#lengthBytes === 2 ? u16(length) : u32(length), ...parts]);
@@ -77,7 +77,7 @@ export class Wire {
     this.socket.write(bytes);
   }
 
-  /** Sends a message in segments of one byte. */
+  /** Sends a message one byte per TCP segment. */
   async trickle(message: Buffer): Promise<void> {
     const bytes = this.framed(message);
     this.#options.record?.("kit", bytes, this.isHandshake);

@@ -30,7 +30,7 @@ defmodule Configuration do
   def call(Ecto.Repo.Supervisor, :parse_url, [url], code, _),
     do: for(key <- ~w(hostname port username password database)a, do: {key, %Unknown{source: Value.source(code), url: url}})
 
-  # what Ecto defines in a Repo
+  # Emulates the config/0 function that Ecto defines in a Repo.
   def call(repo, :config, [], code, scope) do
     [] = Project.clauses(repo, :init)
     [_, app] = Regex.run(~r/use Ecto.Repo,.*?otp_app: :(\w+)/s, File.read!(elem(Project.index()[repo], 0)))
@@ -97,7 +97,7 @@ defmodule Configuration do
         do: Run.once({config, path}, fn -> Interpreter.statement(Project.code(path), scope) end)
   end
 
-  # the files that were not read, and may have topologies: for another environment, or one of several releases
+  # The unread files that may define topologies. They belong to another environment, or to one of several releases.
   def others do
     for folder <- ~w(config/** rel/** apps/* apps/*/config apps/*/rel/**),
         path <- Project.files("#{folder}/*.exs"),

@@ -30,9 +30,9 @@ topologies:
 `;
 
 /**
- * Converts the configuration of libcluster, or of skycluster and libcluster 1 (one strategy, without `topologies`), into
- * one of `isthmus form`. What has no counterpart becomes a comment.
- * @param origin where it comes from, for the first comment
+ * Converts a libcluster configuration into one for `isthmus form`. It also accepts the format of skycluster and
+ * libcluster 1, which has a single strategy and no `topologies`. Settings with no equivalent become comments.
+ * @param origin where the configuration comes from, for the first comment
  * @throws IsthmusError `TOPOLOGIES_MISSING`
  */
 export async function convert(
@@ -132,7 +132,7 @@ function* refused(factory: StrategyFactory | undefined, options: Options): Gener
   }
 }
 
-/** Why a value cannot be written: it has `#{source}` in it. */
+/** Explains why a value cannot be written, if it contains `#{source}`. */
 function source(key: string, value: unknown): string | undefined {
   const code = /#\{(.*)\}/s.exec(typeof value === "string" ? value : JSON.stringify(value))?.[1];
   return code === undefined ? undefined : `only the application has ${key}: ${code}`;
@@ -148,7 +148,7 @@ function plain(value: Term): unknown {
   const pairs = pairsOf(value);
   if (pairs.length > 0 || kindOf(value) === "map") {
     const given = pairs.map(plainPair).filter(([, item]) => item !== null);
-    // Keyword.get takes the first of two with the same key
+    // if a key appears twice, Keyword.get returns the first value
     return Object.fromEntries(given.filter(([key], i) => given.findIndex(([one]) => one === key) === i));
   }
   if (Array.isArray(value)) return value.map(plain);
@@ -160,7 +160,7 @@ function plainPair([key, value]: Pair<Term>): Pair<unknown> {
   return [key, plain(value)];
 }
 
-/** The entries of a keyword list or map; modules are no keys of a keyword list. */
+/** The entries of a keyword list or map. A pair that starts with a module name does not count as a keyword entry. */
 function pairsOf(value: Term): Pair<Term>[] {
   if (kindOf(value) === "map")
     return Array.from(value as Iterable<[Term, Term]>, ([key, item]) => [String(plain(key)), item]);
@@ -174,8 +174,8 @@ function pairsOf(value: Term): Pair<Term>[] {
 }
 
 /**
- * `{:system, type, "NAME", default}` as a variable, numbers as an IP address, `{Module, :function, arguments}` as a list,
- * `{Module, options}` as an object.
+ * Converts a tuple. `{:system, type, "NAME", default}` becomes a variable, a tuple of numbers becomes an IP address,
+ * `{Module, :function, arguments}` becomes a list, and `{Module, options}` becomes an object.
  */
 function plainTuple(elements: readonly Term[]): unknown {
   const [first, second, third] = elements;

@@ -172,7 +172,7 @@ defmodule Interpreter do
   defp eval([first | rest], scope), do: [value(first, scope) | eval(rest, scope)]
   defp eval(literal, _), do: literal
 
-  # the scope after a statement
+  # Returns the scope after a statement.
   def statement({:__block__, _, statements}, scope), do: Enum.reduce(statements, scope, &statement/2)
 
   def statement({:alias, _, [{{:., _, [base, :{}]}, _, names}]}, scope),
@@ -206,7 +206,7 @@ defmodule Interpreter do
   defp assign({name, _, operands}, scope) when name in ~w(&& and ! == != < > in)a, do: Enum.reduce(operands, scope, &assign/2)
   defp assign(_, scope), do: scope
 
-  # a function has the attributes as they were where it was defined
+  # A function sees module attributes with the values that they had where it was defined.
   defp attributes(scope), do: scope[:attributes] || Process.get({:@, scope.module}, %{})
 
   defp lazy(code, scope) do
@@ -231,7 +231,7 @@ defmodule Interpreter do
   defp steps([other | rest], parts, scope), do: steps(rest, parts, statement(other, scope))
   defp otherwise(value, parts, scope), do: if(parts[:else], do: choose(parts[:else], scope, [value]), else: value)
 
-  # the scopes in which the body of a `for` runs
+  # Returns the scopes in which the body of a `for` runs.
   defp each([], scope), do: [scope]
 
   defp each([{:<-, _, [pattern, code]} | rest], scope) do

@@ -19,14 +19,14 @@ defmodule Pattern do
     end
   end
 
-  # the scope in which `function` gives the variables of a pattern
+  # Returns a scope in which the pattern's variables get their values from `function`.
   def define(pattern, scope, function) do
     for {name, _, context} = variable when is_atom(context) <- Macro.prewalker(pattern),
         into: scope,
         do: {{:var, name, context}, fn -> function.(variable) end}
   end
 
-  # the scope with the variables of a pattern, or nil
+  # Returns the scope with the pattern's variables bound, or nil if the pattern does not match.
   def bind(pattern, value, scope), do: match(pattern, value, Map.put(scope, :bound, %{}))
 
   defp match(_, _, nil), do: nil

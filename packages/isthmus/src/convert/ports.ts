@@ -1,4 +1,4 @@
-/** The options of a strategy, as YAML has them. */
+/** A strategy's options, as they are written in YAML. */
 export type Options = Record<string, unknown>;
 
 /** The multicast group of skycluster, and of libcluster before 3.3. */
@@ -58,7 +58,7 @@ export function port(module: string, options: Options, old?: boolean) {
     }
     case "ClusterDigitalOcean.TagStrategy":
       return as("digitalocean", options);
-    // its nodes are named after their instances, before and after the @
+    // this library names each node after its instance, both before and after the @
     case "ClusterGCE.Strategy.Labels":
       return as("gce", { node_basename: "*", host: "hostname", ...options });
     case "LibclusterEtcd.Strategy":

@@ -8,7 +8,7 @@ defmodule Project do
 
   def file, do: Run.cached(:file, fn -> Path.expand(hd(System.argv())) end)
 
-  # the folder of the nearest mix.exs, or of the umbrella that has its configuration
+  # The folder of the nearest mix.exs, or of the umbrella project that holds its configuration.
   def root do
     Run.cached(:root, fn ->
       own = file() |> Path.split() |> Enum.scan(&Path.join(&2, &1)) |> Enum.filter(&File.exists?("#{&1}/mix.exs")) |> List.last()
@@ -37,7 +37,7 @@ defmodule Project do
 
   def sibling?(path), do: Enum.any?(siblings(), &String.starts_with?(path, &1 <> "/"))
 
-  # the first place in the configuration that has been read where `key:` is written
+  # The first place where `key:` appears in the configuration that has been read so far.
   def place_of(key) do
     Enum.find_value(Enum.filter(files("config/**/*.exs"), &read?/1), fn path ->
       lines = String.split(File.read!(path), "\n")
@@ -66,7 +66,7 @@ defmodule Project do
 
   def has?(module, trait), do: trait in elem(index()[module] || {nil, []}, 1)
 
-  # whether code may be the name of a module with a trait
+  # Whether the code may be the name of a module that has this trait.
   def names?({:__aliases__, _, names}, trait) do
     all = Run.cached(trait, fn -> for {module, _} <- index(), has?(module, trait), do: last(module) end)
     List.last(names) in all
@@ -78,7 +78,7 @@ defmodule Project do
   def define(name, {_, _, _, %{module: module}} = clause),
     do: Process.put({:def, module}, Run.all({:def, module}) ++ [{name, clause}])
 
-  # the clauses of a module by their names
+  # A module's function clauses, by function name.
   def functions(module) do
     with %{^module => {path, _}} <- index(), do: Run.once({:file, path}, fn -> Interpreter.statement(code(path), scope(path)) end)
     Run.all({:def, module})

@@ -40,9 +40,9 @@ const MEMORY_FLAGS = `+MMscs ${MAX_MEMORY_MIB} +MMsco true +MMscrpm false +Musac
 const WAY_OUT = "Set its variables with --env, or ask a running node with --node.";
 
 /**
- * Has `elixir` follow the application that a file belongs to.
- * @param given a configuration, a module, or the folder of a project
- * @param env `NAME=VALUE`, or `NAME` for a variable that is not set; others stay variables
+ * Runs `elixir` to interpret the application that a file belongs to.
+ * @param given a configuration file, a module's file, or a project folder
+ * @param env `NAME=VALUE`, or `NAME` for a variable that is not set. Any other variable stays a variable in the output
  * @throws IsthmusError `CONFIG_UNREADABLE`, `ELIXIR_MISSING`, `ELIXIR_INVALID`, `ELIXIR_FAILED`
  */
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
@@ -110,7 +110,7 @@ function lockedVersion(folder: string): string | undefined {
 
 /**
  * Reads libcluster's configuration from a running node.
- * @param cookieFile the file with its cookie; without one the cookie of this user
+ * @param cookieFile the file that holds the node's cookie. By default, the current user's cookie is used
  * @throws IsthmusError the codes of connections and calls
  */
 export function ask(name: string, cookieFile: string | undefined): Promise<Settings> {

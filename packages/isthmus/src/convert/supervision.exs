@@ -13,7 +13,7 @@ defmodule Supervision do
   def call(Code, :ensure_compiled, [module], _, _), do: {:module, module}
 
   def call(module, name, arguments, code, caller) do
-    # a function that a configuration calls may configure, too
+    # A function that is called from a configuration file may set configuration too.
     configures? = caller[:config] && Project.has?(module, :configures)
     own = if configures?, do: Map.take(caller, [:config, :wanted]), else: %{wanted: &starts?(&1, module)}
 
@@ -68,7 +68,7 @@ defmodule Supervision do
     if query == [], do: [], else: [dns_cluster: [strategy: DNSCluster, config: config]]
   end
 
-  # whether code may start a supervisor or connect nodes, itself or by a function that it calls
+  # Whether the code may start a supervisor or connect nodes, directly or through a function that it calls.
   defp starts?({:__aliases__, _, names} = code, _),
     do: List.last(names) in [:Supervisor, :DynamicSupervisor, :DNSCluster] or Project.names?(code, :starts)
 

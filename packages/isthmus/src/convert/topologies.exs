@@ -124,7 +124,8 @@ defmodule Reader do
     end
   end
 
-  # Without the given variables there are topologies. Claim that the variables turn them off only if their branch was understood.
+  # There are topologies when the given variables are left out. Blame the variables only if we understood the branch
+  # that they select.
   defp why_none(run, usual) do
     case Enum.filter(run.unknown -- Enum.flat_map(usual, & &1.unknown), & &1.place) do
       [] -> ["With these variables it starts none."]
@@ -198,18 +199,19 @@ defmodule Reader do
     [topologies: Run.all(:topologies)]
   end
 
-  # the application in the file, or those of the project
+  # The application defined in the given file, or else the project's applications.
   defp applications do
     starts? = &(Project.clauses(&1, :start) != [])
     with [] <- Enum.filter(modules(nil), starts?), do: Enum.filter(modules(:application), starts?)
   end
 
-  # those in the file, and those with a trait
+  # The modules in the given file, and the modules that have this trait.
   defp modules(trait) do
     for {module, {path, traits}} <- Project.index(), path == Project.file() or trait in traits, not Project.sibling?(path), do: module
   end
 
-  # the topologies in the configuration and in `values`; and libcluster's other options and its whole configuration
+  # Returns the topologies found in the configuration and in `values`, libcluster's other options, and its whole
+  # configuration.
   defp configured(values) do
     siblings = Enum.map(Project.siblings(), &String.to_atom(Path.basename(&1)))
     {own, others} = Keyword.split(Keyword.drop(Configuration.of([]), siblings), [:libcluster, :skycluster])
@@ -233,7 +235,7 @@ defmodule Reader do
     if started == [], do: [{:topologies, topologies} | options], else: [topologies: started]
   end
 
-  # libcluster before 3, and skycluster, start themselves; `own` is their configuration
+  # skycluster and libcluster before version 3 start themselves. `own` is their configuration.
   defp note_no_call(own) do
     has? = &Enum.any?(Project.files("mix.{exs,lock}"), fn path -> File.read!(path) =~ ~r/:libcluster, "[~>= ]*#{&1}/ end)
     needs_call? = own == [] or has?.("[3-9]")

@@ -30,7 +30,8 @@ defmodule Unknown, do: defstruct([:source, :place, :url, raises: false])
 # A list of names that comes from splitting an environment variable at commas or spaces.
 defmodule Names, do: defstruct([:text])
 
-# A value is open if it is one of these two, or a string with environment variables in our YAML syntax: `${NAME:-default}`.
+# A value is "open" if it is not known until run time: an Unknown, a Names, or a string that contains environment
+# variables in our YAML syntax, `${NAME:-default}`.
 defmodule Value do
   @variable ~S"^\$\{(\w+)(?::-((?:[^{}]++|\{(?2)\})*))?\}$"
 
@@ -58,7 +59,7 @@ defmodule Value do
     end
   end
 
-  # `left || right`: a variable takes `right` as its default
+  # Evaluates `left || right`. If `left` is an environment variable, `right` becomes its default.
   def either(left, right) do
     default = is_binary(left) and left =~ ~r/^(\$\{\w+:-)*\$\{\w+\}+$/ and right.()
 

@@ -9,8 +9,8 @@ export interface BeamFacts {
   /** Its OTP release. */
   readonly release: number;
   /**
-   * Whether its `global` prevents overlapping partitions (since OTP 25, `prevent_overlapping_partitions`): then one closed
-   * connection makes other nodes disconnect, too.
+   * Whether `global` prevents overlapping partitions (`prevent_overlapping_partitions`, since OTP 25). If so, closing
+   * one connection makes other nodes disconnect too.
    */
   readonly preventsOverlap: boolean;
 }
@@ -24,7 +24,8 @@ const CHANGED = atom("changed");
 const SIGNAL = atom("signal");
 
 /**
- * Calls to the local BEAM node by `erpc` or `rpc`. They use functions that every release has, and load no code.
+ * Calls to the local BEAM node through `erpc` or `rpc`. They only use functions that every OTP release has, and load no
+ * code.
  */
 export class BeamCalls {
   readonly #hidden: HiddenNode;
@@ -56,7 +57,7 @@ export class BeamCalls {
     const release = Number(charlist(otp));
     if (!Number.isInteger(release)) throw this.#unexpected("erlang:system_info/1");
     const off = (name: string): boolean => setting(kernel, name) === false;
-    // {ok, [["false"]]}: the flag of releases before 25, which later ones still read
+    // {ok, [["false"]]} comes from the command-line flag that was used before OTP 25, which later releases still read
     const flagged =
       flag instanceof Tuple && Array.isArray(flag.elements[1])
         ? flag.elements[1].some((values) => Array.isArray(values) && charlist(values[0]) === "false")
@@ -84,7 +85,8 @@ export class BeamCalls {
   }
 
   /**
-   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) tells them, so that they stay connected to each other.
+   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) notifies them, so that they stay connected to
+   * each other.
    * @throws IsthmusError
    */
   async leave(signal: AbortSignal): Promise<void> {
@@ -105,8 +107,9 @@ export class BeamCalls {
   }
 
   /**
-   * Resolves at the next node event (up or down, hidden or visible) of the local node. One process there subscribes to node
-   * events and hibernates; the first event ends it. Losing our connection is such an event, so the process never leaks.
+   * Resolves at the next node event (up or down, hidden or visible) of the local node. A process on that node
+   * subscribes to node events, hibernates, and exits at the first event. Losing our connection is such an event, so the
+   * process never leaks.
    * @returns false when the local node cannot run this process, in which case the caller must poll
    */
   async changed(signal: AbortSignal): Promise<boolean> {

@@ -1,4 +1,4 @@
-// The schema of form.yaml, and how it or the environment of a release becomes a `FormConfig`.
+// The schema of form.yaml, and the code that builds a `FormConfig` from that file or from a release's environment.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { NodeTls } from "@isthmus/core";
@@ -130,7 +130,7 @@ export interface LocalNodeConfig extends NodeSettings {
   readonly as: string;
 }
 
-/** Functions on the local node to call instead of OTP's own, for a replacement of Erlang distribution. */
+/** Functions on the local node to call instead of OTP's own, for applications that replace Erlang distribution. */
 export type FormFunctions = Pick<MfaHooksOptions, "connect" | "disconnect" | "listNodes">;
 
 /** A topology of `isthmus form`. */

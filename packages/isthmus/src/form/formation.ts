@@ -33,9 +33,9 @@ export interface FormationStatus {
   readonly up: boolean;
   /** Its OTP release, while it is up. */
   readonly release: number | undefined;
-  /** Nodes that it is connected to, hidden ones too. */
+  /** The nodes that the local node is connected to, including hidden ones. */
   readonly connected: readonly string[];
-  /** Empty while it is down. */
+  /** Empty while the local node is down. */
   readonly topologies: readonly TopologyStatus[];
 }
 
@@ -150,8 +150,8 @@ export class Formation implements AsyncDisposable {
 
   /**
    * Resolves when the cluster is complete, or after `ms` milliseconds.
-   * @param count a number of discovered nodes that is enough
-   * @returns whether that is so
+   * @param count if given, waits only until this many discovered nodes are connected
+   * @returns whether that happened in time
    */
   async completed(ms: number, count?: number): Promise<boolean> {
     const deadline = this.#clock.now() + ms;
@@ -179,7 +179,10 @@ export class Formation implements AsyncDisposable {
     while (busy() && this.#clock.now() < deadline) await pause(this.#clock, 50);
   }
 
-  /** Takes the local node out of its cluster: its connections are closed, those of the other nodes stay. */
+  /**
+   * Takes the local node out of its cluster. Its connections are closed, and the other nodes stay connected to each
+   * other.
+   */
   async leave(): Promise<void> {
     const { name: node } = this.#config.node;
     try {
@@ -190,7 +193,7 @@ export class Formation implements AsyncDisposable {
     }
   }
 
-  /** Stops. The local node keeps its connections. May be called again. */
+  /** Stops the formation. The local node keeps its connections. It is safe to call this more than once. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
@@ -233,7 +236,7 @@ export class Formation implements AsyncDisposable {
     this.#session.abort();
     this.#enqueue(async () => {
       await stopped;
-      // a cluster that was still starting
+      // stop again, in case a cluster was still starting
       await this.#stopCluster();
     });
   }

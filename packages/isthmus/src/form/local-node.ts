@@ -13,7 +13,7 @@ export interface LocalNodeOptions {
   readonly epmdPort?: number | undefined;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** Interval of the polls for its connections, in milliseconds. @default 5000 */
+  /** How often to poll the node's connections, in milliseconds. @default 5000 */
   readonly intervalMs?: number;
 }
 
@@ -36,7 +36,7 @@ export class LocalNode {
   readonly #listener: LocalNodeListener;
   readonly #listeners = new Set<(node: string, up: boolean) => void>();
   readonly #unsubscribe: () => void;
-  /** Aborted when the connection to the local node is lost; undefined without one. */
+  /** Aborted when the connection to the local node is lost. Undefined while there is no connection. */
   #session: AbortController | undefined;
   #connected: ReadonlySet<string> = new Set();
   #facts: BeamFacts | undefined;
@@ -59,17 +59,20 @@ export class LocalNode {
     if (hidden.nodes().some(({ node }) => node === name)) this.#start();
   }
 
-  /** The nodes that it is connected to, also hidden ones, without our own; empty while it is down. */
+  /** The nodes that the local node is connected to, including hidden ones but not our own. Empty while it is down. */
   get connected(): ReadonlySet<string> {
     return this.#connected;
   }
 
-  /** Undefined while it is down. */
+  /** Undefined while the local node is down. */
   get facts(): BeamFacts | undefined {
     return this.#facts;
   }
 
-  /** Calls `listener` when the local node connects to a node or loses it. @returns a function that unsubscribes */
+  /**
+   * Calls `listener` when the local node connects to another node or disconnects from it.
+   * @returns a function that unsubscribes
+   */
   onChange(listener: (node: string, up: boolean) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -161,7 +164,7 @@ export class LocalNode {
     try {
       for (;;) {
         const next = this.calls.changed(signal);
-        // after the subscription, so that no event is missed
+        // refresh only after subscribing, so that no event is missed
         await Promise.all([this.refresh(), next]);
         if (!(await next)) {
           this.#options.logger.debug({ node: this.#options.name }, "node events not available");
@@ -214,7 +217,7 @@ export class LocalNode {
     for (const [node, up] of changed) for (const listener of [...this.#listeners]) listener(node, up);
   }
 
-  /** Aborted with `signal`, and when the connection is lost. */
+  /** Returns a signal that is aborted when `signal` is, or when the connection is lost. */
   #within(signal?: AbortSignal): AbortSignal {
     const session = this.#session?.signal;
     if (session === undefined) throw this.#down();

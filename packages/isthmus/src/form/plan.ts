@@ -30,14 +30,14 @@ export interface TopologyPlan {
 
 /** The time limit and the logger of a dry run. */
 export interface PlanOptions {
-  /** How long to wait for the local node, and for discovery. Milliseconds. */
+  /** How long to wait for the local node and for discovery, in milliseconds. */
   readonly timeoutMs: number;
   readonly logger: Logger;
   readonly clock: Clock;
 }
 
 /**
- * Compares the connections of the local node with one answer of every strategy. It changes nothing.
+ * Compares the local node's connections with one result from each strategy. It changes nothing.
  * @throws IsthmusError when the local node cannot be reached or does not answer
  */
 export async function makePlan(config: FormConfig, options: PlanOptions): Promise<Plan> {

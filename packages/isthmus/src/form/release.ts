@@ -1,5 +1,5 @@
-// What the start script of a Mix release does with its environment variables. `isthmus form` must come to the same node name and
-// cookie, also when it is started from env.sh, where the script has not filled in its defaults yet.
+// Reproduces how a Mix release's start script handles its environment variables. `isthmus form` must arrive at the same
+// node name and cookie, even when it is started from env.sh, before the script has filled in its defaults.
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ function readReleaseCookie(root: string): string | undefined {
   try {
     return readFileSync(join(root, "releases", "COOKIE"), "utf8").replace(/\n+$/, "");
   } catch {
-    // whoever needs the cookie reports that it is missing
+    // the code that needs the cookie reports that it is missing
     return undefined;
   }
 }

@@ -13,23 +13,24 @@ export interface RemovalOptions {
   readonly clock: Clock;
 }
 
-/** A node must answer within this time; otherwise it counts as hanging. */
+/** A node that does not answer within this time is considered hung. */
 const ANSWER_MS = 3000;
 /** The time between two checks of a postponed removal. */
 const INTERVAL_MS = 5000;
 
 /**
- * Disconnects the local node from `peer`, as soon as this is safe.
+ * Disconnects the local node from `peer` as soon as that is safe.
  *
- * Since OTP 25 `global` prevents overlapping partitions: when A reports that it lost B, all other nodes disconnect B. After a
- * disconnect both nodes report the loss, so the local node would lose its cluster, too. A peer that hangs reports nothing. So
- * the removal waits while the peer answers and shares connected nodes with the local node.
- * @throws IsthmusError `REMOVAL_GIVEN_UP` when it was discovered again, `LOCAL_NODE_DOWN`, and the codes of calls
+ * Since OTP 25, `global` prevents overlapping partitions: when A reports that it lost B, all other nodes disconnect B.
+ * After a disconnect both sides report the loss, so the local node would be cut off from its cluster too. A hung peer
+ * reports nothing. The removal therefore waits as long as the peer answers and shares connected nodes with the local
+ * node.
+ * @throws IsthmusError `REMOVAL_GIVEN_UP` if the peer was discovered again, `LOCAL_NODE_DOWN`, and the codes of calls
  */
 export async function removeNode(peer: string, options: RemovalOptions): Promise<void> {
   const { local, isWanted, signal, logger, clock } = options;
   for (let warned = false; local.connected.has(peer); warned = true) {
-    // where `global` does not prevent overlapping partitions, no other node is harmed
+    // if `global` does not prevent overlapping partitions, disconnecting affects no other node
     const others = local.facts?.preventsOverlap ? await local.nodesOf(peer, ANSWER_MS) : undefined;
     signal.throwIfAborted();
     if (isWanted(peer)) {

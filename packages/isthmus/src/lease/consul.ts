@@ -10,15 +10,16 @@ export interface ConsulLeaseOptions extends LeaseOptions {
   readonly url?: string;
   /** Needs `key:write` for the key. */
   readonly token?: string;
-  /** Certificates to trust, PEM. @default the system's */
+  /** The CA certificates to trust, in PEM format. @default the system's */
   readonly ca?: string | Buffer;
 }
 
 const SERVICE = { name: "Consul", todo: {} };
 
 /**
- * A lease that is the key `isthmus/lease/NAME` of Consul 1.8 or later. The holder keeps rewriting its record with check-and-set, so only
- * one of two concurrent writes succeeds. Consul's sessions would need 10 to 30 seconds to notice a crash.
+ * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its record with
+ * check-and-set, so only one of two concurrent writes succeeds. Consul's sessions would need 10 to 30 seconds to notice
+ * a crash.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function consulLease(options: ConsulLeaseOptions): Lease {
@@ -59,7 +60,7 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
       }
       const { metadata } = writing.body as { readonly metadata: { readonly resourceVersion?: string } };
       const Value = Buffer.from(JSON.stringify(writing.body)).toString("base64");
-      // with index 0 the key must not exist; a refusal has status 409
+      // index 0 means that the key must not exist yet; a failed check-and-set returns status 409
       const KV = { Verb: "cas", Key: key, Value, Index: Number(metadata.resourceVersion ?? 0) };
       const { value } = await ask({ path: "/txn", method: "PUT", body: [{ KV }], signal });
       const { Results } = value as { readonly Results: readonly { readonly KV: Entry }[] };

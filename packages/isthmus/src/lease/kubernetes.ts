@@ -10,7 +10,7 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
   readonly name: string;
   /** @default our own namespace */
   readonly namespace?: string;
-  /** The API: `https://host:port`; or `http://`, for `kubectl proxy`, which gets no token. */
+  /** The API's URL, `https://host:port`. Use `http://` for `kubectl proxy`, in which case no token is sent. */
   readonly url?: string;
   /** Needs `get`, `create` and `update` of `leases` in `coordination.k8s.io`. */
   readonly token?: string;
@@ -31,9 +31,10 @@ const SERVICE = {
 };
 
 /**
- * A lease that is a `Lease` object of Kubernetes (`coordination.k8s.io/v1`), used as by client-go's leader election: the
- * holder writes its name, and others wait until it is not renewed for `leaseDurationSeconds`. They measure that from the
- * last renewal that they saw, so clocks may differ. The API uses `resourceVersion` to refuse one of two concurrent writes.
+ * A lease stored in a Kubernetes `Lease` object (`coordination.k8s.io/v1`). It works like client-go's leader election:
+ * the holder writes its name, and the others wait until the lease has gone `leaseDurationSeconds` without a renewal.
+ * They measure that from the last renewal that they saw, so clocks need not be in sync. The API uses `resourceVersion`
+ * to reject one of two concurrent writes.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function kubernetesLease(options: KubernetesLeaseOptions): Lease {

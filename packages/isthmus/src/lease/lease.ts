@@ -21,7 +21,7 @@ export interface Lease {
    * release. At most 200 kB. Anyone who can read the lease can read it.
    */
   state: string | undefined;
-  /** Why the last attempt to acquire it failed; undefined when the service has answered. */
+  /** Why the last attempt to acquire the lease failed. Undefined if the service answered. */
   readonly failure?: unknown;
   /** Whether the service accepted the last attempt to acquire the lease, even if another process holds it. */
   readonly accepted?: boolean;
@@ -31,22 +31,23 @@ export interface Lease {
    */
   probe?(): Promise<void>;
   /**
-   * Waits until this process holds it. From then on it is renewed automatically.
-   * @throws the signal's reason when it is aborted; then the lease is not held
+   * Waits until this process holds the lease, which is then renewed automatically.
+   * @throws the signal's reason if it is aborted, in which case the lease is not held
    */
   acquire(signal?: AbortSignal): Promise<void>;
   /**
-   * Renews it now, in addition to the automatic renewals.
+   * Renews the lease now, in addition to the automatic renewals.
    * @throws IsthmusError `LEASE_LOST` when it is not held any more, `LEASE_FAILED` when the service does not answer
    */
   renew(): Promise<void>;
   /**
-   * Releases it, so that another process can hold it at once. Whatever it protects must have stopped before. Does nothing
-   * when it is not held. If the service is unreachable, the lease expires instead.
+   * Releases the lease, so that another process can acquire it at once. Stop whatever it protects first. Does nothing
+   * if the lease is not held. If the service is unreachable, the lease expires instead.
    */
   release(): Promise<void>;
   /**
-   * Calls `listener` when it is lost without a release. Whatever it protects must stop before the call returns.
+   * Calls `listener` when the lease is lost without being released. Whatever it protects must stop before the listener
+   * returns.
    * @returns a function that unsubscribes
    */
   onLost(listener: (reason: IsthmusError) => void): () => void;
@@ -57,12 +58,12 @@ export interface LeaseStore {
   /** Names the lease in logs. */
   readonly description: string;
   /**
-   * Tries to acquire it.
-   * @returns `settleMs`: how long to wait before relying on it, because the previous holder may not know that it lost it; undefined
-   * while another process has it
+   * Tries to acquire the lease.
+   * @returns undefined while another process holds it. Otherwise `settleMs` is how long to wait before relying on the
+   * lease, because the previous holder may not know yet that it has lost it
    */
   tryAcquire(): Promise<{ readonly settleMs: number } | undefined>;
-  /** @returns whether it was still ours */
+  /** @returns whether we still held the lease */
   renew(): Promise<boolean>;
   /**
    * Takes the lock again after the service dropped it, and throws if that is not possible yet. A store may only offer this if
@@ -71,9 +72,9 @@ export interface LeaseStore {
   regain?(): Promise<void>;
   /** See {@link Lease.probe}. */
   probe?(): Promise<void>;
-  /** Releases it after its holder has stopped. */
+  /** Releases the lease after its holder has stopped. */
   release(): Promise<void>;
-  /** Gives it up without a release, so the next holder has to wait. */
+  /** Gives up the lease without releasing it, so the next holder has to wait. */
   abandon(): void;
   /** See {@link Lease.state}; read before the lease is acquired. */
   state: string | undefined;
@@ -81,7 +82,7 @@ export interface LeaseStore {
   events: LeaseStoreEvents | undefined;
 }
 
-/** What a {@link LeaseStore} learns between two calls. */
+/** Events that a {@link LeaseStore} reports between calls. */
 export interface LeaseStoreEvents {
   /** The service has dropped the lock, or the connection that held it. */
   lost(cause: unknown): void;
@@ -92,11 +93,12 @@ export interface LeaseStoreEvents {
 
 /** The settings that all kinds of lease share. */
 export interface LeaseOptions {
-  /** The purpose of the lease, such as "isthmus/berlin". Competitors use the same name. */
+  /** The purpose of the lease, such as "isthmus/berlin". All contenders use the same name. */
   readonly name: string;
   /**
-   * Time until the service ends the lease of a holder that does not renew it. The holder itself stops after two thirds of
-   * it. Milliseconds. @default 10000
+   * How long the service keeps a lease that is not renewed, in milliseconds. The holder itself stops after two thirds
+   * of this time.
+   * @default 10000
    */
   readonly ttlMs?: number;
   /** The delay between two attempts to acquire it, in milliseconds. @default a quarter of `ttlMs`, at most 1000 */
@@ -106,8 +108,8 @@ export interface LeaseOptions {
 }
 
 /**
- * The holder stops two thirds of the time to live after its last renewal. Renewing six times as often leaves at least half
- * of the time to live at any moment, which covers an outage of one third and the retry after it.
+ * The holder stops two thirds of the time to live (TTL) after its last renewal. With six renewals per TTL, it always
+ * has at least half a TTL left. That covers an outage of a third of the TTL and the retry after it.
  */
 const RENEWALS_PER_TTL = 6;
 const RETRIES_PER_TTL = 24;
@@ -126,7 +128,10 @@ export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number
   throw isthmusError("LEASE_OPTIONS_INVALID", message, { context: { ttlMs } });
 }
 
-/** A {@link Lease} in a store: acquires it, keeps renewing it, and stops before anyone else can hold it. */
+/**
+ * Implements a {@link Lease} on top of a store. It acquires the lease, keeps renewing it, and stops before anyone else
+ * can hold it.
+ */
 export class KeptLease implements Lease {
   readonly #store: LeaseStore;
   readonly #ttlMs: number;
@@ -251,7 +256,7 @@ export class KeptLease implements Lease {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** @returns whether it is held now */
+  /** @returns whether the lease is now held */
   async #attempt(signal: AbortSignal | undefined): Promise<boolean> {
     try {
       this.#lostMeanwhile = false;
@@ -260,7 +265,7 @@ export class KeptLease implements Lease {
       this.failure = undefined;
       this.accepted = true;
       if (acquired === undefined) return false;
-      // a former holder may not know of its loss yet
+      // the previous holder may not know yet that it has lost the lease
       for (const settled = askedAt + acquired.settleMs; this.#clock.now() < settled; ) {
         await this.#wait(Math.min(this.#ttlMs / 3, settled - this.#clock.now()));
         if (signal?.aborted || this.#lostMeanwhile) return false;

@@ -18,7 +18,7 @@ import {
   withVersion,
 } from "./record.ts";
 
-/** How often we retry writing our record when others change it concurrently. */
+/** The maximum number of attempts to write our record when others change it concurrently. */
 const MAX_WRITES = 4;
 
 /** Reads and writes one object, as the API of Kubernetes does: a write with an old `resourceVersion` fails with status 409. */
@@ -31,7 +31,8 @@ export interface RecordService {
 }
 
 /**
- * Keeps a lease in a record that the holder renews. Others wait until it has not changed for the time to live, by their own clocks.
+ * Keeps a lease in a record that the holder renews. Other contenders wait until the record has stayed unchanged for the
+ * time to live, measured on their own clocks.
  */
 export class RecordStore implements LeaseStore {
   readonly description: string;
@@ -42,7 +43,7 @@ export class RecordStore implements LeaseStore {
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #clock: Clock;
-  /** Unique, so that a Lease with it is ours. */
+  /** Unique to this store, so a Lease with this holder must be ours. */
   readonly #identity = `${hostname()}_${randomUUID()}`;
   readonly #requests = new Set<AbortController>();
   #writes = 0;
@@ -58,7 +59,7 @@ export class RecordStore implements LeaseStore {
   /** Before this time, a holder that we have never seen may still rely on the lease. */
   #notBefore = Number.NEGATIVE_INFINITY;
 
-  /** @param ttlMs replaces that of the options */
+  /** @param ttlMs overrides `options.ttlMs` */
   constructor(api: RecordApi, options: LeaseOptions, ttlMs: number, service: RecordService) {
     this.description = `${options.name} (${service.name})`;
     this.#service = service;
@@ -82,7 +83,8 @@ export class RecordStore implements LeaseStore {
       const ours = found === undefined ? this.#create(signal) : this.#hold(found, signal);
       if ((await ours) === undefined) return undefined;
       this.#seen = undefined;
-      // the object may have been deleted while another process held it, which learns that at its next renewal
+      // the object may have been deleted while another process held the lease, and that process finds out only at its
+      // next renewal
       if (this.#creating) this.#notBefore = startedAt + this.#ttlMs;
       this.#creating = false;
       return { settleMs: Math.max(0, this.#notBefore - startedAt) };
@@ -131,7 +133,7 @@ export class RecordStore implements LeaseStore {
     for (const request of this.#requests) request.abort(this.#failure("The request was aborted."));
   }
 
-  /** Whether we may hold it: there is no record, it was released, or its holder did not renew it in time. */
+  /** Whether we may take the lease: there is no record, it was released, or its holder did not renew it in time. */
   #isFree(record: LeaseRecord | undefined): boolean {
     if (record?.holder === this.#identity) return true;
     const now = this.#clock.now();
@@ -144,7 +146,7 @@ export class RecordStore implements LeaseStore {
     return false;
   }
 
-  /** @returns whether it was still ours */
+  /** @returns whether we still held the lease */
   async #rewrite(
     write: (object: LeaseObject) => Promise<LeaseObject | undefined>,
     signal: AbortSignal,
@@ -155,7 +157,7 @@ export class RecordStore implements LeaseStore {
         if (leaseRecord(object).holder !== this.#identity) return false;
         if ((await write(object)) !== undefined) return true;
       }
-      // changed by others, or by a request of ours whose answer was lost
+      // the record was changed by someone else, or by one of our own requests whose response was lost
       object = await this.#read(signal);
       if (object === undefined) return false;
     }

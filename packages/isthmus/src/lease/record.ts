@@ -7,13 +7,13 @@ export type LeaseObject = Readonly<Record<string, unknown>>;
 export interface LeaseRecord {
   /** Empty after a release. */
   readonly holder: string;
-  /** All fields as text, which differs after each renewal. */
+  /** All fields as one string, which changes with every renewal. */
   readonly text: string;
-  /** How long the record is valid without a change. Milliseconds; undefined when it does not say. */
+  /** How long the record stays valid without a change, in milliseconds. Undefined if the record does not say. */
   readonly validMs: number | undefined;
 }
 
-// an int32 of the API
+// the API stores these numbers as int32
 const MAX_INTEGER = 2 ** 31 - 1;
 
 /** `value` as a Lease. @throws IsthmusError `LEASE_FAILED` */
@@ -30,7 +30,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
   const { holderIdentity, leaseDurationSeconds: seconds, acquireTime, renewTime } = spec;
   const holder = typeof holderIdentity === "string" ? holderIdentity : "";
   const known = typeof seconds === "number" && seconds > 0;
-  // client-go releases by writing no holder and one second. After any other edit, a holder may still rely on the lease
+  // client-go releases a lease by writing an empty holder and a duration of one second. After any other edit, a holder
+  // may still be relying on the lease
   const released = holder === "" && known && seconds <= 1;
   return {
     holder,
@@ -40,8 +41,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
 }
 
 /**
- * The Lease to write for `holder` to hold it.
- * @param object the current one; its `resourceVersion` makes the API refuse the write after another one
+ * Builds the Lease that makes `holder` the holder.
+ * @param object the current Lease. Its `resourceVersion` makes the API reject our write if another write came first
  * @param time see {@link microTime}
  */
 export function heldLease(object: LeaseObject, holder: string, ttlMs: number, time: string): LeaseObject {
@@ -60,7 +61,7 @@ export function heldLease(object: LeaseObject, holder: string, ttlMs: number, ti
   };
 }
 
-/** The annotation with what the holder passes on to the next one. */
+/** The annotation that stores the state which one holder passes to the next. */
 const STATE = "isthmus/state";
 
 export function leaseState(object: LeaseObject): string | undefined {
@@ -101,8 +102,8 @@ export function newLease(
 }
 
 /**
- * The time as the API's MicroTime. No clock is compared with it; it only has to change, so its last digits are those of a
- * count.
+ * The current time in the API's MicroTime format. It is never compared with a clock and only has to change on each
+ * write, so its last digits come from a counter.
  */
 export function microTime(count: number): string {
   return `${new Date().toISOString().slice(0, -1)}${String(count % 1000).padStart(3, "0")}Z`;

@@ -7,9 +7,9 @@ export interface BeamFunction {
   readonly name: string;
   /** Names of the parameters in the source; undefined for patterns. */
   readonly parameters: readonly (string | undefined)[];
-  /** The parameters that a caller gives, when the others have a default. */
+  /** The positions of the parameters that a caller passes, if the others have default values. */
   readonly given?: readonly number[];
-  /** The clauses of its specification: types as the compiler writes them. None when it has no specification. */
+  /** The clauses of the function's spec, in the compiler's abstract format. Empty if it has no spec. */
   readonly spec: readonly Term[];
   /** The first paragraph of its documentation. */
   readonly summary: string | undefined;
@@ -24,7 +24,7 @@ export interface BeamType {
   readonly exported: boolean;
 }
 
-/** What the debug information of a compiled module has about types. */
+/** The type information in a compiled module's debug information. */
 export interface BeamModule {
   /** `lists`, `Elixir.MyApp.Catalog` */
   readonly name: string;
@@ -44,13 +44,13 @@ export function listOf(term: Term | undefined): readonly Term[] {
 
 /**
  * Reads a `.beam` file.
- * @returns undefined when it has no debug information, or this is encrypted
+ * @returns undefined if the debug information is missing or encrypted
  * @throws IsthmusError the codes of `@isthmus/etf`
  */
 export function readBeam(file: Uint8Array): BeamModule | undefined {
   const chunks = chunksOf(file);
   const bytes = chunks.get("Dbgi");
-  // `{debug_info_v1, Backend, Data}`; when it is encrypted, it is not a term
+  // the chunk holds `{debug_info_v1, Backend, Data}`, but an encrypted chunk is not a valid term
   if (bytes?.[0] !== 131) return undefined;
   const [, backend, data] = partsOf(decode(bytes));
   const [first] = partsOf(data);
@@ -63,7 +63,7 @@ export function readBeam(file: Uint8Array): BeamModule | undefined {
   return Array.isArray(first) ? erlangModule(first, summaries) : undefined;
 }
 
-/** The chunks of an IFF file by name. The compiler may compress files; a release does. */
+/** The chunks of an IFF file, by name. The file may be compressed, as it is in a release. */
 function chunksOf(file: Uint8Array): Map<string, Buffer> {
   const compressed = file[0] === 0x1f && file[1] === 0x8b;
   const bytes = Buffer.from(compressed ? gunzipSync(file, { maxOutputLength: 2 ** 28 }) : file);
@@ -106,7 +106,7 @@ class Attributes {
   }
 }
 
-/** `{price, 2}` and `{'Elixir.MyApp.Catalog', price, 2}` as `price/2`. */
+/** Formats `{price, 2}` or `{'Elixir.MyApp.Catalog', price, 2}` as `price/2`. */
 function keyOf(term: Term | undefined): string {
   return partsOf(term).slice(-2).join("/");
 }
@@ -157,7 +157,7 @@ function elixirModule(
   return { name, functions: [...functions.values(), ...withDefaults], types };
 }
 
-/** The names of parameters: what the first clause that has a variable there calls it. */
+/** Names each parameter after the first clause that has a variable in that position. */
 function parametersOf(clauses: readonly (Term | undefined)[]): (string | undefined)[] {
   const [first, ...others] = clauses.map((patterns) => listOf(patterns).map(variableOf));
   return (first ?? []).map((name, index) => name ?? others.map((names) => names[index]).find(Boolean));
@@ -170,7 +170,7 @@ function variableOf(pattern: Term): string | undefined {
   return first === atom("var") ? third.text : first.text;
 }
 
-/** The type of a struct that declares none: its fields can be anything. */
+/** The type of a struct that does not declare one. Its fields can hold anything. */
 function structType(name: string, fields: readonly ReadonlyMap<Term, Term>[]): BeamType {
   const form = (kind: string, ...rest: Term[]): Term => tuple(atom(kind), 0, ...rest);
   const exact = (key: Term, value: Term): Term =>

@@ -9,15 +9,16 @@ import { type Profile, TypeWriter } from "./typescript.ts";
 
 /** Where compiled modules are. */
 export interface BeamSource {
-  /** The modules whose functions are wanted. */
+  /** The modules to generate function types for. */
   readonly modules: readonly string[];
   /** The `.beam` file of a module; undefined when there is none. */
   read(module: string): Promise<Uint8Array | undefined>;
 }
 
 /**
- * Makes the TypeScript for the functions and types of modules. Types of other modules are used where `source` has them.
- * @returns also the modules without debug information, which were left out
+ * Generates the TypeScript for the functions and types of modules. Types from other modules are resolved if `source`
+ * has those modules.
+ * @returns the generated code, and the modules that were skipped because they have no debug information
  * @throws IsthmusError `DEBUG_INFO_MISSING` when no module has debug information
  */
 export async function generateTypes(
@@ -48,8 +49,9 @@ export async function generateTypes(
 }
 
 /**
- * Modules in `.beam` files. For types, the other applications of the same build are read, too: those in `../../*\/ebin`.
- * @param paths `.beam` files, or folders with some
+ * Reads modules from `.beam` files. To resolve types, it also reads the other applications of the same build, in
+ * `../../*\/ebin`.
+ * @param paths `.beam` files, or folders that contain them
  * @param libraries folders with further applications, such as Elixir's `lib`
  * @throws IsthmusError `BEAM_MISSING`
  */
@@ -83,7 +85,7 @@ function beamsIn(folder: string): string[] {
 }
 
 /**
- * Modules of a running node, which reads their files.
+ * Reads modules from a running node, by asking it for their `.beam` files.
  * @param names applications, and modules as Elixir writes them
  * @throws IsthmusError `BEAM_MISSING`, and the codes of calls
  */

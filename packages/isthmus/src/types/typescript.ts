@@ -8,24 +8,27 @@ import { type BeamFunction, type BeamModule, type BeamType, listOf, partsOf } fr
 /** Which language's conventions the client follows: `ConnectOptions.profile` of `@isthmus/client`. */
 export type Profile = "elixir" | "erlang";
 
-/** What a type is written for. */
+/** The context in which a type is translated. */
 interface Scope {
   readonly module: BeamModule;
-  /** Variables: their bound in a specification, or the type in their place. */
+  /** Maps each type variable to its constraint in the spec, or to the type that was substituted for it. */
   readonly variables: ReadonlyMap<string, Term | { readonly type: string }>;
   /** Whether it is an argument. A received value remembers its Elixir type, but a new one needs a constructor such as `atom()`. */
   readonly input: boolean;
 }
 const NO_VARIABLES: Scope["variables"] = new Map();
 
-/** A type as a result, and as an argument. `$` stands for its own argument. */
+/** A type's TypeScript as a result and as an argument. `$` stands for the type's own parameter. */
 type Pair = readonly [result: string, argument: string];
 
 function pick([result, argument]: Pair, { input }: Scope): string {
   return input ? argument : result;
 }
 
-/** Erlang's own types without arguments, as result and as argument if that differs. What is not here is unknown. */
+/**
+ * Erlang's built-in types that take no parameters. Each has its result form and, if different, its argument form. Types
+ * that are not listed become `unknown`.
+ */
 const BUILT_IN = new Map(
   [
     ["no_return none", "never"],
@@ -60,7 +63,7 @@ const keyword: Pair = [
   "TupleOf<[string, $]>[]",
   "KeywordOf<{ [name: string]: $ }> | readonly TupleOf<[Atom, $]>[]",
 ];
-/** Types of Elixir that the client converts to a form of their own, and those that every program uses. */
+/** Elixir types that the client converts in a special way, and those that every program uses. */
 const KNOWN: Readonly<Record<string, Pair>> = {
   "Elixir.String.t": ["string", "string"],
   "Elixir.DateTime.t": ["Date", 'Date | StructOf<"DateTime">'],
@@ -210,7 +213,7 @@ ${body}`;
     const bound = scope.variables.get(name);
     if (bound === undefined) return "unknown";
     if (typeof bound === "object" && "type" in bound) return bound.type;
-    // a bound may contain its own variable
+    // a variable's constraint may refer to the variable itself
     const variables = new Map([...scope.variables].filter(([other]) => other !== name));
     return this.#type(bound as Term, { ...scope, variables });
   }
@@ -257,7 +260,7 @@ ${body}`;
     return `KeywordOf<{ ${fields.join("; ")} }> | readonly ${list}`;
   }
 
-  /** The members of a union, also of one that has a name; another type is its only member. */
+  /** The members of a union, following named types. Any other type is treated as a union of one. */
   #members(form: Term, scope: Scope, depth = 0): (readonly [Term, Scope])[] {
     const [tag, , first, second] = partsOf(form);
     if (tag === atom("type") && first === atom("union") && depth < 20)
@@ -292,19 +295,19 @@ ${body}`;
       named.push(`${readonly}${property(moduleText(String(name)))}${optional}: ${type}`);
     }
     if (others.length === 0) return `{ ${named.join("; ")} }`;
-    // an index signature has to hold for the named properties, too
+    // an index signature must also cover the named properties
     if (named.length > 0) return `{ ${named.join("; ")}; ${readonly}[name: string]: unknown }`;
     const values = [...new Set(others.map(([, value]) => value))].join(" | ");
     const record = `{ ${readonly}[name: string]: ${values} }`;
     if (!scope.input)
       return others.every(([key]) => this.#isName(key, scope)) ? record : `Map<Term, ${values}> | ${record}`;
-    // the properties of a new object become atoms, and the keys of a Map stay what they are
+    // the property names of a new object become atoms, while the keys of a Map keep their types
     const keys = [...new Set(others.map(([key]) => this.#type(key, scope)))].join(" | ");
     const atoms = others.every(([key]) => partsOf(key)[2] === atom("atom"));
     return `${atoms ? `${record} | ` : ""}ReadonlyMap<${keys}, ${values}>`;
   }
 
-  /** Whether the client makes a property name of all keys of this type. */
+  /** Whether the client turns every key of this type into a property name. */
   #isName(key: Term, scope: Scope): boolean {
     return this.#members(key, scope).every(([member, inner]) => {
       const [tag, , first] = partsOf(member);
@@ -337,7 +340,7 @@ ${body}`;
     const id = `${module.name}:${key}${input ? " input" : ""}`;
     const known = this.#names.get(id);
     if (known !== undefined) return known;
-    // a type may contain itself with other arguments, without end
+    // a recursive type may refer to itself with different arguments each time, and so expand forever
     if (this.#depth === MAX_DEPTH) return "unknown";
     const own = this.#free(
       `${moduleText(module.name)}.${key.replace(/^t?\/.*|\/.*/s, "")}${input ? ".input" : ""}`,
@@ -345,7 +348,7 @@ ${body}`;
     this.#names.set(id, own);
     this.#depth++;
     const text = this.#type(type.body, scope);
-    // an object from the other side remembers its types, so it can be sent as it is
+    // an object received from the node remembers its types, so it can be sent back unchanged
     const isObject = /^(map|tuple)$/.test(String(partsOf(type.body)[2]));
     const returned = input && isObject ? `${this.#declared(key, type, { ...scope, input: false })} | ` : "";
     this.#depth--;
@@ -362,7 +365,7 @@ ${body}`;
   }
 }
 
-/** `MyApp.Order.line_item` as `MyAppOrderLineItem` */
+/** Turns `MyApp.Order.line_item` into `MyAppOrderLineItem`. */
 function identifier(text: string): string {
   const name = text.replaceAll(/(?:^|[^\p{L}\p{N}]+)(\p{L}?)/gu, (_, letter: string) => letter.toUpperCase());
   return /^\p{L}/u.test(name) ? name : `T${name}`;
@@ -377,7 +380,7 @@ function property(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : JSON.stringify(name);
 }
 
-/** Names come from compiled files: none may end the comment. */
+/** Names come from compiled files, so they must not be able to close the comment. */
 function comment(text: string): string {
   return text.replaceAll("*/", "* /").replaceAll(/\s+/g, " ");
 }

@@ -33,10 +33,13 @@ const OPTIONS = {
 /** Selects the Cloud Map service whose instances run the nodes. */
 export type CloudMapOptions = OptionsInput<typeof OPTIONS>;
 
-/** The most that the API returns. It has no paging, so a larger service yields a random subset each time. */
+/**
+ * The maximum number of results that the API returns. It has no paging, so a larger service yields a random subset each
+ * time.
+ */
 const MAX_RESULTS = 1000;
 
-/** Nodes on the instances of a service in AWS Cloud Map. */
+/** Discovers nodes on the instances of an AWS Cloud Map service. */
 export const cloudMap = defineStrategy({
   name: "cloud-map",
   options: OPTIONS,

@@ -8,7 +8,7 @@ export interface ConsulAccess {
   /** Its query string is kept in every request. */
   readonly baseUrl: string;
   readonly token?: string | undefined;
-  /** Certificates to trust instead of the system's, PEM. */
+  /** The CA certificates to trust instead of the system's, in PEM format. */
   readonly ca?: string | Buffer | undefined;
   readonly rejectUnauthorized?: boolean;
 }
@@ -54,7 +54,7 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
   const retryAfter = headers["retry-after"];
   if ((status < 200 || status > 299) && !accept.includes(status))
     throw refused(status, path, text, retryAfter);
-  // many changes are answered with an empty body
+  // Consul answers many writes with an empty body
   const empty = method === "PUT" && (text === "" || status > 299);
   return { status, headers, value: empty ? undefined : json(status, path, text, retryAfter) };
 }
@@ -63,7 +63,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
   try {
     return JSON.parse(text);
   } catch (cause) {
-    // "unknown service" and the like are plain text
+    // errors such as "unknown service" come as plain text
     if (status === 404) return undefined;
     if (status > 299) throw refused(status, path, text, retryAfter);
     throw strategiesError(
@@ -85,7 +85,7 @@ function refused(answered: number, path: string, text: string, retryAfter?: stri
 
 /** An instance of a service. */
 export interface ConsulInstance {
-  /** Address of the service; undefined when it is that of its Consul node. */
+  /** The service's address. Undefined if the service uses its Consul node's address. */
   readonly address: string | undefined;
   readonly port?: unknown;
   /** Address of the Consul node, if the answer has it. */

@@ -61,7 +61,10 @@ const OPTIONS = {
 /** Selects the Consul service whose instances run the nodes, and how to query it. */
 export type ConsulOptions = OptionsInput<typeof OPTIONS>;
 
-/** The nodes of a service in Consul, as libcluster_consul's `Cluster.Strategy.Consul`, followed with blocking queries. */
+/**
+ * Discovers the nodes of a Consul service, like libcluster_consul's `Cluster.Strategy.Consul`. It follows changes with
+ * blocking queries.
+ */
 export const consul = defineStrategy({
   name: "consul",
   options: OPTIONS,

@@ -10,7 +10,7 @@ import {
   healthInstances,
 } from "./consul-api.ts";
 
-/** All instances with a name, or, with `agent` only, the instance with an id. */
+/** Selects all instances with a service name, or one instance by its ID. An ID works only with `agent`. */
 export type ConsulService = { readonly id: string } | { readonly name: string };
 
 /** A query for the instances of a service. */
@@ -36,7 +36,7 @@ export interface LookupRound {
   /** Waits up to `waitMs` for a change after this `X-Consul-Index`. `agent` cannot wait. */
   readonly index?: string | undefined;
   readonly waitMs: number;
-  /** That of our own node. */
+  /** Our own node's basename. */
   readonly basename: string;
   /** With `catalog`, always use the Consul node's address, as libcluster_consul does. */
   readonly compat: boolean;
@@ -52,7 +52,10 @@ export interface LookupAnswer {
   readonly index: string | undefined;
 }
 
-/** Consul adds up to a sixteenth to the time of a blocking query; the rest is for the network. */
+/**
+ * Consul adds up to a sixteenth of the wait time to a blocking query as jitter. The rest of the margin is for the
+ * network.
+ */
 export function longestQueryMs(waitMs: number): number {
   return Math.ceil((waitMs * 17) / 16) + 10_000;
 }
@@ -97,7 +100,7 @@ async function askServers(
   const next = headers["x-consul-index"];
   return {
     instances: using === "health" ? healthInstances(value) : catalogInstances(value),
-    // the next query would not wait with an index of 0
+    // ignore an index of 0, because the next query would not block with it
     index: typeof next === "string" && /^[1-9]\d{0,19}$/.test(next) ? next : undefined,
   };
 }

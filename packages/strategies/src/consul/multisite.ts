@@ -19,8 +19,8 @@ interface Watched {
 }
 
 /**
- * Watches lookups in each datacenter, and the list of datacenters. An unreachable datacenter stays in that list; it
- * leaves, with its nodes, when its servers are removed.
+ * Runs the lookups in each datacenter, and watches the list of datacenters. An unreachable datacenter stays in that
+ * list. It disappears, together with its nodes, only when its servers are removed.
  */
 export function watchMultisite(
   merged: MergedNodes,

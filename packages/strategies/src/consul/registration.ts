@@ -10,14 +10,14 @@ export interface RegistrationOptions {
   /** Our distribution port. @default none */
   readonly port: number | undefined;
   readonly tags: readonly string[];
-  /** Consul marks our node as critical after so many milliseconds without a renewal. */
+  /** Consul marks our node as critical after this many milliseconds without a renewal. */
   readonly ttlMs: number;
 }
 
 /** The shortest time that Consul allows. */
 const DEREGISTER_AFTER = "1m";
 
-/** Our node as an instance of a service at the agent, with a check that it renews. */
+/** Registers our node with the agent as a service instance, with a TTL check that our node keeps renewing. */
 export function serviceEntry({
   access,
   service,

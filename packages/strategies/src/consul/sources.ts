@@ -65,7 +65,7 @@ const MULTISITE_OPTIONS = {
   endpoints: list(parsed<ListUsing>("a word or an object", listUsing)),
 };
 
-/** Undefined options have the default of the environment or of Consul. */
+/** An undefined option falls back to the environment, or to Consul's default. */
 export type SourceOptions = OptionsOf<typeof SOURCE_OPTIONS>;
 
 /** The lookups of a strategy. */

@@ -6,14 +6,14 @@ import { type ConsulLookup, type LookupAnswer, longestQueryMs, lookUp } from "./
 export interface WatchOptions {
   /** The time between polls when a blocking query is not possible. */
   readonly intervalMs: number;
-  /** Longest wait for a change; 0 for none. */
+  /** How long a blocking query waits for a change. 0 turns blocking queries off. */
   readonly waitMs: number;
-  /** Whether the last instance may disappear. */
+  /** Whether to trust an empty result, which removes the last instance. */
   readonly emptyIsValid: boolean;
   readonly usePort: boolean;
 }
 
-/** Shortest time between two queries, however often the answer changes. */
+/** The minimum time between two queries, no matter how often the result changes. */
 const REST_MS = 200;
 
 /** Repeats one lookup, with blocking queries if possible, and reports its nodes to `context`. */

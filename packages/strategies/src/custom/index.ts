@@ -28,7 +28,7 @@ import { checkNames, nodesIn, parseNames, textsAt } from "./names.ts";
 
 export type { CustomModuleContext } from "./module.ts";
 
-/** Returns the names of the nodes, or hosts with `nodeBasename`. An error is a failed discovery. */
+/** Returns node names, or hosts if `nodeBasename` is set. An error counts as a failed discovery. */
 export type CustomDiscover = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
 /** The limit for all pages of one answer together. */

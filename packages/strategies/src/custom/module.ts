@@ -10,7 +10,7 @@ export interface CustomModuleContext extends Pick<StrategyContext, "self" | "log
   readonly options: Readonly<Record<string, unknown>>;
 }
 
-/** The default export of a module: a strategy, or a function for each round. */
+/** A module's default export: a strategy, or a function that is called on each poll. */
 export type CustomModule =
   | { readonly strategy: Strategy }
   | { readonly discover: (context: CustomModuleContext) => unknown };
@@ -43,7 +43,7 @@ export async function loadModule(
   throw strategiesError("DISCOVERY_FAILED", message, { context });
 }
 
-/** A strategy that is created when it is started. Its `start` rejects when that fails. */
+/** A strategy that is not created until it is started. If creating it fails, `start` rejects. */
 export function lazyStrategy(create: (context: StrategyContext) => Promise<Strategy>): Strategy {
   let strategy: Strategy | undefined;
   let stopped = false;

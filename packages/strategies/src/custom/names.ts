@@ -12,8 +12,9 @@ import type { Endpoint } from "../strategy.ts";
 export const MAX_NAMES = 10_000;
 
 /**
- * Reads node names from text: a JSON array, or one name a line. Empty lines and lines that start with `#` are ignored.
- * @param source subject of the errors, such as "The file nodes.txt"
+ * Reads node names from text: a JSON array, or one name per line. Empty lines and lines that start with `#` are
+ * ignored.
+ * @param source how errors refer to the source, such as "The file nodes.txt"
  * @param basename see {@link checkNames}
  * @throws IsthmusError `DISCOVERY_FAILED`
  */
@@ -34,9 +35,10 @@ export function parseNames(text: string, source: string, basename?: string): str
 }
 
 /**
- * The values at a place in JSON: keys with dots between them, `*` for every item. Missing ones are left out, such as the address of a
- * machine that has none yet.
- * @throws IsthmusError `DISCOVERY_FAILED` when the text is no JSON, or the first key is missing: another service may answer
+ * Returns the values at a path in a JSON text. The path is a list of keys separated by dots, where `*` selects every
+ * item. Missing values are skipped, such as the address of a machine that has none yet.
+ * @throws IsthmusError `DISCOVERY_FAILED` if the text is not JSON or the first key is missing, which suggests that the
+ * wrong service answered
  */
 export function textsAt(text: string, path: string, source: string): unknown[] {
   let json: unknown;
@@ -70,8 +72,9 @@ export interface ItemPaths {
 }
 
 /**
- * The nodes of the items that {@link textsAt} has found. An item that lacks a part is left out.
- * @throws IsthmusError `DISCOVERY_FAILED` as {@link checkNames}, for an invalid address or port, and when all items lack a part
+ * Builds nodes from the items that {@link textsAt} found. An item with a missing field is skipped.
+ * @throws IsthmusError `DISCOVERY_FAILED` in the same cases as {@link checkNames}, for an invalid address or port, and
+ * if every item has a missing field
  */
 export function nodesIn(items: readonly unknown[], paths: ItemPaths, source: string): PollAnswer {
   const { namePath, addressPath, portPath, nodeBasename } = paths;
@@ -99,9 +102,9 @@ const ENDPOINT = v.object({
 
 /**
  * Checks a list of node names, and removes duplicates.
- * @param basename prefix of names without `@`, which are hosts then
- * @throws IsthmusError `DISCOVERY_FAILED` when it is no list, too long, or has an invalid name: one wrong entry makes the
- * others doubtful
+ * @param basename if given, a name without `@` is treated as a host and gets this basename
+ * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid name. One bad
+ * entry casts doubt on the others
  */
 export function checkNames(value: unknown, source: string, basename?: string): string[] {
   if (!Array.isArray(value))

@@ -12,14 +12,14 @@ export interface DropletOptions {
   /** Which address of a droplet is used. */
   readonly network: "private" | "public";
   readonly ipv6: boolean;
-  /** For each page. Milliseconds. */
+  /** The timeout for each page, in milliseconds. */
   readonly timeoutMs: number;
 }
 
 /** A running droplet. */
 export interface Droplet {
   readonly name: string;
-  /** Undefined without one of the wanted kind. */
+  /** Undefined if the droplet has no address on the chosen network. */
   readonly address: string | undefined;
 }
 
@@ -27,18 +27,18 @@ export interface Droplet {
 const PER_PAGE = 200;
 
 /**
- * Lists all running droplets, those with a GPU too, which the API leaves out unless they are asked for.
- * @throws IsthmusError as `httpJson`; `HTTP_BODY_INVALID` when an answer is no list of droplets
+ * Lists all running droplets. This includes GPU droplets, which the API omits unless asked for them.
+ * @throws IsthmusError the same errors as `httpJson`, and `HTTP_BODY_INVALID` if a response is not a list of droplets
  */
 export async function listDroplets(
   options: DropletOptions,
   signal: AbortSignal,
 ): Promise<readonly Droplet[]> {
   const { tagName, name } = options;
-  // a droplet may move to the next page meanwhile
+  // keyed by ID, because a droplet may move to the next page between requests and be listed twice
   const droplets = new Map<number, Droplet>();
   await addDroplets(droplets, options, { tag_name: tagName, name }, signal);
-  // type and tag_name exclude each other
+  // the API does not accept type and tag_name together
   await addDroplets(droplets, options, { type: "gpus", name }, signal);
   return [...droplets.values()];
 }

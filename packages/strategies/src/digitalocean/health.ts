@@ -3,22 +3,22 @@ import { connect } from "node:net";
 import { inParallel } from "../in-parallel.ts";
 import type { Droplet } from "./droplet-api.ts";
 
-/** Only droplets that accept TCP connections on a port have a node. */
+/** A droplet counts as running a node only if it accepts TCP connections on this port. */
 export interface HealthCheck {
   readonly port: number;
-  /** For a connection. Milliseconds. */
+  /** The connection timeout, in milliseconds. */
   readonly timeout: number;
-  /** A healthy droplet is removed after so many failed checks in a row. */
+  /** A healthy droplet is removed after this many failed checks in a row. */
   readonly failures: number;
 }
 
-/** Checks that run at once. */
+/** The maximum number of concurrent checks. */
 const PARALLEL = 64;
 
 /** Checks droplets, and counts the failures of each. */
 export class HealthChecks {
   readonly #check: HealthCheck;
-  /** Failed checks in a row, by address, of droplets that were healthy. */
+  /** The number of consecutive failed checks for each droplet that used to be healthy, by address. */
   #failures = new Map<string, number>();
 
   constructor(check: HealthCheck) {

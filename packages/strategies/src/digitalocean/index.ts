@@ -36,7 +36,7 @@ const OPTIONS = {
       parsed<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
     ),
   ),
-  // an account has 5,000 requests an hour, and each round needs two: enough for 40 nodes
+  // an account may make 5,000 requests per hour and each poll needs two, so this default is enough for 40 nodes
   pollingInterval: pollingInterval(60_000, 100),
   baseUrl: about("The API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
   timeout: about(
@@ -48,10 +48,10 @@ const OPTIONS = {
 /** Selects the droplets that run the nodes. */
 export type DigitaloceanOptions = OptionsInput<typeof OPTIONS>;
 
-/** A round can have several pages. */
+/** Long enough for a poll that fetches several pages. */
 const ROUND_TIMEOUT_MS = 60_000;
 
-/** Nodes on DigitalOcean droplets, as libcluster_droplet's `Cluster.Strategy.Droplet`. */
+/** Discovers nodes on DigitalOcean droplets, like libcluster_droplet's `Cluster.Strategy.Droplet`. */
 export const digitalocean = defineStrategy({
   name: "digitalocean",
   options: OPTIONS,
@@ -83,7 +83,7 @@ export const digitalocean = defineStrategy({
   },
 });
 
-/** Also accepts the list of libcluster_droplet: `tcp` and the rest. */
+/** Also accepts libcluster_droplet's form, a list of `tcp` and the options. */
 function readHealthCheck(value: unknown): HealthCheck | undefined {
   const isList = Array.isArray(value) && /^:?tcp$/.test(String(value[0]));
   const given: unknown = isList ? Object.assign({}, ...value.slice(1)) : value;

@@ -10,7 +10,7 @@ import type { Strategy } from "../strategy.ts";
 
 export type { HostsFunction } from "../dns/hosts.ts";
 
-/** A name, with or without a basename for the nodes on its hosts. */
+/** A DNS name, optionally with the basename of the nodes on its hosts. */
 export type DnsPollQuery = string | { readonly query: string; readonly basename: string };
 
 const TYPES = ["a", "aaaa", "srv"] as const;
@@ -39,7 +39,7 @@ const OPTIONS = {
 /** The DNS names to look up, and how to turn their records into node names. */
 export type DnsPollOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes on every address of a domain name, as libcluster's `Cluster.Strategy.DNSPoll`. */
+/** Discovers a node at every address of a domain name, like libcluster's `Cluster.Strategy.DNSPoll`. */
 export const dnsPoll = defineStrategy({ name: "dns-poll", options: OPTIONS, create });
 
 /** The counterpart of Phoenix's dns_cluster library. Unlike `dns-poll`, it uses the search list and SRV records by default. */

@@ -11,7 +11,7 @@ export interface ServerAddress {
   readonly port: number;
 }
 
-/** The reply of a name server. `rcode` is missing in the types of the package. */
+/** A name server's reply. The package's types lack `rcode`, so it is added here. */
 export type Reply = DecodedPacket & { readonly rcode: string };
 
 /** The EDNS record. It announces the largest UDP size that usual networks do not fragment (DNS flag day 2020). */
@@ -52,7 +52,7 @@ export async function askServer(
     silence = setTimeout(() => socket.send(encode(plain)), ms);
   };
   try {
-    // a connected socket checks the source, and reports a closed port
+    // a connected socket accepts packets only from this server, and reports an error if the port is closed
     socket.connect(server.port, server.host);
     await once(socket, "connect", { signal });
     const messages = on(socket, "message", { signal });
@@ -73,7 +73,7 @@ export async function askServer(
       const isCut = (flags & TRUNCATED) !== 0;
       if (reply === undefined && !isCut) continue;
       clearTimeout(silence);
-      // the last record of a cut answer may be incomplete, which makes it unreadable
+      // the last record of a truncated answer may be incomplete, which makes the answer unreadable
       if (reply === undefined || (isCut && !reply.answers?.length))
         return await askAgain(server, query, signal);
       if (!isCut && bytes.length <= SURE_BYTES) return reply;
@@ -87,7 +87,7 @@ export async function askServer(
   }
 }
 
-/** Over TCP (RFC 7766). */
+/** Repeats the query over TCP (RFC 7766). */
 async function askAgain(server: ServerAddress, query: Packet, signal: AbortSignal): Promise<Reply> {
   const socket = connect({ ...server, signal });
   socket.write(streamEncode(query));

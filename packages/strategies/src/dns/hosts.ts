@@ -3,7 +3,7 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 import { inParallel } from "../in-parallel.ts";
 import { type DnsAnswer, type DnsRecordType, type DnsResolver, dnsFailure } from "./resolver.ts";
 
-/** A function that replaces the resolver, as libcluster's `resolver`. It returns the hosts of a name. */
+/** A function that replaces the resolver, like libcluster's `resolver`. It returns the hosts for a name. */
 export type HostsFunction = (
   name: string,
   query: { readonly types: readonly DnsRecordType[]; readonly signal: AbortSignal },
@@ -14,7 +14,9 @@ export interface HostSource {
   readonly name: string;
   readonly types: readonly DnsRecordType[];
   readonly search: boolean;
-  /** The host of a SRV record: its target's name, the first part of it, or its target's addresses. */
+  /**
+   * Which host to take from an SRV record: the target's name, the first label of that name, or the target's addresses.
+   */
   readonly srv: "name" | "short_name" | "addresses";
   /** See {@link DnsQuery.port}. */
   readonly port?: string;
@@ -24,15 +26,18 @@ export interface HostFinderOptions {
   readonly lookup: DnsResolver | HostsFunction;
   /** Whether a name without records means no hosts instead of a failure. */
   readonly emptyIsValid: boolean;
-  /** As libcluster: every failure means no hosts. */
+  /** Treats every failure as an empty result, as libcluster does. */
   readonly compat: boolean;
-  /** Whether a name without records loses its last hosts, although that is a failure. @default false */
+  /**
+   * Whether to forget a name's previous hosts when it has no records, even though that counts as a failure.
+   * @default false
+   */
   readonly keepsConnections?: boolean;
   readonly logger: Logger;
   readonly clock: Clock;
 }
 
-/** The result of one lookup. One with hosts has an error when a part of it has failed. */
+/** The result of one lookup. It has both hosts and an error if part of the lookup failed. */
 type Result =
   | (DnsAnswer & { readonly error?: Error })
   | { readonly outcome: "failed"; readonly error: Error };
@@ -43,9 +48,9 @@ interface Lookup {
   readonly result: Result;
 }
 
-/** Targets of SRV records that are looked up at once. */
+/** The maximum number of SRV targets that are looked up concurrently. */
 const PARALLEL = 16;
-/** For each source, so that a silent one does not delay the round beyond its timeout. */
+/** The timeout for each source, so that one unresponsive source does not make the whole poll time out. */
 const SOURCE_TIMEOUT_MS = 10_000;
 
 /** Finds the hosts behind DNS names. A failed lookup reuses its last result, so that a failure never removes a node. */
@@ -59,7 +64,7 @@ export class HostFinder {
   }
 
   /**
-   * @returns the hosts of each source, in the order of the sources, and whether an answer is known to lack some
+   * @returns the hosts of each source, in the order of the sources, and whether an answer is known to be incomplete
    * @throws IsthmusError `DISCOVERY_FAILED` when no source has a result
    */
   async find(
@@ -108,7 +113,7 @@ export class HostFinder {
       const what = `there was no answer within ${SOURCE_TIMEOUT_MS} ms`;
       late.abort(dnsFailure({ name, type: types[0]! }, "timeout", what));
     });
-    // the round can be over before the lookups are
+    // the poll may be aborted before the lookups finish
     signal.addEventListener("abort", () => timer.cancel(), { once: true });
     const both = AbortSignal.any([signal, late.signal]);
     try {
@@ -125,7 +130,7 @@ export class HostFinder {
     }
   }
 
-  /** Logs failures that did not fail the round, once until they change. */
+  /** Logs the failures that did not fail the whole poll. They are not logged again until they change. */
   #logFailures(failures: readonly Error[]): void {
     const { logger } = this.#options;
     const reason = failures.map(({ message }) => message).join(" ");

@@ -23,12 +23,15 @@ export interface DnsAnswer {
 
 /** A name to look up. */
 export interface DnsQuery {
-  /** A final dot makes it absolute, whatever `search` says. */
+  /** A trailing dot makes the name absolute, regardless of `search`. */
   readonly name: string;
   readonly type: DnsRecordType;
   /** Whether to use the search list, as `inet_res:getbyname` does and `inet_res:lookup` does not. */
   readonly search: boolean;
-  /** A port of a Kubernetes service: its SRV records are at `_PORT._tcp.NAME`, and with CoreDNS also at the name itself. */
+  /**
+   * The name of a Kubernetes service's port. Its SRV records are at `_PORT._tcp.NAME`, and CoreDNS also serves them at
+   * the name itself.
+   */
   readonly port?: string | undefined;
   readonly signal: AbortSignal;
 }
@@ -36,8 +39,8 @@ export interface DnsQuery {
 /** Looks up names. */
 export interface DnsResolver {
   /**
-   * @throws IsthmusError `DISCOVERY_FAILED` without an answer, with the response code, `TIMEOUT` or the code of a system error as
-   * `context.reason`; the signal's reason when it is aborted
+   * @throws IsthmusError `DISCOVERY_FAILED` if there is no answer. `context.reason` is then the response code,
+   * `TIMEOUT` or a system error code. If the signal is aborted, its reason is thrown
    */
   resolve(query: DnsQuery): Promise<DnsAnswer>;
 }
@@ -45,9 +48,9 @@ export interface DnsResolver {
 export interface ResolverOptions {
   /** The servers to ask, in turn. @default those of `resolv.conf` */
   readonly servers?: readonly string[] | undefined;
-  /** Time for an answer of one server. Milliseconds. @default 2000 */
+  /** How long to wait for each server's answer, in milliseconds. @default 2000 */
   readonly timeoutMs?: number | undefined;
-  /** How often the servers are asked when none answers. @default 3 */
+  /** How many times to try the servers if none of them answers. @default 3 */
   readonly attempts?: number | undefined;
   /** The file with the search list. @default "/etc/resolv.conf" */
   readonly resolvConf?: string | undefined;
@@ -74,8 +77,8 @@ export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
 }
 
 /**
- * The first positive answer for `names`. Without one: the first failure, because that name may exist; else `nodata`
- * rather than `nxdomain`.
+ * Returns the first positive answer for `names`. If there is none, the first failure takes precedence, because that
+ * name may exist. Otherwise `nodata` is preferred to `nxdomain`.
  */
 async function firstFound(
   names: readonly string[],
@@ -96,10 +99,10 @@ async function firstFound(
   return negative.find(({ outcome }) => outcome === "nodata") ?? negative[0]!;
 }
 
-/** Looks up one absolute name: asks each server in turn, and all of them again when none has answered. */
+/** Looks up one absolute name. It asks each server in turn, and starts over if none of them has answered. */
 async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<DnsAnswer> {
   const { name, type, signal } = query;
-  // a new resolver of Node.js reads the present `resolv.conf`
+  // a new Node.js resolver reads the current `resolv.conf`
   const { servers = new Resolver().getServers(), timeoutMs = 2000, attempts = 3 } = options;
   let failure = dnsFailure(query, "UNREACHABLE", "no name server is known");
   for (let attempt = 0; attempt < attempts; attempt++) {

@@ -67,17 +67,17 @@ export function recordTypes<const W extends "a" | "aaaa" | "srv">(
   );
 }
 
-/** A name whose hosts have nodes with one basename. */
+/** A DNS name whose hosts all run nodes with the same basename. */
 export interface NodeSource extends Omit<HostSource, "types"> {
-  /** @default that of our own node */
+  /** @default our own node's basename */
   readonly basename: string | undefined;
   readonly types: readonly ("a" | "aaaa" | "srv")[];
 }
 
 /**
- * A strategy that looks up names in rounds.
- * @param partial whether the name server may silently omit hosts. Kubernetes DNS must list every ready pod, so a pod that it
- * omits is leaving and gets no new calls. A truncated answer always counts as partial
+ * A strategy that polls DNS names.
+ * @param partial whether the name server may silently omit hosts. Kubernetes DNS must list every ready pod, so a pod
+ * that it omits is leaving and gets no new calls. A truncated answer always counts as partial
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when a basename is not valid in a node name
  */
 export function dnsStrategy(

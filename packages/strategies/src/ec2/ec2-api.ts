@@ -9,7 +9,7 @@ export interface Ec2Filter {
   readonly Values: string[];
 }
 
-/** The part of an instance that is used, as the SDK returns it. */
+/** The instance fields that we use, as the SDK returns them. */
 export interface Ec2Instance {
   readonly PrivateIpAddress?: string | undefined;
   readonly PublicIpAddress?: string | undefined;

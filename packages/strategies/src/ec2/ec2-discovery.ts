@@ -2,7 +2,7 @@ import { strategiesError } from "../errors.ts";
 import type { Ec2Api, Ec2Filter, Ec2Instance } from "./ec2-api.ts";
 import type { InstanceMetadata } from "./instance-metadata.ts";
 
-/** One value, several, or a function that returns either for the tag's name. */
+/** One value, several values, or a function that is given the tag's name and returns either. */
 export type TagValue =
   | string
   | readonly string[]

@@ -62,7 +62,7 @@ const OPTIONS = {
 /** Selects the instances that run the nodes, and how their addresses become node names. */
 export type Ec2Options = OptionsInput<typeof OPTIONS>;
 
-/** Running EC2 instances with a tag, as libcluster_ec2's `ClusterEC2.Strategy.Tags`. */
+/** Discovers nodes on running EC2 instances that have a tag, like libcluster_ec2's `ClusterEC2.Strategy.Tags`. */
 export const ec2 = defineStrategy({
   name: "ec2",
   options: OPTIONS,

@@ -3,7 +3,7 @@ import { type HttpAnswer, httpRequest } from "../http/http-client.ts";
 
 /** Facts about our own EC2 instance. */
 export interface InstanceMetadata {
-  /** @throws IsthmusError `DISCOVERY_FAILED` without the service, as outside EC2 */
+  /** @throws IsthmusError `DISCOVERY_FAILED` if the metadata service is unavailable, for example outside EC2 */
   region(signal: AbortSignal): Promise<string>;
   /** @throws IsthmusError `DISCOVERY_FAILED` */
   instanceId(signal: AbortSignal): Promise<string>;
@@ -21,7 +21,7 @@ const MAX_BYTES = 64 * 1024;
 const TOKEN_SECONDS = 300;
 
 /**
- * The instance metadata service, IMDSv2: each request has a token. Version 1 is not used.
+ * A client for the instance metadata service. It uses only IMDSv2, in which each request carries a token.
  * @param endpoint "http://169.254.169.254"
  */
 export function instanceMetadata(endpoint: string): InstanceMetadata {

@@ -22,7 +22,7 @@ const OPTIONS = {
 /** Selects the ECS services whose tasks run the nodes. */
 export type EcsOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes on the running tasks of services of Amazon ECS, as libcluster_ecs. */
+/** Discovers nodes on the running tasks of Amazon ECS services, like libcluster_ecs. */
 export const ecs = defineStrategy({
   name: "ecs",
   options: OPTIONS,

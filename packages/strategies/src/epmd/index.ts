@@ -27,7 +27,7 @@ const OPTIONS = {
 export type EpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * A fixed list of nodes, as libcluster's `Cluster.Strategy.Epmd`. The connect hook asks the epmd of each host for the
+ * A fixed list of nodes, like libcluster's `Cluster.Strategy.Epmd`. The connect hook asks each host's epmd for the
  * node's port.
  */
 export const epmd = defineStrategy({

@@ -96,7 +96,7 @@ class Scanner {
     return atom;
   }
 
-  /** Adjacent strings are one. */
+  /** Adjacent strings are concatenated, as in Erlang. */
   #strings(): string {
     let host = "";
     while (this.#text[this.#at] === '"') {
@@ -153,7 +153,10 @@ function show(host: string): string {
 
 const NAME = ".hosts.erlang";
 
-/** Where Erlang searches `.hosts.erlang` (`net_adm:host_file/0`): working directory, home, root of Erlang. */
+/**
+ * The paths at which Erlang looks for `.hosts.erlang` (`net_adm:host_file/0`): the working directory, the home
+ * directory, and Erlang's root directory.
+ */
 export function hostsFilePaths(env: NodeJS.ProcessEnv = process.env): string[] {
   const root = env["OTP_ROOT"] || "/usr/lib/erlang";
   return [process.cwd(), env["HOME"] || homedir(), root].map((folder) => join(folder, NAME));

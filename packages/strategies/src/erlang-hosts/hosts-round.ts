@@ -2,7 +2,7 @@ import type { Logger } from "@isthmus/wire";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import { inParallel } from "../in-parallel.ts";
 
-/** Hosts that are asked at once. */
+/** The maximum number of hosts that are queried concurrently. */
 export const PARALLEL_HOSTS = 64;
 
 /** Asks one host. @returns full node names */

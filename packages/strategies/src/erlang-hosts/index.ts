@@ -30,8 +30,8 @@ const OPTIONS = {
 export type ErlangHostsStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Every node on the hosts of Erlang's file `.hosts.erlang`, as their epmds list them: libcluster's
- * `Cluster.Strategy.ErlangHosts`. The file is read in each round.
+ * Discovers every node that epmd lists on the hosts in Erlang's `.hosts.erlang` file, like libcluster's
+ * `Cluster.Strategy.ErlangHosts`. The file is read again for each poll.
  */
 export const erlangHosts = defineStrategy({
   name: "erlang-hosts",

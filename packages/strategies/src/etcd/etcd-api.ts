@@ -84,7 +84,10 @@ function isAuthenticationOff(error: unknown): boolean {
   return isIsthmusError(error) && String(error.context["body"]).includes("authentication is not enabled");
 }
 
-/** The variables of etcdctl describe one cluster, so its credentials are never sent to the `endpoints` of the options. */
+/**
+ * etcdctl's environment variables describe one cluster, so their credentials are never sent to `endpoints` that are set
+ * in the options.
+ */
 function withEnvironment(given: Options): Options {
   const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;
   const members = variable("ENDPOINTS")?.split(",");

@@ -34,7 +34,7 @@ export type EtcdOptions = OptionsInput<typeof OPTIONS>;
 const base64 = (value: string): string => Buffer.from(value).toString("base64");
 const textOf = (value: unknown): string => Buffer.from(String(value), "base64").toString().trim();
 
-/** Nodes that keep their names in etcd 3, each under a lease. */
+/** Discovers nodes that register their names in etcd 3, each under a lease. */
 export const etcd = defineStrategy({
   name: "etcd",
   options: OPTIONS,
@@ -45,7 +45,7 @@ export const etcd = defineStrategy({
     const range = { key: base64(`${folder}/`), range_end: base64(`${folder}0`) };
     const call = etcdApi(options);
     let lease: unknown;
-    /** The names of the last list, and ours once it is written. */
+    /** The names from the last listing, plus our own once it has been written. */
     let names: string[] = [];
     const discover = async (signal: AbortSignal) => {
       names = asObjects((await call("/kv/range", range, signal))["kvs"]).map(({ value = "" }) =>
@@ -60,7 +60,7 @@ export const etcd = defineStrategy({
       await call("/kv/put", { key: base64(`${folder}/${self}`), value: base64(self), lease }, signal);
       names.push(self);
     };
-    // Of the two paths for this call, every etcd release supports the older one.
+    // This call has two paths. We use the older one, which every etcd release supports.
     const withdraw = async (_: string, signal: AbortSignal) =>
       lease && call("/kv/lease/revoke", { ID: lease }, signal);
     return registryStrategy(

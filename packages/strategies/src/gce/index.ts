@@ -49,7 +49,7 @@ const ALL_ZONES_FIELDS = `kind,nextPageToken,warning/code,unreachables,items/*/w
 /** Selects the Compute Engine instances that run the nodes. */
 export type GceOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes on the running instances of Google Compute Engine that have some labels, as libcluster_gce. */
+/** Discovers nodes on running Google Compute Engine instances that have the given labels, like libcluster_gce. */
 export const gce = defineStrategy({
   name: "gce",
   options: OPTIONS,
@@ -118,7 +118,7 @@ function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSign
   return { url: urlAt(base, `/computeMetadata/v1/${path}`), headers, timeoutMs: 5000, signal };
 }
 
-/** The metadata server keeps the token, and renews it in time. */
+/** The metadata server caches the token and renews it before it expires. */
 async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
   if (options.tokenFile !== undefined) {
     const written = (await requiredFile(options.tokenFile)).trim();

@@ -14,15 +14,15 @@ export interface GossipRunOptions {
   readonly announce: boolean;
   /** The maximum time between our heartbeats, in milliseconds. The actual delays are random. */
   readonly heartbeatInterval: number;
-  /** Silence after which a node is removed. Milliseconds; undefined for never. */
+  /** A node is removed after this many milliseconds without a heartbeat. Undefined means never. */
   readonly expiryMs: number | undefined;
   readonly maxNodes: number;
-  /** Undefined for all. */
+  /** Undefined allows all nodes. */
   readonly allowedNodes: readonly NamePattern[] | undefined;
   readonly limits: PacketLimits;
 }
 
-/** Delays after a failure of the socket. */
+/** The backoff for reopening the socket after it fails. */
 const REOPEN = { firstMs: 1000, maxMs: 30_000 };
 
 /** Sends heartbeats and receives those of others, until `stop`. */
@@ -45,9 +45,9 @@ export class GossipRun {
   #lastHeartbeatAt = 0;
   /** Whether the last report was a failure. */
   #failing = false;
-  /** When the group was joined last. */
+  /** When we last joined the multicast group. */
   #joinedAt = 0;
-  /** Code of the error while sending fails. */
+  /** The error code, for as long as sending keeps failing. */
   #sendError: string | undefined;
   #stopped = false;
 
@@ -80,7 +80,7 @@ export class GossipRun {
     this.#announce = false;
   }
 
-  /** May be called again. */
+  /** It is safe to call this more than once. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#context.signal.removeEventListener("abort", this.#onAbort);

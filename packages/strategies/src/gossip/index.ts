@@ -8,7 +8,7 @@ import { about, accepted, flag, milliseconds, parsed, port, text, whole } from "
 import { GossipRun } from "./gossip-run.ts";
 import type { GossipSocketOptions } from "./socket.ts";
 
-/** libcluster's group since 3.3.0. Before, and in skycluster, it was 230.1.1.251. */
+/** libcluster's multicast group since 3.3.0. Earlier versions and skycluster use 230.1.1.251. */
 const GROUP = "233.252.1.32";
 const BROADCAST = "255.255.255.255";
 const DEFAULT_EXPIRY_MS = 60_000;
@@ -81,10 +81,11 @@ const OPTIONS = {
 export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Nodes that announce themselves by UDP multicast or broadcast, as libcluster's `Cluster.Strategy.Gossip`, with the same
- * heartbeats, encrypted ones too.
+ * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as libcluster's
+ * `Cluster.Strategy.Gossip`, including encrypted ones.
  *
- * Heartbeats are not authenticated: every sender in the group, or with the secret, decides which nodes we dial.
+ * Heartbeats are not authenticated. Anyone who can send to the group, and who knows the secret if there is one, can
+ * decide which nodes we dial.
  */
 export const gossip = defineStrategy({
   name: "gossip",

@@ -5,11 +5,14 @@ import { isNodeName } from "@isthmus/wire";
 /** A decoded datagram. */
 export type GossipPacket =
   | { readonly kind: "heartbeat"; readonly node: string }
-  /** Our own heartbeat, because multicast returns to its sender. */
+  /** Our own heartbeat, which multicast loops back to us. */
   | { readonly kind: "own" }
-  /** Not for us: of another program, plain although we have a secret, or encrypted although we have none. */
+  /**
+   * Not meant for us. It comes from another program, or is unencrypted although we have a secret, or is encrypted
+   * although we have none.
+   */
   | { readonly kind: "foreign" }
-  /** It has the prefix of a heartbeat, and an invalid rest. */
+  /** It starts with the heartbeat prefix, but the rest is invalid. */
   | { readonly kind: "malformed" }
   /** Encrypted with another secret, or damaged. */
   | { readonly kind: "undecryptable" };
@@ -17,7 +20,7 @@ export type GossipPacket =
 const PREFIX = Buffer.from("heartbeat::");
 const CIPHER = "aes-256-cbc";
 const IV_BYTES = 16;
-/** A heartbeat is a map with one entry; later versions may add some. */
+/** A heartbeat is a map with one entry. The limits leave room for entries that later versions may add. */
 const LIMITS = { maxDepth: 8, maxElements: 64, maxBignumBytes: 64, maxInflatedBytes: 4096 } as const;
 
 /** libcluster's key for a `secret`: the SHA-256 of its bytes. */
@@ -39,7 +42,7 @@ export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = ra
 /**
  * Decodes a datagram. It never throws, whatever the bytes are.
  * @param self our own node name
- * @param key with a key only encrypted heartbeats are accepted
+ * @param key if given, only encrypted heartbeats are accepted
  */
 export function decodeGossipPacket(packet: Buffer, self: string, key?: Buffer): GossipPacket {
   const isPlain = hasPrefix(packet);
@@ -60,7 +63,7 @@ function decrypt(packet: Buffer, key: Buffer): Buffer | undefined {
   try {
     return Buffer.concat([decipher.update(packet.subarray(IV_BYTES)), decipher.final()]);
   } catch {
-    // wrong padding: another key, or no ciphertext
+    // bad padding means that the key is wrong, or that this is not ciphertext
     return undefined;
   }
 }

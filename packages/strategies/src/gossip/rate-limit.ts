@@ -1,6 +1,6 @@
 import type { Clock } from "@isthmus/wire";
 
-/** Packets a second. */
+/** Limits in packets per second. */
 export interface PacketLimits {
   /** From all senders together. */
   readonly total: number;
@@ -10,7 +10,9 @@ export interface PacketLimits {
 
 const WINDOW_MS = 1000;
 
-/** Limits packets, so that a flood costs no more than counting it. It remembers senders for one second only. */
+/**
+ * Rate-limits packets, so that a flood costs no more than counting them. Senders are remembered for only one second.
+ */
 export class RateLimit {
   readonly #limits: PacketLimits;
   readonly #clock: Clock;

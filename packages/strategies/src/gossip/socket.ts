@@ -13,7 +13,7 @@ export interface GossipSocketOptions {
   readonly multicastTtl: number;
   /** Whether programs on this host receive our packets. */
   readonly multicastLoopback: boolean;
-  /** Joins no group. */
+  /** If set, the socket does not join a multicast group. */
   readonly broadcastOnly: boolean;
 }
 
@@ -64,19 +64,19 @@ export class GossipSocket {
     });
   }
 
-  /** Joins the group again, because an interface that was down has forgotten it. */
+  /** Joins the group again, because an interface loses its membership when it goes down. */
   rejoin(): void {
     const { multicastAddr, multicastIf, broadcastOnly } = this.#options;
     if (broadcastOnly) return;
     try {
       this.#socket.dropMembership(multicastAddr, multicastIf);
     } catch {
-      // the interface has forgotten the group
+      // the interface has already lost its membership
     }
     this.#socket.addMembership(multicastAddr, multicastIf);
   }
 
-  /** May be called again. */
+  /** It is safe to call this more than once. */
   async close(): Promise<void> {
     if (this.#closed === undefined) {
       this.#closed = once(this.#socket, "close");

@@ -23,9 +23,9 @@ export interface HttpRequest {
   readonly timeoutMs?: number;
   /** The size limit for the response, in bytes. For {@link httpLines} it applies to each line. @default 16 MiB */
   readonly maxBytes?: number;
-  /** Certificates to trust instead of the system's, PEM. */
+  /** The CA certificates to trust instead of the system's, in PEM format. */
   readonly ca?: string | Buffer | undefined;
-  /** Client certificate and its key, PEM. */
+  /** The client certificate and its key, in PEM format. */
   readonly cert?: string | Buffer | undefined;
   readonly key?: string | Buffer | undefined;
   /** `false` accepts any certificate. @default true */
@@ -48,13 +48,13 @@ export interface HttpAnswer {
 
 const DEFAULT_TIMEOUT_MS = 15_000;
 const DEFAULT_MAX_BYTES = 16 * 1024 * 1024;
-/** How much of a refusal is read for its error. */
+/** How much of an error response's body is read for the error message. */
 const ERROR_BODY_BYTES = 64 * 1024;
 
 /**
- * Sends a request and reads the whole answer.
- * @throws IsthmusError `HTTP_FAILED` without an answer: unreachable, bad certificate, cut off, too late, too long; the
- * signal's reason when it is aborted
+ * Sends a request and reads the whole response.
+ * @throws IsthmusError `HTTP_FAILED` if the server is unreachable or has a bad certificate, or if the response is cut
+ * off, too slow or too large. If the signal is aborted, its reason is thrown
  */
 export function httpRequest(request: HttpRequest): Promise<HttpAnswer> {
   return exchange(request, (answer) => readAll(answer, request));
@@ -85,8 +85,8 @@ export async function httpJson(request: HttpRequest): Promise<unknown> {
 }
 
 /**
- * Calls `onLine` for each line of an answer as it arrives. The last line needs no newline. A silence of `timeoutMs` is
- * an error, so that a dead connection does not look like a quiet one.
+ * Calls `onLine` for each line of a response as it arrives. The last line needs no newline. Receiving nothing for
+ * `timeoutMs` is an error, so that a dead connection is not mistaken for an idle one.
  * @throws IsthmusError as {@link httpText}; errors of `onLine`
  */
 export function httpLines(request: HttpRequest, onLine: (line: string) => void): Promise<void> {
@@ -135,7 +135,7 @@ async function exchange<T>(
   } catch (cause) {
     if (signal?.aborted === true) throw signal.reason;
     if (deadline.signal.aborted) throw failed(request, `did not answer within ${timeoutMs} ms`, cause);
-    // errors of the transport have a code of the system, or that of our host lookup
+    // transport errors have either a system error code or the code from our host lookup
     const isOurs = isIsthmusError(cause) && cause.code !== "HOST_LOOKUP_FAILED";
     if (!(cause instanceof Error && "code" in cause) || isOurs) throw cause;
     throw failed(request, `cannot be reached (${cause.code})`, cause, certificateAdvice(String(cause.code)));
@@ -149,7 +149,7 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
   const { method = "GET", body, ca, cert, key, rejectUnauthorized = true, servername, socketPath } = request;
   const headers = { ...request.headers, connection: "close" };
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername === undefined ? {} : { servername }) };
-  // no agent: requests are rare, and a kept connection would outlive the strategy
+  // no agent, because requests are rare and a keep-alive connection would outlive the strategy
   const options = {
     method,
     headers,
@@ -182,7 +182,7 @@ async function readAll(answer: IncomingMessage, request: HttpRequest): Promise<H
 export function requireSuccess(request: HttpRequest, { status, headers, body }: HttpAnswer): void {
   if (status >= 200 && status <= 299) return;
   const retryAfter = headers["retry-after"];
-  // some services repeat the credentials
+  // some services echo the credentials in their error text
   const masked = Object.entries(request.headers ?? {})
     .filter(([name, value]) => /authorization|token|key/i.test(name) && value.trim() !== "")
     .reduce((text, [, value]) => text.replaceAll(value.trim().split(" ").at(-1) as string, "***"), body);
@@ -198,7 +198,10 @@ export function requireSuccess(request: HttpRequest, { status, headers, body }: 
   );
 }
 
-/** The first line of the reason in a refusal: in the JSON of AWS, Google or etcd, or as plain text. */
+/**
+ * The first line of the reason in an error response. It understands the JSON errors of AWS, Google and etcd, and plain
+ * text.
+ */
 function reasonIn(body: string): string {
   let text = body.startsWith("<") ? "" : body;
   try {

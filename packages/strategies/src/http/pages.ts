@@ -5,8 +5,8 @@ const MAX_PAGES = 100;
 
 /**
  * Reads all pages of a list.
- * @param read reads the page with this token, or the first one. @returns the token of the next
- * @throws IsthmusError `HTTP_BODY_INVALID` when they do not end
+ * @param read reads the page with this token, or the first page. @returns the next page's token
+ * @throws IsthmusError `HTTP_BODY_INVALID` if there are too many pages
  */
 export async function eachPage(
   service: string,

@@ -19,7 +19,10 @@ const OPTIONS = {
 /** Names the headless service whose pods run the nodes. */
 export type KubernetesDnsOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes on every address of a headless Kubernetes service, as libcluster's `Cluster.Strategy.Kubernetes.DNS`. */
+/**
+ * Discovers a node at every address of a headless Kubernetes service, like libcluster's
+ * `Cluster.Strategy.Kubernetes.DNS`.
+ */
 export const kubernetesDns = defineStrategy({
   name: "kubernetes-dns",
   options: OPTIONS,

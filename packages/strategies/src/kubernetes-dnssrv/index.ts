@@ -22,7 +22,7 @@ const OPTIONS = {
 export type KubernetesDnssrvOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Nodes on every pod of a StatefulSet, named by the SRV records of its headless service, as libcluster's
+ * Discovers a node on every pod of a StatefulSet from its headless service's SRV records, like libcluster's
  * `Cluster.Strategy.Kubernetes.DNSSRV`.
  */
 export const kubernetesDnssrv = defineStrategy({

@@ -6,7 +6,7 @@ import { type HttpRequest, httpJson, httpLines } from "../http/http-client.ts";
 import { readTextFile } from "../text-file.ts";
 import { asLabel } from "./lookup.ts";
 
-/** Options of {@link kubernetesApi}. Defaults are those of every container in Kubernetes. */
+/** How {@link kubernetesApi} reaches the API. The defaults work inside any Kubernetes container. */
 export interface KubernetesApiOptions {
   /** Host, `host:port` or URL. */
   readonly url?: string | undefined;
@@ -20,14 +20,14 @@ export interface KubernetesApiOptions {
   readonly namespace?: string | undefined;
   /** The folder of the service account. @default "/var/run/secrets/kubernetes.io/serviceaccount" */
   readonly serviceAccountPath?: string | undefined;
-  /** For a whole answer. Milliseconds. @default 15000 */
+  /** The timeout for a whole response, in milliseconds. @default 15000 */
   readonly timeoutMs?: number;
 }
 
 export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
   readonly url: URL;
   readonly serviceAccountPath: string;
-  /** Replaces the file of the service account. */
+  /** Replaces the service account's CA file. */
   readonly caFile?: string | undefined;
   /** Client certificate and its key. */
   readonly certFile?: string | undefined;
@@ -73,7 +73,7 @@ export class ApiAccess {
   }
 
   /**
-   * The JSON at a path. With `writing` it is the object after the change.
+   * Fetches the JSON at a path. With `writing`, it sends that change and returns the updated object.
    * @throws IsthmusError as `httpJson`; `DISCOVERY_FAILED` for missing or unreadable files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
@@ -87,8 +87,8 @@ export class ApiAccess {
   }
 
   /**
-   * Calls `onLine` for each line at a path.
-   * @param silenceMs a longer silence is an error
+   * Streams the response at a path, and calls `onLine` for each line.
+   * @param silenceMs receiving nothing for this long is an error
    * @throws IsthmusError as `httpLines` and {@link ApiAccess.json}; errors of `onLine`
    */
   lines(
@@ -135,7 +135,7 @@ export class ApiAccess {
       key,
       rejectUnauthorized: !insecureSkipTlsVerify,
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
-      // certificates have names without the final dot
+      // the names in certificates have no trailing dot
       servername: url.hostname.endsWith(".") ? url.hostname.slice(0, -1) : undefined,
     };
   }
@@ -178,9 +178,9 @@ export interface ApiPlace {
 const SERVICE = "kubernetes.default.svc";
 
 /**
- * The URL of the API, without a path. Host names get the domain of the cluster, unless they have it, or end with a dot.
- * Without `master` it comes from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`, else it is the service
- * `kubernetes`.
+ * The API's URL, without a path. The cluster domain is appended to a host name unless the name already has it or ends
+ * with a dot. Without `master`, the URL comes from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`, or else
+ * from the `kubernetes` service.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function apiUrl({ master, domain }: ApiPlace, env: Readonly<Record<string, string | undefined>>): URL {

@@ -11,7 +11,7 @@ import { type WatchEnd, watch } from "./watch.ts";
 
 export interface FollowOptions {
   readonly api: Pick<ApiAccess, "namespace" | "json" | "lines">;
-  /** @default EndpointSlices, or Endpoints where the API does not give them */
+  /** @default EndpointSlices, or Endpoints if the API does not provide EndpointSlices */
   readonly lookup: Lookup | undefined;
   readonly selector: string;
   /** Whether lists may come from the cache of the API server. */
@@ -29,13 +29,13 @@ export interface FollowOptions {
   readonly random?: () => number;
 }
 
-/** Changes within this time are reported together, because a deployment makes many. */
+/** Changes within this time are reported together, because a rollout causes many of them. */
 const TOGETHER_MS = 100;
-/** Delays after broken watches. */
+/** The backoff after a watch fails. */
 const WATCH_BACKOFF: BackoffOptions = { firstMs: 1000, maxMs: 30_000 };
-/** A longer watch counts as working, even without an event. */
+/** A watch that lasts longer than this counts as working, even if it delivered no event. */
 const STEADY_MS = 10_000;
-/** Pause after a forbidden watch, until the Role may have changed. */
+/** How long to wait after a watch was forbidden before trying again, in case the Role has changed. */
 const FORBIDDEN_MS = 300_000;
 const LONGEST_BACKOFF_MS = 30_000;
 
@@ -53,14 +53,14 @@ export class Follower {
   readonly #stop = new AbortController();
   readonly #onAbort = (): void => void this.stop();
   readonly #done: Promise<void>;
-  /** Aborts the wait or watch after a list, which starts a new list. */
+  /** Aborts the wait or watch that follows a list request, so that the objects are listed again. */
   #phase = new AbortController();
   #report: Timer | undefined;
   /** Failed lists in a row. */
   #failures = 0;
   /** Broken watches in a row. */
   #setbacks = 0;
-  /** End of the pause after a forbidden watch. */
+  /** When we may try to watch again after a watch was forbidden. */
   #watchFrom = Number.NEGATIVE_INFINITY;
 
   constructor(context: StrategyContext, options: FollowOptions) {
@@ -151,7 +151,7 @@ export class Follower {
   /** Resolves when it is time for a new list. */
   async #follow(selection: Selection, from: string | undefined, phase: AbortSignal): Promise<void> {
     const { resyncMs, intervalMs } = this.#options;
-    // random, so that clients which started together do not list together
+    // add jitter, so that clients that started together do not all list at the same time
     const resyncIn = resyncMs * (0.9 + 0.2 * this.#random());
     const resync = this.#mayWatch() ? this.#context.clock.after(resyncIn, () => this.refresh()) : undefined;
     try {
@@ -176,7 +176,7 @@ export class Follower {
     }
   }
 
-  /** One watch; undefined when `phase` was aborted. */
+  /** Runs one watch. Returns undefined if `phase` was aborted. */
   async #watch(selection: Selection, from: string, phase: AbortSignal): Promise<WatchEnd | undefined> {
     const { clock } = this.#context;
     const onChange = (object: JsonObject, isGone: boolean): void => {

@@ -120,8 +120,8 @@ type Options = OptionsOf<typeof OPTIONS>;
 export type KubernetesOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Nodes on the pods behind services, or on pods, with a label: libcluster's `Cluster.Strategy.Kubernetes`. It watches the
- * Kubernetes API, so that changes are known at once.
+ * Discovers nodes on the pods that have a label, or that are behind services with that label, like libcluster's
+ * `Cluster.Strategy.Kubernetes`. It watches the Kubernetes API, so it sees changes at once.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  *
  * @example

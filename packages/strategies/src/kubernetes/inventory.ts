@@ -3,7 +3,7 @@ import type { PodAddress } from "./lookup.ts";
 
 type Addresses = readonly PodAddress[];
 
-/** The objects of the API with their addresses. Only changed objects are read, and each only in its last state. */
+/** Tracks the API objects and their addresses. Only changed objects are read, and only in their latest state. */
 export class Inventory {
   readonly #read: (object: JsonObject) => Addresses;
   readonly #known = new Map<string, Addresses>();
@@ -20,7 +20,7 @@ export class Inventory {
     return this.#known.size;
   }
 
-  /** An object is new or has changed; or it was deleted, or does not match the selector any more. */
+  /** Records that an object was added or changed. With `isGone`, it was deleted or no longer matches the selector. */
   change(object: JsonObject, isGone = false): void {
     const { name, namespace } = asObject(object["metadata"]);
     // namespace and name identify an object

@@ -13,7 +13,7 @@ export interface Selection {
   readonly selector: string;
 }
 
-/** Objects of a page. */
+/** The number of objects per page. */
 const PAGE_SIZE = 500;
 const MAX_PAGES = 1000;
 
@@ -23,7 +23,7 @@ export function pathOf({ lookup, namespace }: Selection): string {
   return `${group}/namespaces/${encodeURIComponent(namespace)}/${resourceOf(lookup)}`;
 }
 
-/** The name of a lookup in roles and paths. */
+/** The resource name that Roles and API paths use for a lookup. */
 export function resourceOf(lookup: Lookup): string {
   return lookup.replace("_", "");
 }
@@ -39,8 +39,8 @@ export interface Listed {
  * Lists a selection, page by page.
  * @param options `cached` allows an older list from the API server's cache (`resourceVersion=0`)
  * @param read returns the addresses of one object
- * @throws IsthmusError as {@link ApiAccess.json}; `DISCOVERY_FAILED` with `context.status` when it is forbidden, or
- * when the answer is no list
+ * @throws IsthmusError as {@link ApiAccess.json}; `DISCOVERY_FAILED` with `context.status` if the request is forbidden,
+ * or if the response is not a list
  */
 export async function list(
   api: Pick<ApiAccess, "json">,
@@ -81,7 +81,7 @@ async function pages(
       throw failed(`${path} did not answer with a list. Check that master points to a Kubernetes API.`);
     }
     for (const object of asObjects(items)) inventory.change(object);
-    // keeps only their addresses
+    // after each page, keep only the addresses instead of the whole objects
     inventory.settle();
     const { continue: next, resourceVersion } = asObject(metadata);
     if (asText(next) === undefined) return { inventory, version: asText(resourceVersion) };

@@ -30,7 +30,7 @@ export interface PodAddress {
   readonly hostname?: string | undefined;
   /** The service that resolves the host name. */
   readonly service?: string | undefined;
-  /** The pod's name. A pod can have an address of each family. */
+  /** The pod's name. A pod can have both an IPv4 and an IPv6 address. */
   readonly pod?: string | undefined;
 }
 
@@ -43,7 +43,7 @@ export function asLabel(value: unknown): string | undefined {
 
 /**
  * The addresses in one object of the API. Invalid parts are left out.
- * @param family for pods with an address of each family
+ * @param family which address to use for a dual-stack pod
  */
 export function addressesOf(
   lookup: Lookup,
@@ -124,7 +124,7 @@ function ofEndpoints(endpoints: JsonObject, condition: Condition): readonly PodA
     lists.flatMap((key) => asObjects(subset[key])),
   );
   return entries.flatMap((entry) => {
-    // an address that was written by hand has no target
+    // a manually added address has no target
     const target = asObject(entry["targetRef"]);
     return address(entry["ip"], target["namespace"] ?? metadata["namespace"], {
       hostname: asLabel(entry["hostname"]),
@@ -141,7 +141,7 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
     if (!endpointMatches(asObject(endpoint["conditions"]), condition)) return [];
     const target = asObject(endpoint["targetRef"]);
     const { addresses } = endpoint;
-    // the addresses of one endpoint are interchangeable in the API, and a node has one name
+    // the API treats an endpoint's addresses as interchangeable, and a node has only one name, so one address is enough
     return address(
       Array.isArray(addresses) ? addresses[0] : undefined,
       target["namespace"] ?? metadata["namespace"],
@@ -154,7 +154,9 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
   });
 }
 
-/** Without a condition, `ready` and `serving` are true and `terminating` is false (discovery.k8s.io/v1). */
+/**
+ * If a condition is missing, `ready` and `serving` default to true and `terminating` to false (discovery.k8s.io/v1).
+ */
 function endpointMatches(conditions: JsonObject, condition: Condition): boolean {
   const { ready, serving = ready, terminating } = conditions;
   // With `publishNotReadyAddresses`, the controller also reports a terminating pod as ready.
@@ -174,7 +176,9 @@ function address(
   return [{ ip, namespace: label, ...rest }];
 }
 
-/** Forms of the host in node names: address, DNS name of the pod, or host name in a service. */
+/**
+ * The forms that a node name's host can take: the IP address, the pod's DNS name, or its host name within a service.
+ */
 export const MODES = ["ip", "dns", "hostname"] as const;
 
 /** How addresses become the host part of node names. */

@@ -18,8 +18,8 @@ const OPTIONS = {
 export type LocalEpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Every node of this host, including hidden ones, as its epmd lists them: libcluster's `Cluster.Strategy.LocalEpmd`,
- * which asks only once.
+ * Discovers every node that this host's epmd lists, including hidden ones. It corresponds to libcluster's
+ * `Cluster.Strategy.LocalEpmd`, which asks only once.
  */
 export const localEpmd = defineStrategy({
   name: "local-epmd",
@@ -31,7 +31,7 @@ export const localEpmd = defineStrategy({
       return {
         intervalMs,
         wanted: names?.join(", "),
-        // the error of the epmd client says more, so it comes first
+        // let the epmd client time out first, because its error is more informative
         timeoutMs: timeoutMs + 1000,
         discover: async (signal) => ({
           nodes: await registeredNodes({ ...epmd, signal, clock }, nodesHost, names),

@@ -65,7 +65,7 @@ async function tlsOf(options: Options) {
     tlsServerName: options.tlsServerName ?? variable("TLS_SERVER_NAME"),
   });
   const folder = variable("CAPATH");
-  // A CA in the options is an explicit wish to verify, which the environment must not undo.
+  // A CA in the options means that the user wants verification, and the environment must not override that.
   const skipsVerification =
     options.caFile === undefined && /^(1|t|true)$/i.test(variable("SKIP_VERIFY") ?? "");
   return {

@@ -23,7 +23,7 @@ export type NomadOptions = OptionsInput<typeof OPTIONS>;
 /** The prefix of the service tag that gives an instance's node name or basename. */
 const NODE_TAG = "node=";
 
-/** Nodes on the instances of a service in HashiCorp Nomad. */
+/** Discovers nodes on the instances of a HashiCorp Nomad service. */
 export const nomad = defineStrategy({
   name: "nomad",
   options: OPTIONS,

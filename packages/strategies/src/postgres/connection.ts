@@ -7,7 +7,7 @@ export interface PostgresConnection {
   query(text: string, values?: string[]): Promise<PostgresResult>;
   /** Sends a notification to the channel. Without a payload it only checks that the server answers. */
   send(payload: string | undefined): Promise<void>;
-  /** Closes the connection in order. `destroy` cuts a close that takes too long. */
+  /** Closes the connection gracefully. Call `destroy` if that takes too long. */
   close(): Promise<void>;
   /** Closes the connection at once. */
   destroy(): void;
@@ -46,15 +46,15 @@ interface PgNotification {
 
 /** The database to connect to, and the channel to listen on. */
 export interface PostgresConnectionOptions {
-  /** Configuration of the npm package `pg`, which reads the rest from `PGHOST` and its like. */
+  /** The configuration for the npm package `pg`, which reads missing values from `PGHOST` and similar variables. */
   readonly database: object;
   readonly channel: string;
   readonly events: ConnectionEvents;
   readonly clock: Clock;
   readonly signal?: AbortSignal;
-  /** Time to connect. Milliseconds. @default 10000 */
+  /** The connection timeout, in milliseconds. @default 10000 */
   readonly timeoutMs?: number;
-  /** What needs the package, for the error when it is missing. @default "The strategy postgres" */
+  /** The feature that needs `pg`, which the error names if the package is missing. @default "The strategy postgres" */
   readonly user?: string;
   /** @default loads the npm package `pg` */
   readonly load?: (() => Promise<Pg>) | undefined;
@@ -69,7 +69,7 @@ export async function connectPostgres(options: PostgresConnectionOptions): Promi
   const { user = "The strategy postgres", load = () => import("pg") } = options;
   const { Client } = await loadOptional(user, "pg", load);
   signal?.throwIfAborted();
-  // a socket of our own can be destroyed
+  // we supply the socket ourselves, so that we can destroy it
   const socket = new Socket();
   const destroy = (): void => void socket.destroy();
   const client = new Client({

@@ -1,7 +1,7 @@
 import { strategiesError } from "../errors.ts";
 import { readTextFileSync } from "../text-file.ts";
 
-/** Where a PostgreSQL server is, and how to log in. What is missing comes from `PGHOST` and its like. */
+/** Where a PostgreSQL server is, and how to log in. Missing values come from `PGHOST` and similar variables. */
 export interface DatabaseOptions {
   /** `postgres://user:password@host:port/database`, or another address that the npm package `pg` knows. */
   readonly url?: string | undefined;
@@ -32,7 +32,7 @@ export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) =
   const tls = ssl === undefined ? {} : { ssl };
   if (url === undefined) return { ...Object.fromEntries(given), ...tls };
   const text = url.replace(/^ecto:/, "postgresql:");
-  // "/folder/of/the/socket database", which has nothing else
+  // the form "/socket/folder database" cannot carry any other settings
   if (text.startsWith("/")) return { ...Object.fromEntries(given), connectionString: text, ...tls };
   const address = parseAddress(text);
   for (const [part, value] of given) {
@@ -89,7 +89,7 @@ function decoded(text: string): string {
 const TLS_FILES = { cert: "sslcert", key: "sslkey", ca: "sslrootcert" };
 const TLS_PARAMETERS = ["ssl", "sslmode", "uselibpqcompat", ...Object.values(TLS_FILES)];
 
-/** TLS options of an address, and those that are given beside it. */
+/** Combines the TLS options in a URL with those that are given separately. */
 function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object {
   const mode = searchParams.get("sslmode");
   const isOff = mode === "disable" || /^(0|false)$/.test(searchParams.get("ssl") ?? "");

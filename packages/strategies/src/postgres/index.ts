@@ -71,7 +71,7 @@ const OPTIONS = {
 /** The database and the channel on which the nodes announce themselves. */
 export type PostgresOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes that announce themselves on a channel of PostgreSQL, as libcluster_postgres. */
+/** Discovers nodes that announce themselves on a PostgreSQL channel, like libcluster_postgres. */
 export const postgres = defineStrategy({
   name: "postgres",
   options: OPTIONS,

@@ -13,7 +13,7 @@ import type { ConnectionEvents, PostgresConnection } from "./connection.ts";
 
 export interface PostgresStrategyOptions {
   readonly heartbeatMs: number;
-  /** Heartbeats that a node may miss; 0 for any number. */
+  /** How many heartbeats a node may miss before it is removed. 0 means no limit. */
   readonly missedHeartbeats: number | undefined;
   readonly announce: boolean;
   readonly format: PayloadFormat;
@@ -26,13 +26,16 @@ export type Connect = (events: ConnectionEvents, clock: Clock, signal: AbortSign
 
 const RECONNECT = { firstMs: 500, maxMs: 30_000 };
 const DEFAULT_MISSED_HEARTBEATS = 3;
-/** Heartbeats without an answer of the server, after which the connection counts as lost. */
+/** The connection counts as lost after this many heartbeats without a response from the server. */
 const MAX_UNANSWERED = 3;
 const GOODBYE_MS = 1000;
-/** Limits the names, because every user of the database can announce some. */
+/** The number of names is limited, because any database user can announce nodes. */
 const MAX_MEMBERS = 4096;
 
-/** Nodes that announce themselves on a channel of PostgreSQL. Without a connection no node expires. */
+/**
+ * Discovers nodes that announce themselves on a PostgreSQL channel. No node expires while the database connection is
+ * down.
+ */
 export class PostgresStrategy implements Strategy {
   readonly #options: PostgresStrategyOptions;
   readonly #connect: Connect;
@@ -187,7 +190,7 @@ export class PostgresStrategy implements Strategy {
     this.#sending = true;
     try {
       await connection.send(message);
-      // an announcement also returns as a notification
+      // an announcement is confirmed when it comes back as a notification, so only a plain check is confirmed here
       if (message === undefined) this.#answered();
     } catch (err) {
       // a lost connection is reported by its event
@@ -256,8 +259,8 @@ function failure(what: string, cause: unknown): IsthmusError {
 }
 
 /**
- * Formats of notifications: `name` of supabase's libcluster_postgres, `heartbeat` of firezone's strategy,
- * `heartbeat_double` of kevbuchanan's libcluster_postgres. All are understood, whichever is sent.
+ * The notification formats: `name` is used by supabase's libcluster_postgres, `heartbeat` by firezone's strategy, and
+ * `heartbeat_double` by kevbuchanan's libcluster_postgres. We understand all of them, whichever one we send.
  */
 export const PAYLOAD_FORMATS = ["name", "heartbeat", "heartbeat_double"] as const;
 

@@ -28,7 +28,7 @@ const OPTIONS = {
 /** Selects the Rancher service whose containers run the nodes. */
 export type RancherOptions = OptionsInput<typeof OPTIONS>;
 
-/** Nodes on every container of a Rancher 1.x service, as libcluster's `Cluster.Strategy.Rancher`. */
+/** Discovers a node in every container of a Rancher 1.x service, like libcluster's `Cluster.Strategy.Rancher`. */
 export const rancher = defineStrategy({
   name: "rancher",
   options: OPTIONS,
@@ -53,7 +53,7 @@ export const rancher = defineStrategy({
   },
 });
 
-/** The first address of each container. Starting ones, and those in the host's network, have none. */
+/** The first address of each container. Containers that are still starting or use the host's network have none. */
 function containerHosts(body: unknown, url: string): readonly string[] {
   const { containers } = asObject(body);
   if (!Array.isArray(containers)) {

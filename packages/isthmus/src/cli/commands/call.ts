@@ -6,7 +6,7 @@ import { userCookie, withNode } from "../../running-node.ts";
 import { EXIT, usage } from "../exit-status.ts";
 import { type AccessOptions, resolverOf, tlsOf } from "../node-access.ts";
 
-/** Longer than anyone waits for a call at the command line. */
+/** The timeout is longer than anyone would wait for a call at the command line. */
 const WITHIN = { timeoutMs: 60_000 };
 
 type Syntax = "elixir" | "erlang";
@@ -92,6 +92,6 @@ function connected<T>(
   const cookie = userCookie(options.cookieFile);
   const tls = tlsOf(options);
   const access = { cookie, resolver: resolverOf(options), ...(tls && { tls: { dial: tls, accept: tls } }) };
-  // The error goes only to the person who typed the call.
+  // Values are safe to show here, because only the person who typed the call sees the error.
   return withNode(node, { ...access, showValuesInErrors: true }, use);
 }

@@ -88,7 +88,7 @@ function verdict(file: string, { warnings: { length } }: LoadedFile): string {
     : `${file} has no errors, and ${length} warning${length > 1 ? "s" : ""}.`;
 }
 
-/** The output quotes the file, which must not be able to control the terminal. */
+/** The output quotes the file, so control characters are escaped to keep the file from controlling the terminal. */
 function safe(text: string): string {
   return text.split("\n").map(printable).join("\n");
 }

@@ -46,7 +46,10 @@ function keysOf(topic: string): readonly KeyFact[] {
   );
 }
 
-/** `strategy.dns-poll` for `dns_poll` and `Cluster.Strategy.DNSPoll`, as a file may name it. */
+/**
+ * Turns any name that a file may use for a strategy, such as `dns_poll` or `Cluster.Strategy.DNSPoll`, into its topic,
+ * `strategy.dns-poll`.
+ */
 function strategyPlace(topic: string): string {
   const found = STRATEGY_FACTS.find(
     ({ name, modules }) => name === topic.replaceAll("_", "-") || modules.includes(topic),

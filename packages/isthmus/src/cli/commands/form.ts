@@ -16,7 +16,7 @@ import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
 export interface FormOptions extends LogChoice {
   readonly dryRun?: boolean;
   readonly once?: boolean;
-  /** Like `once`, but it is enough that this many nodes are connected. */
+  /** Like `once`, but finishes as soon as this many nodes are connected. */
   readonly waitFor?: number;
   /** The time limit in seconds for `--dry-run`, `--once` and `--wait-for`. */
   readonly timeout?: number;
@@ -31,7 +31,7 @@ const DEFAULT_TIMEOUT_SECONDS = 30;
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
   const runsOnce = options.dryRun || options.once || options.waitFor !== undefined;
-  // started from env.sh, every `bin/shop rpc` would leave one more process behind
+  // env.sh runs for every release command, so each `bin/shop rpc` would otherwise leave another process behind
   if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
   if (runsOnce) logWarnings(warnings(options), config);
@@ -93,7 +93,7 @@ async function run(
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
-    // the process that the release's previous start left behind is still doing the job
+    // a process left over from the release's previous start is still running, so this one is not needed
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);

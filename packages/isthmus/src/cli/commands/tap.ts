@@ -28,7 +28,7 @@ const ROUTE = /^([\w.-]+?)\s*(?:->|\s)\s*([\w.-]+)(?:\s+(\S+))?$/;
 export async function tap(words: readonly string[], options: TapCommandOptions): Promise<never> {
   const { url, socket, elixir = false, json = false } = options;
   const route = ROUTE.exec(words.join(" ").trim());
-  // an unquoted arrow: the shell has taken `>` and the word after it
+  // the arrow was not quoted, so the shell treated `>` and the next word as a redirection
   if (route === null || words.includes("-"))
     throw isthmusError("TAP_INVALID", 'Write the route in quotes: isthmus tap "shop -> billing orders".');
   const [, from, to, name] = route as unknown as [string, string, string, string | undefined];

@@ -57,7 +57,7 @@ async function present(url: string, rates: Rates): Promise<string> {
   return describeTop(status, readiness, bridge === undefined ? [] : rates.next(bridge, performance.now()));
 }
 
-/** The text of one round. Names come from peers, so control characters are escaped. */
+/** Renders one refresh of the screen. Names come from peers, so control characters are escaped. */
 export function describeTop(
   { version, state, bridge, problems = [] }: DaemonStatus,
   { ready, reasons }: Readiness,

@@ -16,16 +16,18 @@ export interface NodeView {
   exportsOf(module: string): Promise<readonly { name: string; arity: number }[] | undefined>;
 }
 
-/** The node that has it, or perhaps a guess at why it is missing. */
+/** The node on which a need was found or, if it is missing, an optional hint about why. */
 export type Finding = { readonly on: string } | { readonly hint: string | undefined };
 
 export interface Need {
   readonly title: string;
   readonly clusters: readonly string[];
-  /** The nodes that may have it; undefined for any node. */
+  /** The nodes to look on. Undefined means any node. */
   readonly nodes: readonly Pattern[] | undefined;
   readonly kind: "process" | "function";
-  /** The bridge chooses a node for a function without asking whether the node has it, so every node must. */
+  /**
+   * Set for functions. The bridge picks a node without checking that it has the function, so every node must have it.
+   */
   readonly onEveryNode: boolean;
   find(view: NodeView): Promise<Finding>;
 }

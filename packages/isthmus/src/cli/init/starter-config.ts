@@ -9,7 +9,7 @@ import { printable } from "../../log.ts";
 import { nameAfter } from "../../one-way-firewall.ts";
 import { type FoundCluster, type FoundProcess, PG_SCOPES, PUBSUB_WORKER } from "./survey.ts";
 
-/** Per cluster. A longer list would not be read. */
+/** The limit per cluster. Nobody would read a longer list. */
 const MAX_PROPOSALS = 50;
 
 /** @param port the distribution port of all nodes, if they run without epmd */
@@ -108,7 +108,7 @@ function quoted(name: string): string {
     : printable(JSON.stringify(name.replaceAll("${", () => "$${")));
 }
 
-/** A host for the bridge's node name, by which `node` can reach this machine. */
+/** Chooses a host for the bridge's node name that `node` can use to reach this machine. */
 async function ownHost(node: string): Promise<string> {
   const { host } = parseNodeName(node);
   if (!/[.:]/.test(host)) return hostname().split(".")[0]!;

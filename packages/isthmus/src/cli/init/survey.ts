@@ -22,17 +22,17 @@ export interface FoundProcess {
   readonly nodes: string[];
 }
 
-/** The modules behind a `pg` scope: up to OTP 28, and from OTP 29. */
+/** The callback module of a `pg` scope is `pg` up to OTP 28, and `data_publisher` from OTP 29. */
 export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
 /** The module behind `MyApp.PubSub.Adapter`, and behind `MyApp.PubSub.Adapter_2` with a `pool_size`. */
 export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
 
 const MAX_NODES = 200;
-/** Per node. A longer list would not be read. */
+/** The limit per node. Nobody would read a longer list. */
 const MAX_NAMES = 500;
 const PEER_TIMEOUT_MS = 4000;
 
-/** Whoever can call a supervisor can run any function, and a Repo is the whole database. */
+/** Anyone who can call a supervisor can run any function, and a Repo gives access to the whole database. */
 const UNSAFE = /^supervisor(_bridge)?$|Supervisor$|\.Repo$|^Elixir\.Phoenix\.PubSub$/;
 /** The applications of OTP, Elixir and common libraries. Their processes are not an application's API. */
 const INFRASTRUCTURE = new RegExp(
@@ -53,7 +53,7 @@ export async function survey(cluster: FoundCluster, node: string, call: CallNode
   // Replicas have the same processes, so each name is examined only on the first node that has it.
   const examined = new Map<string, Promise<string | undefined>>();
   const ask = async (one: string): Promise<{ name: string; runs: string | undefined }[]> => {
-    // Going through the given node means that we never connect to a host that only a node has named.
+    // Calls are relayed through the given node, so we never connect to a host just because a remote node named it.
     const there: CallNode =
       one === node
         ? call
@@ -91,7 +91,7 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
   const runs = started instanceof Tuple ? String(started.elements[0]) : "proc_lib";
   if (UNSAFE.test(name) || UNSAFE.test(runs)) return undefined;
   if (runs === PUBSUB_WORKER || PG_SCOPES.includes(runs)) return runs;
-  // The application that started it, and the one that its code comes from.
+  // Check both the application that started the process and the one that its code belongs to.
   for (const of of runs === "proc_lib" ? [pid] : [pid, atom(runs)]) {
     const application = await call("application", "get_application", [of]);
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))

@@ -6,10 +6,10 @@ import { PLAIN_FLAGS, type Trial } from "../trial.ts";
 
 const WITH_CACHE = { flags: PLAIN_FLAGS | FLAG.DIST_HDR_ATOM_CACHE };
 
-/** A slot of the atom cache, with the text that it gets; without text it is only used. */
+/** An atom cache slot and the text to store in it. An entry without text refers to the atom already in the slot. */
 type Entry = readonly [slot: number, text?: string | Buffer];
 
-/** The atoms of a distribution header, from their number on. */
+/** Encodes the atom cache section of a distribution header, starting with the number of atoms. */
 export function atoms(entries: readonly Entry[]): Buffer {
   const texts = entries.map(([, text]) => (typeof text === "string" ? Buffer.from(text) : text));
   const isTooLarge = texts.some((text) => text !== undefined && text.length > 255);
@@ -28,7 +28,7 @@ export function atoms(entries: readonly Entry[]): Buffer {
   return raw(entries.length, flags, ...references);
 }
 
-/** ATOM_CACHE_REF: an atom of the header. */
+/** ATOM_CACHE_REF: a reference to an atom in the header. */
 export const cached = (index: number): Buffer => raw(82, index);
 
 async function connect(trial: Trial): Promise<Peer> {
@@ -50,7 +50,7 @@ async function expectAtoms(
   expectSame("The echo", await peer.answer(tag), list(expected));
 }
 
-/** The node closes the connection on a message with this header. */
+/** Checks that the node closes the connection when it receives a message with this header. */
 function closesOn(trial: Trial, header: Buffer, unused: Part = ""): Promise<void> {
   return trial.closesOn((peer) => {
     peer.needs("DIST_HDR_ATOM_CACHE");

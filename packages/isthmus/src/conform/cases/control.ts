@@ -1,4 +1,4 @@
-// The number of a case is that of its control message. Cases from 50 on involve several control messages.
+// Each case has the number of the control message that it tests. Cases from 50 on involve several control messages.
 import type { Term } from "@isthmus/etf";
 import { ALWAYS, type Case, define, type Section } from "../case.ts";
 import { CONTROLS, type ControlName } from "../controls.ts";
@@ -30,7 +30,7 @@ function rule(
   return define(`7.${number}`, since, says, async (trial) => ask(trial, await trial.connect()));
 }
 
-/** A call in this control message is answered. */
+/** Checks that the node answers a call that is sent in this control message. */
 async function delivered(peer: Peer, name: ControlName, fields: Fields): Promise<void> {
   const tag = peer.newRef();
   peer.signal(name, { ...fields, body: peer.request(tag, 1) });
@@ -41,7 +41,10 @@ async function aliasOf(trial: Trial, peer: Peer): Promise<Buffer> {
   return bytesFrom(await trial.ask(peer, trial.process, "alias"));
 }
 
-/** Stops a worker, and checks that `kind` is sent to our second process only: the first has ended its link or monitor. */
+/**
+ * Stops a worker and checks that only our second process receives `kind`, because the first has removed its link or
+ * monitor.
+ */
 async function onlySecondIsSignalled(
   trial: Trial,
   peer: Peer,
@@ -75,7 +78,7 @@ const down: Ask = async (trial, peer, name) => {
   await trial.expectExits(peer, worker, REASON);
 };
 
-/** Its function ends at once, or is not there. */
+/** The spawned function either returns at once or does not exist, so the process exits in both cases. */
 const spawnRequest: Ask = async (_trial, peer, name) => {
   const ref = peer.newRef();
   peer.signal(name, { ref, options: list(["monitor"]) });

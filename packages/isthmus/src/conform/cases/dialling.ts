@@ -15,7 +15,7 @@ import type { Trial } from "../trial.ts";
 import { Deviation, type Wire } from "../wire.ts";
 import { greeted } from "./handshake.ts";
 
-/** A connection of the node on which it has sent its name. */
+/** A connection that the node has opened, and on which it has sent its name. */
 interface Attempt {
   readonly wire: Wire;
   readonly local: Local;
@@ -27,7 +27,7 @@ async function attempt(trial: Trial, local = beside(trial, "greater")): Promise<
   return { wire, local, node: await readName(wire) };
 }
 
-/** The message for which the node has connected comes on this connection. */
+/** Checks that the message that made the node connect arrives on this connection. */
 async function delivers({ wire, local, node }: Attempt): Promise<void> {
   await new Peer(wire, local, node).expect("send", { to: "inbox" }, { body: tuple("hello", 1) });
 }
@@ -66,7 +66,7 @@ export const DIALLING: Section = {
       async (trial) => {
         const local = beside(trial, "greater");
         const accept = await trial.dialled(local);
-        // a node may first say "false", and find out under another name whether its name is used twice
+        // a node may first answer "false", then connect under another name to check whether its own name is a duplicate
         for (let n = 0; n < 3; n++) {
           const wire = await accept().catch((error: unknown) => {
             throw n === 0 ? error : new Deviation('The node answered "false", and did not connect again.');
@@ -113,8 +113,8 @@ export const DIALLING: Section = {
 };
 
 /**
- * A node of ours whose name is less, or greater, than that of the node: "-" comes before "@", and "_" after it. Runs that ask different
- * nodes can register such names with one epmd.
+ * Creates one of our nodes with a name that sorts before or after the tested node's name ("-" sorts before "@", and "_"
+ * after it). Runs against different nodes can register these names with the same epmd.
  */
 function beside(trial: Trial, order: "less" | "greater"): Local {
   const own = trial.subject.node.split("@")[0];

@@ -5,7 +5,7 @@ import type { Trial } from "../trial.ts";
 import { Deviation } from "../wire.ts";
 
 const SLOW = { onRequest: "slow" } as const;
-/** A BEAM looks at its connections four times in its tick time. */
+/** A BEAM checks its connections four times per tick time. */
 const ROUNDS = 4;
 
 export const TICKS: Section = {
@@ -56,7 +56,7 @@ export const TICKS: Section = {
   ],
 };
 
-/** After `relate`, the end of the connection gives a worker `noconnection`. */
+/** Checks that a worker gets `noconnection` when the connection ends, after `relate` has set up a link or monitor. */
 async function losesConnection(
   trial: Trial,
   relate: (peer: Peer, worker: Buffer) => unknown,

@@ -17,7 +17,7 @@ const first = (id: bigint, count: number, header = raw(0)) =>
   raw(131, 69, u64(id), u64(BigInt(count)), header);
 const next = (id: bigint, number: number) => raw(131, 70, u64(id), u64(BigInt(number)));
 
-/** The frames of a signal whose payload is cut into parts of `size` bytes. */
+/** Builds the frames for a signal whose payload is split into fragments of `size` bytes. */
 function fragments(id: bigint, control: Buffer, payload: Buffer, size: number, header?: Buffer): Buffer[] {
   const count = Math.ceil(payload.length / size);
   return Array.from({ length: count }, (_, n) =>

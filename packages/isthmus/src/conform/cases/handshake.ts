@@ -18,7 +18,7 @@ import { Deviation, type Wire } from "../wire.ts";
 /** `net_setuptime`. */
 const SETUP_SECONDS = 7;
 
-/** A new connection on which the node has answered a name with `status`. */
+/** Opens a connection, sends our name, and checks that the node answers with `status`. */
 export async function greeted(trial: Trial, local: Local, status = "ok"): Promise<Wire> {
   const wire = await trial.open();
   wire.frame(nameMessage(local));
@@ -26,7 +26,7 @@ export async function greeted(trial: Trial, local: Local, status = "ok"): Promis
   return wire;
 }
 
-/** The node refuses this first message. */
+/** Checks that the node refuses a handshake that starts with this message. */
 export async function refusesFirst(trial: Trial, message: Buffer): Promise<void> {
   const wire = await trial.open();
   wire.frame(message);
@@ -38,7 +38,7 @@ const offers = (required: bigint) => async (trial: Trial) => {
   if (missing.length > 0) throw new Deviation(`The node does not offer ${missing.join(", ")}.`);
 };
 
-/** A connection that the node has taken into use. */
+/** Opens a connection and waits until the node has started using it. */
 async function established(trial: Trial): Promise<{ readonly old: Peer; readonly local: Local }> {
   const old = await trial.connect();
   await trial.answers(old);

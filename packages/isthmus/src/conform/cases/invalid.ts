@@ -8,10 +8,10 @@ import { Closed, Deviation } from "../wire.ts";
 const NAMES = Object.keys(CONTROLS) as ControlName[];
 const MISSING = "isthmus_conform_missing";
 const STRANGER = pid("other@host", 1, 0, 4);
-/** Signals that make or end a relation of two processes. */
+/** Signals that create or end a link or monitor between two processes. */
 const RELATIONS: readonly Kind[] = ["link", "exit", "exit2", "monitor", "demonitor", "unlink", "unlink_ack"];
 
-/** A case in which the node closes a connection on each variant. */
+/** Defines a case that expects the node to close the connection for each variant. */
 function closes(
   number: string,
   since: string,
@@ -23,7 +23,7 @@ function closes(
   );
 }
 
-/** A variant for each of these control messages, with other elements than it should have. */
+/** Builds a variant for each of these control messages, with its elements altered by `change`. */
 function changed(
   names: readonly ControlName[],
   change: (elements: Part[], name: ControlName) => Part[],
@@ -37,7 +37,7 @@ function changed(
   return Object.fromEntries(names.map((name) => [name, send(name)]));
 }
 
-/** The same, with another value for one field. */
+/** Like `changed`, but replaces the value of one field. */
 function having(
   names: readonly ControlName[],
   field: Field,
@@ -123,7 +123,7 @@ export const INVALID: Section = {
         peer.send(peer.controlTo(trial.process), peer.request("tag", term)),
       );
     }),
-    // the term may be one of a later release, so a node may keep the connection
+    // the term could be valid in a later release, so a node may keep the connection open
     define(
       "8.13",
       ALWAYS,
@@ -144,7 +144,7 @@ export const INVALID: Section = {
           peer.send(peer.controlTo(trial.process), peer.request("tag", term)),
         ),
       ),
-      // the decoders of erl_interface do not know where their buffer ends
+      // erl_interface's decoders do not check for the end of their buffer
       onRequest: "dangerous",
     },
   ],

@@ -8,7 +8,7 @@ import { PLAIN_FLAGS, type Trial } from "../trial.ts";
 import { Deviation } from "../wire.ts";
 import { refusesFirst } from "./handshake.ts";
 
-/** A connection of a node that has asked for its name. */
+/** Connects as a node that asks to be assigned a dynamic name. */
 async function named(trial: Trial): Promise<Peer> {
   const { name: host } = trial.subject.home;
   const asking = trial.local({ name: host, creation: 0, flags: PLAIN_FLAGS | FLAG.NAME_ME });
@@ -73,7 +73,7 @@ export const NAMES: Section = {
         await peer.close();
       }
     }),
-    // JInterface 1.13 accepts no connection after it
+    // after this case, JInterface 1.13 accepts no more connections
     define(
       "2.7",
       ALWAYS,
@@ -84,7 +84,7 @@ export const NAMES: Section = {
   ],
 };
 
-/** The echo process, as a pid of an earlier start of its node. */
+/** The echo process's pid, but with the creation of an earlier incarnation of its node. */
 async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
   const { node, id, serial, creation } = termOf(await trial.echoPid(peer)) as Pid;
   return pid(node.text, id, serial, creation === 5 ? 6 : 5);
