@@ -165,7 +165,8 @@ export async function startArena(options: ArenaOptions = {}): Promise<Arena> {
           expect(await beam.eval(`gen_server:call(${ORDERS}, {add, 1, 2})`)).toBe("3");
           expect(await beam.eval("isthmus_probe:collected(Canary)")).toBe("[]");
         }
-        expect(await Promise.all([attacker.eval(STATE), target.eval(STATE)])).toEqual(states);
+        // A server that has just answered may still be running.
+        await expect.poll(() => Promise.all([attacker.eval(STATE), target.eval(STATE)])).toEqual(states);
       },
       stop: () => ends.run(),
     };

@@ -83,7 +83,7 @@ describe.each(["members", "fan_out"] as const)(
       for (const name of ["one", "two", "three"]) await member(beams["south"]!, name, "room");
       await member(beams["north"]!, "mine", "room");
       await expect.poll(() => sizes("room"), SOON).toEqual(mode === "members" ? [4, 4] : [2, 4]);
-      const sends = countSends(south, "north");
+      const sends = countSends(south, "north", "hello");
       await broadcast(beams["north"]!, "room", "{hello,self()}");
       const texts = () => Promise.all(["one", "two", "three"].map((name) => got(beams["south"]!, name)));
       await expect
