@@ -84,15 +84,15 @@ describe.each(["members", "fan_out"] as const)(
       await member(beams["north"]!, "mine", "room");
       await expect.poll(() => sizes("room"), SOON).toEqual(mode === "members" ? [4, 4] : [2, 4]);
       const sends = countSends(south, "north", "hello");
-      await broadcast(beams["north"]!, "room", "{hello,self()}");
+      await broadcast(beams["north"]!, "room", '{"hello",self()}');
       const texts = () => Promise.all(["one", "two", "three"].map((name) => got(beams["south"]!, name)));
       await expect
-        .poll(async () => (await texts()).every((text) => /^\[\{hello,<[^,]*>\}\]$/.test(text)), SOON)
+        .poll(async () => (await texts()).every((text) => /^\[\{"hello",<[^,]*>\}\]$/.test(text)), SOON)
         .toBe(true);
       expect(sends()).toBe(mode === "members" ? 3 : 1);
       // nothing came back
       expect(await got(beams["north"]!, "mine")).toBe("[]");
-      await beams["south"]!.eval("[{hello, From}] = isthmus_probe:collected(one), From ! answer");
+      await beams["south"]!.eval("[{_, From}] = isthmus_probe:collected(one), From ! answer");
       expect(await beams["north"]!.eval("receive answer -> got after 10000 -> nothing end")).toBe("got");
       await beams["south"]!.eval("[exit(whereis(P), kill) || P <- [one, two, three]]");
       await expect.poll(() => sizes("room"), SOON).toEqual([1, 1]);
