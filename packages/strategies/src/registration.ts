@@ -14,7 +14,8 @@ export interface Registration {
 const WITHDRAW_MS = 2000;
 
 /**
- * A strategy that looks up nodes in a registry. It renews `registration` three times per TTL, until our node drains.
+ * A strategy that looks up nodes in a registry, and keeps our own node registered there. It renews `registration` three
+ * times within each time to live (TTL), and stops when our node begins to shut down.
  * @param lookUp starts the lookups, each as a part of `merged`
  */
 export function registryStrategy(

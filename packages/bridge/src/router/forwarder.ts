@@ -131,7 +131,7 @@ export class Forwarder {
     let target = egress.connection(node);
     if (target === undefined) {
       const failedAt = delivery.queue && this.#failedDials.get(delivery.queue)?.get(egress);
-      // Signals that have waited for the same attempt share its result.
+      // When a connection attempt fails, all signals that waited for it fail too. Only a signal that came later tries again.
       if (failedAt === undefined || delivery.queued === 0 || delivery.queued > failedAt)
         return { reason: "connection", until: this.#dial(delivery, egress) };
       // A message may leave from any of our nodes, so the bridge's own node sends it if the mirror cannot connect.

@@ -84,8 +84,8 @@ export class StateFile {
   map(cluster: string, self: Atom, limit: number): CreationMap<ClusterNames> {
     // Each cluster gets its own key, so that a proxy works only in the cluster that received it.
     const key = createHmac("sha512", this.#key).update(cluster).digest().subarray(0, KEY_BYTES);
-    // A lease's record can be rolled back to an older one, whose next index would then be reused. So a
-    // takeover starts at a random index.
+    // The lease service may be restored from a backup. Continuing from the saved index could then reuse indexes that are
+    // already in pids, so a takeover starts at a random index.
     const known = this.#takeover === undefined ? this.#saved[cluster]?.next : undefined;
     const lastIndex = known ?? randomInt(FIRST_INDEX, LAST_INDEX);
     const map = new CreationMap<ClusterNames>(self, key, lastIndex, limit);
