@@ -4,11 +4,11 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 /** The codes that this package throws. */
 export const BRIDGE_ERRORS = {
   IDENTITY_LIMIT: {
-    meaning: "A cluster has mentioned more node incarnations than `maxIdentities`.",
-    cure: "Look for a node that invents names, or raise the limit.",
+    meaning: "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
+    cure: "Look for a node that makes up node names, or raise the limit.",
   },
   NAME_LIMIT: {
-    meaning: "A cluster has sent too many atoms or functions that are new to a node.",
+    meaning: "A cluster has sent a node too many atoms or functions that the node did not know before.",
     cure: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
   },
   RELATION_LIMIT: {
@@ -24,11 +24,11 @@ export const BRIDGE_ERRORS = {
     cure: "Correct the option that the message names.",
   },
   MIRROR_NAME_TAKEN: {
-    meaning: "Another node has the name of a mirror.",
-    cure: 'Choose another `as`. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
+    meaning: "A mirror's name is already used by another node or mirror.",
+    cure: 'Set `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   MIRROR_HOST_INVALID: {
-    meaning: "A node should be mirrored under its own name, but it is not at the host in that name.",
+    meaning: "A node should be mirrored under its own name, but its address does not match the host in that name.",
     cure: "Add the node to `hosts` or discovery, or correct its name.",
   },
   MIRROR_LIMIT: {

@@ -1,5 +1,5 @@
 /**
- * The bridge as a library: links Erlang and Elixir clusters without merging them. The command `isthmus run` uses it.
+ * The bridge as a library. It connects Erlang and Elixir clusters without merging them, and powers `isthmus run`.
  * @module @isthmus/bridge
  */
 

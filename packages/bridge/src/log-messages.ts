@@ -17,19 +17,19 @@ export const BRIDGE_LOG = {
   "function has no node": {
     meaning:
       "A call of `function` failed with `noconnection`, because no connected node matches `nodes` or has the `ready` name.",
-    cure: "Check `nodes` and `ready` of the entry `route`, and run `isthmus status` to see which nodes are connected.",
+    cure: "Check `nodes` and `ready` in the entry that the `route` field names. Run `isthmus status` to see which nodes are connected.",
   },
   "group members left out": {
     meaning: "A process group has more members than `max_members` or `max_members_per_group`.",
     cure: "Raise the limit, or export fewer groups.",
   },
   "mirror limit reached": {
-    meaning: "There are already `max` mirrors, so the node `of` does not get one.",
+    meaning: "There are already `max` mirrors, so the node in the `of` field does not get one.",
     cure: "Raise `max`, or match fewer nodes.",
   },
   "mirror name taken": {
     meaning: "Another mirror already has the name.",
-    cure: 'Give the entry another `as`. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
+    cure: 'Set the entry's `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   "mirror start failed": {
     meaning: "A mirror cannot start. The bridge tries again after `retryMs`.",
@@ -43,7 +43,7 @@ export const BRIDGE_LOG = {
   },
   "mirrors stay hidden": {
     meaning:
-      "The bridge is not connected to `nodes`, although other nodes of the cluster are. If the mirrors were visible, `global` would see that as a network partition.",
+      "The bridge cannot connect to the nodes listed in `nodes`, although the rest of the cluster can. If the mirrors were visible, `global` would see that as a network partition.",
     cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node cannot reach visible mirrors": {
@@ -88,7 +88,7 @@ export const BRIDGE_LOG = {
     cure: "If it should cross, add a route or a rule, and test it with `isthmus check --explain`.",
   },
   "signal would be allowed": {
-    meaning: "A rule with `mode: log` would allow the signal, which was denied.",
+    meaning: "A rule with `mode: log` matches the signal and would allow it. The signal was still denied.",
     cure: "Set `mode: enforce` to allow it.",
   },
   "signal would be denied": {

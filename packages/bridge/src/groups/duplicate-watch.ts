@@ -1,7 +1,7 @@
-// Two bridges that export the same groups deliver every broadcast twice, unless they are in one pool. Neither can tell from its own
-// connections, so each looks at the members that a node sees in an exported group. A member on another hidden node may be a
-// bridge, or a program that subscribed. We ask that node once, by way of the node that sees it, whether it exports the same scope
-// from the same cluster.
+// Two bridges that export the same groups deliver every broadcast twice, unless they are in one pool. The bridges are
+// not connected to each other, so each detects this by asking a cluster node for the members of an exported group. A
+// member on another hidden node could belong to a bridge or to an ordinary subscriber. We ask that hidden node once,
+// through the cluster node, whether it exports the same scope from the same cluster.
 
 import type { Process } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
@@ -9,15 +9,14 @@ import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import type { ScopeShare } from "./scope-share.ts";
 
-/** The registered name of the server that answers this question from other bridges. */
+/** The registered name of the server that answers other bridges' duplicate checks. */
 const SERVER = atom("isthmus_groups");
 const TURN_MS = 2000;
 /** The members of larger groups are not fetched. */
 const MAX_MEMBERS = 200;
-/**
- * The maximum number of hidden nodes that are asked in one round, and that are remembered as already asked.
- */
+/** The maximum number of hidden nodes that are asked in one round. */
 const MAX_ASKED = 8;
+/** The maximum number of nodes that are remembered as already asked. */
 const MAX_REMEMBERED = 1000;
 
 /** The groups of one scope that are exported to one cluster of this site. */
@@ -61,7 +60,7 @@ export class DuplicateWatch {
     if (exports.length > 0) this.#next();
   }
 
-  /** Answers the question of another bridge. */
+  /** Tells another bridge whether we export the same scope from the same cluster, outside its pool. */
   #isDuplicate(router: Router, question: Term): boolean {
     const [scope, to, pool] = (question instanceof Tuple ? question.elements : []).map((part) =>
       part instanceof Uint8Array ? Buffer.from(part).toString() : undefined,
@@ -80,7 +79,7 @@ export class DuplicateWatch {
     });
   }
 
-  /** Looks at one group on one node. */
+  /** Checks one group on one node for members that belong to another bridge. */
   async #look({ from, to, scope, share, pool = "" }: WatchedExport, turn: number): Promise<void> {
     const nodes = from.connected.names().filter((name) => from.node.connection(name)?.hidden === false);
     const groups = share.groups(MAX_MEMBERS);

@@ -4,7 +4,7 @@ import { pidKey } from "@isthmus/etf/raw";
 import { isIsthmusError } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
-/** The proxy pid of a member, and how often it joined. */
+/** A member's proxy pid, and how many times the member has joined. */
 interface ExportedMember {
   readonly pid: Pid;
   times: number;
@@ -75,7 +75,7 @@ export class ExportedMembers {
         return member !== undefined && pidKey(this.#proxyOf(own)) !== pidKey(member.pid);
       } catch (error) {
         if (!isIsthmusError(error)) throw error;
-        // `add` reports the limit
+        // Treat the member as changed, so that `add` reports the limit.
         return true;
       }
     });

@@ -17,21 +17,21 @@ export interface FanOutOptions {
   readonly group: Term;
   /** The members in `to`. */
   readonly members: MemberList;
-  /** Whether the process joins the group in `from`. */
+  /** Whether the fan-out process itself joins the group in `from`. */
   readonly member: boolean;
   /** See `GroupOptions.named`. */
   readonly named: boolean;
 }
 
 /**
- * One process of the bridge that forwards messages to all members of a group in another cluster, in order and without decoding
- * them. It runs while the group has members.
+ * Implements `mode: fan_out`. One bridge process stands in for all members of a group in another cluster, and forwards
+ * each message to them in order, without decoding it. The process runs while the group has members.
  */
 export class FanOut {
   readonly #options: FanOutOptions;
   #process: Process | undefined;
   readonly #unsubscribes: (() => void)[] = [];
-  /** The members by node, kept until the list changes. */
+  /** A cache of the members grouped by node. It is valid until the member list changes. */
   #byNode: { readonly of: readonly Pid[]; readonly members: Map<Atom, Pid[]> } | undefined;
 
   constructor(options: FanOutOptions) {
@@ -55,18 +55,19 @@ export class FanOut {
 
   #start(): void {
     const { from, scope, group, member, named } = this.#options;
-    // messages are intercepted; other signals, such as exits of linked processes, are dropped
+    // Messages are intercepted before they reach this process. It ignores other signals, such as exits from linked
+    // processes.
     const process = from.node.spawn({ trapExit: true, onMessage: () => undefined });
     const intercept = (source: Connection, signal: Signal): void => this.#forward(source, signal);
     this.#process = process;
     this.#unsubscribes.push(from.interceptors.add(process.pid, intercept));
     if (named && group instanceof Atom && this.#isFree(group))
       this.#unsubscribes.push(from.interceptors.add(group, intercept));
-    // the scope monitors the process, and removes it when it exits
+    // The scope monitors the process, and removes it from the group when it exits.
     if (member) scope.join(group, process);
   }
 
-  /** Names of OTP and of the bridge's own processes are never intercepted. */
+  /** Whether a name may be intercepted. OTP's names and the names of the bridge's own processes may not. */
   #isFree(name: Atom): boolean {
     return !RESERVED_NAMES.has(name.text) && this.#options.from.node.processes.whereis(name) === undefined;
   }
@@ -81,7 +82,10 @@ export class FanOut {
     });
   }
 
-  /** Members whose node is connected directly to the sender's node get the message from the sender, so they are left out. */
+  /**
+   * Returns the members by node. Members on a node directly connected to the sender are left out, because they already
+   * get the message.
+   */
   #receivers(source: Connection, signal: Signal): Map<Atom, Pid[]> {
     const { from, to, members } = this.#options;
     const all = members.pids();

@@ -28,7 +28,7 @@ export interface GroupStatus {
 /** One entry of `groups`, with compiled patterns and counters. */
 export class GroupEntry {
   readonly options: GroupOptions;
-  /** Exported groups and memberships. */
+  /** The numbers of groups and memberships that this entry currently exports. */
   groups = 0;
   members = 0;
   readonly #patterns: readonly Pattern[];
@@ -67,7 +67,7 @@ export class GroupEntry {
     return { from, to, scope, groups, mode, shared, members, leftOut: this.#leftOut };
   }
 
-  /** Counts members that are not exported, and logs the first. */
+  /** Counts members that are not exported. Logs a warning the first time. */
   leaveOut(count: number, why: Readonly<Record<string, unknown>>): void {
     this.#leftOut += count;
     if (count === 0 || this.#logged) return;

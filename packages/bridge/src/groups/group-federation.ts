@@ -26,12 +26,13 @@ export interface GroupFederationOptions {
 interface Shared {
   readonly from: Router;
   readonly to: Router;
-  /** The bridge's scopes in `from` and `to`. */
+  /** The bridge's scopes in `from` (`here`) and in `to` (`there`). */
   readonly here: PgScope;
   readonly there: PgScope;
   readonly share: ScopeShare;
-  /** The pool in `from` when the export started, and the seats that decide which nodes see the groups. */
+  /** The pool's state in `from` when the export started. */
   readonly list: ClusterList | undefined;
+  /** In a pool, decides to which nodes this bridge announces the groups (see `pool/seats.ts`). */
   readonly seats: Seats | undefined;
 }
 
@@ -50,12 +51,13 @@ export class GroupFederation {
   }
 
   /**
-   * Joins the scopes of all entries without exporting anything yet. If this throws, the scopes that it joined are left again.
-   * @throws IsthmusError `NAME_TAKEN` when a process of a bridge's node has the name of a scope
+   * Joins the scopes of all entries without exporting anything yet. On failure, it leaves the scopes that it has
+   * joined.
+   * @throws IsthmusError `NAME_TAKEN` if a scope's name is already registered on the bridge's node
    */
   prepare(groups: readonly GroupOptions[]): void {
-    // What a scope shows to a node depends on the pool, so the scopes are restarted when a reload joins or
-    // leaves a pool.
+    // The pool decides which members a scope shows to each node, so restart the scopes when a reload joins or leaves a
+    // pool.
     if ([...this.#shares.values()].some(({ from, list }) => list !== this.#options.pool?.in(from)))
       this.close();
     const started: [string, Shared][] = [];
@@ -166,7 +168,7 @@ export class GroupFederation {
         plainNames: true,
         logger,
         clock,
-        // in a pool, OTP nodes get the groups from the scope of the seats instead
+        // In a pool, OTP nodes learn the members from a separate scope (see `pool/seats.ts`), so hide them here.
         hides: (peer, member) => list?.isSeatless(peer) === false || isDirect(router, peer, member),
       });
     this.#scopes.set(key, scope);

@@ -20,7 +20,7 @@ export interface PhoenixPubSubGroups {
  */
 export function phoenixPubSub({ from, to, name, presence = false }: PhoenixPubSubGroups): GroupOptions {
   const adapter = `${name.startsWith("Elixir.") ? name : `Elixir.${name}`}.Adapter`;
-  // with `pool_size` above 1 the further workers are named ..._2, ..._3
+  // With a `pool_size` above 1, the additional workers have names that end in _2, _3 and so on.
   const groups = [inspectTerm(atom(adapter)), inspectTerm(atom(`${adapter}_*`))];
   const entry = { from, to, scope: PHOENIX_PUBSUB_SCOPE, groups, mode: "fan_out", named: true } as const;
   return presence ? { ...entry, presence } : entry;

@@ -43,7 +43,7 @@ export class ScopeShare {
     this.#options = options;
     const { from, to, there } = options;
     this.#monitor = there.monitorScope({ onEvent: (event) => this.#changed(event) });
-    // when a node gets a mirror, its members are announced again under the mirror's name
+    // When a node gets a mirror, announce its members again under the mirror's name.
     this.#unsubscribe = from.map.onRename(({ cluster, node, creation }) => {
       if (cluster === to) for (const shared of this.#groups.values()) shared.renew(node, creation);
     });
@@ -140,8 +140,9 @@ export class ScopeShare {
   }
 
   /**
-   * Whether a member is a process of the node that announces it. Members announced by another bridge live in a third cluster:
-   * exporting them again could create a loop. The exception is another site, whose members are always announced by its bridge.
+   * Whether a member is a process on the node that announces it. Members announced by another bridge live in a third
+   * cluster, and exporting them again could create a loop. Another site is the exception, because its bridge announces
+   * all of its members.
    */
   #isOwnMember(pid: Pid, node: Atom): boolean {
     const { to, fromFar } = this.#options;
@@ -158,7 +159,7 @@ export class ScopeShare {
   }
 }
 
-/** The name in Erlang syntax, for patterns; undefined when it is too long. */
+/** Formats a group's name in Erlang syntax for pattern matching. Returns undefined if the result is too long. */
 function nameOf(group: Term): string | undefined {
   const name = inspectTerm(group, { compact: true, maxLength: MAX_NAME });
   return name.length > MAX_NAME ? undefined : name;

@@ -25,7 +25,10 @@ export interface SharedGroupOptions {
   readonly group: Term;
 }
 
-/** One exported group: its members in one cluster, and their proxies or the fan-out process in the other. */
+/**
+ * Tracks the members of one exported group, and represents them in the other cluster by proxy pids or a fan-out
+ * process.
+ */
 export class SharedGroup {
   readonly entry: GroupEntry;
   readonly #members = new MemberList();

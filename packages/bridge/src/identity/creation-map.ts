@@ -16,9 +16,9 @@ const MAX_FIRST_WORD = 2 ** 18 - 1;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));
 /**
- * Scrambles a creation for use as a `Map` key, differently in each run of the program. Nodes choose their own
- * creations and V8 hashes numbers predictably, so a peer could otherwise make all keys collide, and the map
- * would take seconds to use.
+ * Scrambles a creation for use as a `Map` key, with new random factors each time the bridge starts. Nodes choose their
+ * own creations and V8 hashes numbers predictably, so a peer could otherwise make all keys collide, and lookups would
+ * take seconds.
  */
 function creationKey(creation: number): number {
   return Math.imul(creation ^ MASK, FACTOR | 1);
@@ -33,7 +33,7 @@ export interface RemoteNode<Cluster> {
    * creation.
    */
   word: number;
-  /** Its cluster, and its name and creation there. */
+  /** The node's own cluster, name and creation. */
   readonly cluster: Cluster;
   readonly node: Atom;
   readonly creation: number;
@@ -44,7 +44,9 @@ export interface RemoteNode<Cluster> {
   exportedAs: Atom;
   /** The names of all the mirrors that this node has had, because older proxies still carry them. */
   readonly mirrors: Set<Atom>;
-  /** Whether its mirror is running. With full trust, `exportedAs` stays the mirror's name after the mirror has stopped. */
+  /**
+   * Whether the node's mirror is running. With full trust, `exportedAs` keeps the mirror's name after it has stopped.
+   */
   isMirrored?: boolean;
   /**
    * Set while the node's mirror is starting or stopping. Signals that come from this node or mention it wait
@@ -60,7 +62,7 @@ export interface RemoteNode<Cluster> {
   readonly range: Uint32Array;
   /** Whether references of more than three words were exported. OTP 25 cannot read them. */
   longReferences?: boolean;
-  /** Whether its references have two words, as AtomVM's do. Their proxies have three. */
+  /** Whether the node's references have two words, as in AtomVM. Their proxies are padded to three. */
   shortReferences?: boolean;
   /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
@@ -81,24 +83,22 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   readonly #byIndex = new Map<number, RemoteNode<Cluster>>();
   /** Entries whose proxies have the node's own name and creation, by that name and {@link creationKey}. */
   readonly #unchanged = new Map<Atom, Map<number, RemoteNode<Cluster>>>();
-  /** By cluster, node and {@link creationKey}. */
+  /** All entries, keyed by cluster, node and {@link creationKey}. */
   readonly #byNode = new Map<Cluster, Map<Atom, Map<number, RemoteNode<Cluster>>>>();
   /** For each cluster and node, how many entries exist only because it mentioned them. */
   readonly #mentions = new Map<Cluster | Atom | undefined, number>();
   readonly #listeners = new Set<(remote: RemoteNode<Cluster>) => void>();
   /** Incremented whenever an entry is renamed or evicted, so that cached translations can be invalidated. */
   version = 0;
-  /**
-   * The number of changes that entries are waiting for. While it is 0, signals can skip the `settling` check.
-   */
+  /** The number of pending {@link CreationMap.settle} calls. While it is 0, signals can skip the `settling` check. */
   settlingCount = 0;
   /** The most recently assigned index. */
   lastIndex: number;
 
   /**
    * @param self the bridge's name in this cluster
-   * @param key see {@link Seal}
-   * @param lastIndex the last index that a run of the bridge may have used
+   * @param key the encryption key (see {@link Seal})
+   * @param lastIndex the last index that an earlier run of the bridge may have used
    * @param limit see {@link CreationMap.limit}
    */
   constructor(self: Atom, key: Buffer, lastIndex: number, limit: number) {
@@ -296,7 +296,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     if (identifier.first > MAX_FIRST_WORD) return false;
     // For a sealed reference, the seal has already checked this.
     if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
-    // With full trust, pids may also have crossed inside binaries, and those are not recorded in the range.
+    // With full trust, pids may also have crossed inside binaries. `range` does not record those, so accept any small
+    // pid.
     if (!remote.sealed && kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
     const { range } = remote;
     const at = kind * 4;

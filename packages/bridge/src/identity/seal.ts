@@ -1,8 +1,8 @@
 import { IDENTIFIER, type RawIdentifier } from "@isthmus/etf/raw";
 
 /**
- * The block cipher Speck64/128 (Beaulieu et al., 2013): 64-bit blocks, 128-bit keys. It needs no tables and takes 20 ns in
- * plain JavaScript. The result is in `high` and `low`, so a call does not allocate.
+ * The block cipher Speck64/128 (Beaulieu et al., 2013), with 64-bit blocks and 128-bit keys. It needs no tables, and
+ * takes 20 ns per block in plain JavaScript. Results are stored in `high` and `low` to avoid allocating.
  */
 export class Speck {
   high = 0;

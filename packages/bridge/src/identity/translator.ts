@@ -4,14 +4,14 @@ import type { CreationMap, RemoteNode } from "./creation-map.ts";
 
 /** The part of a cluster that the translation of identifiers needs. */
 export interface ClusterNames {
-  /** The bridge's node name and creation there. */
+  /** The bridge's node name and creation in this cluster. */
   readonly self: Atom;
   readonly creation: number;
   /** The proxies of remote processes in this cluster. */
   readonly map: CreationMap<ClusterNames>;
-  /** The present creation of a node; 0 when it is not connected. */
+  /** A node's current creation, or 0 if the node is not connected. */
   creationOf(node: Atom): number;
-  /** Whether there is full trust between it and `other`. */
+  /** Whether this cluster and `other` have full trust. */
   trusts(other: ClusterNames): boolean;
   /** Connects to a node that we know only from a pid. @returns undefined if there is nothing to wait for */
   meet?(node: Atom): Promise<unknown> | undefined;
@@ -36,8 +36,9 @@ export class Translator implements IdentifierTranslator {
   #lastNode: Atom | undefined;
   #lastCreation = 0;
   #lastVersion = 0;
-  /** Set when the last identifier was a proxy; otherwise `#exported` is the entry of its node in the second cluster. */
+  /** The entry of the last identifier, if that identifier was a proxy. */
   #proxied: RemoteNode<ClusterNames> | undefined;
+  /** Otherwise, the second cluster's entry for the last identifier's node. */
   #exported: RemoteNode<ClusterNames> | undefined;
   /** The last pid and its proxy. They are valid until an entry is renamed or evicted. */
   #lastPid: Pid | undefined;
@@ -100,7 +101,9 @@ export class Translator implements IdentifierTranslator {
     return loaded() as Reference;
   }
 
-  /** The second cluster's entry for a node of the first; undefined when none of its processes was exported. */
+  /**
+   * The second cluster's entry for a node of the first cluster. Undefined if none of the node's pids has crossed yet.
+   */
   entry(node: Atom, creation: number): RemoteNode<ClusterNames> | undefined {
     const from = this.#from;
     return this.#to.map.find(from, node, creation === 0 ? from.creationOf(node) : creation);
@@ -140,7 +143,7 @@ export class Translator implements IdentifierTranslator {
     if (remote !== undefined && (node === from.self || remote.mirrors.has(node))) this.#proxied = remote;
     // The bridge's own processes and unknown creations become proxies that point to no process.
     else if (node === from.self) this.#exported = this.export(from, from.self, 0);
-    // Creation 0 means any incarnation. Foreign nodes use it until epmd has answered.
+    // Creation 0 means any incarnation. Non-BEAM nodes use it until epmd has assigned them a creation.
     else this.#exported = this.export(from, node, creation === 0 ? from.creationOf(node) : creation);
     identifier.isNew = this.#to.map.lastIndex !== lastIndex;
     if (creation === 0) return;
@@ -157,14 +160,18 @@ export class Translator implements IdentifierTranslator {
     const isConnected = node === cluster.self || cluster.creationOf(node) === creation;
     const by = isConnected ? undefined : ([this.#from, this.sender] as const);
     const added = to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
-    // With full trust a pid must never change, so its node gets its mirror, if it will have one, before the first pid crosses.
+    // With full trust a pid must never change. Connect to the node first, so that its mirror starts before its first
+    // pid crosses.
     const meeting = isConnected || added.sealed ? undefined : cluster.meet?.(node);
     if (meeting !== undefined) to.map.settle(added, meeting);
     return added;
   }
 }
 
-/** The identifier behind a proxy; undefined for a forged one. `remote` is the entry of its creation. */
+/**
+ * Returns the original pid or reference behind a proxy, or undefined if the proxy is forged. `remote` is the proxy's
+ * map entry.
+ */
 export function openProxy(
   map: CreationMap<ClusterNames>,
   proxy: Pid | Reference,

@@ -8,10 +8,11 @@ import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { retire } from "./retirement.ts";
 
-/** What {@link Announcement} needs. */
+/** The node to announce, and the site to announce it to. */
 export interface AnnouncementContext {
-  /** The cluster of the other site, and our cluster that has the node. */
+  /** The cluster at the other site. */
   readonly from: Router;
+  /** Our cluster, which the node belongs to. */
   readonly to: Router;
   readonly connection: Connection;
   readonly siteNodes: SiteNodes;
@@ -41,7 +42,7 @@ export class Announcement {
     this.#mirrored = { name: peer, cluster: to, node: peer };
     this.#remote = to.direction(from).translator.export(to, peer, peerCreation);
     this.starting = this.#announce(previous);
-    // The other site must hear of the node before it gets the node's signals.
+    // Hold the node's signals until the other site has received the announcement.
     from.map.settle(this.#remote, atMost(clock, SETTLE_MS, this.starting));
   }
 

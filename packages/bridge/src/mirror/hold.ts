@@ -1,12 +1,12 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 
-/** How long a node may be paused because of its own action, in milliseconds. */
+/** The longest pause, in milliseconds, for a connection whose own node caused the pause. */
 const HOLD_MS = 2000;
 /** A connection may be paused for `holdMs` because of other nodes, at most once in `everyMs`. */
 const OTHERS = { holdMs: 200, everyMs: 10_000 };
 
-/** When connections were first paused because of other nodes. */
+/** When each connection's current `OTHERS.everyMs` period began. */
 const since = new WeakMap<Connection, number>();
 
 /**

@@ -10,7 +10,7 @@ const RETRY = { firstMs: 500, maxMs: 30_000 };
 /** If a ping over a connection with our name gets no answer for this long, the connection is stale. */
 const PING_MS = 3000;
 
-/** What {@link MirrorDialler} needs. */
+/** The mirror to keep connected, and the cluster that it is in. */
 export interface MirrorDiallerContext {
   /** The cluster that the mirror is in. */
   readonly from: Router;
@@ -18,7 +18,7 @@ export interface MirrorDiallerContext {
   readonly node: HiddenNode;
   /** See {@link MirrorContext.visible}. */
   readonly visible: boolean;
-  /** Nodes that may replace a connection with our name at the next attempt. */
+  /** Nodes that have a stale connection under the mirror's name. The next dial may replace that connection. */
   readonly replaced: Set<string>;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -51,8 +51,8 @@ export class MirrorDialler {
   }
 
   /**
-   * Dials a node that has just connected to the bridge or disconnected from the mirror. Its connection to the bridge is
-   * paused meanwhile, so that it knows the mirror by the time its next ping is answered.
+   * Dials a node that has just connected to the bridge or disconnected from the mirror. The node's connection to the
+   * bridge is paused meanwhile, so that the mirror is connected before the bridge answers the node's next ping.
    */
   #dialFirst(name: string, how: typeof hold): void {
     const { from, node, clock } = this.#context;
@@ -80,7 +80,10 @@ export class MirrorDialler {
     });
   }
 
-  /** Finds out whether a node's existing connection under our name is a direct one to the real node, or a stale one. */
+  /**
+   * Called when a node is already connected to the mirror's name. Finds out whether that connection is stale or leads
+   * to the real node.
+   */
   async #check(peer: Atom, { code, message: reason }: IsthmusError): Promise<void> {
     const { from, node, visible, replaced, logger } = this.#context;
     const { erpc } = from.node.processes;

@@ -34,13 +34,13 @@ export interface MirrorStatus {
   readonly missing: readonly { readonly node: string; readonly error: string }[];
 }
 
-/** Dependencies of {@link MirrorEntry}. */
+/** The two clusters of a {@link MirrorEntry}, and the parts of the bridge that it uses. */
 export interface MirrorEntryContext {
   readonly from: Router;
   readonly to: Router;
   /** The current options of `from`, or undefined if it belongs to another site. */
   readonly cluster: () => OwnClusterOptions | undefined;
-  /** Set when one of the two clusters is of another site. */
+  /** Set if one of the two clusters is at another site. */
   readonly siteNodes: SiteNodes | undefined;
   /** The configured nodes of `from`. */
   readonly hosts: () => readonly string[];
@@ -64,12 +64,12 @@ type NodeMirror = Pick<
 > &
   Partial<Pick<Mirror, "failed">>;
 
-/** One entry of `mirrors`: starts and stops the mirrors of its nodes. */
+/** Starts and stops the mirrors for one entry of the `mirrors` option. */
 export class MirrorEntry {
   readonly options: MirrorOptions;
   readonly #context: MirrorEntryContext;
   readonly #patterns: readonly Pattern[] | undefined;
-  /** By the name of the mirrored node. */
+  /** Keyed by the name of the mirrored node. */
   readonly #mirrors = new Map<string, NodeMirror>();
   /** Names of the mirrors by their ports. */
   readonly #ports = new Map<number, string>();
@@ -95,7 +95,7 @@ export class MirrorEntry {
     this.#mirrorAll();
   }
 
-  /** Whether nodes cannot find the mirrors by name. Such mirrors do not listen, and connect to the nodes themselves. */
+  /** Whether the mirrors dial the cluster's nodes instead of listening. They must if nodes cannot find them by name. */
   get #dials(): boolean {
     return this.options.as === OWN_NAMES || this.#context.cluster()?.epmd === false;
   }
@@ -117,15 +117,15 @@ export class MirrorEntry {
   }
 
   /**
-   * A node of `to` has connected to a mirror of another node. Hold that connection until the node's own mirror has started,
-   * or its processes would also appear under the bridge's name.
+   * Called when a node of `to` connects to one of our mirrors. Holds the node's signals until its own mirror has
+   * started, because its pids would otherwise cross under the bridge's name first.
    */
   precede(connection: Connection): void {
     const { from, to, clock } = this.#context;
     const { peer, peerCreation, peerIsBridge } = connection;
     if (peerIsBridge || to.creationOf(peer) === peerCreation) return;
     try {
-      // Once it is connected, its mirror holds the signals back by itself.
+      // Wait only until the node connects to the bridge. From then on, its starting mirror holds the signals.
       const connected = new Promise((resolve) => to.node.whenConnected(peer, resolve));
       from.map.settle(
         to.direction(from).translator.export(to, peer, peerCreation),
@@ -137,7 +137,7 @@ export class MirrorEntry {
     }
   }
 
-  /** Deregisters all mirrors, and starts no new ones. Connections stay. */
+  /** Deregisters all mirrors from epmd and starts no new ones. Connections stay open. */
   async leave(): Promise<void> {
     this.#leaving = true;
     await Promise.all(Array.from(this.#mirrors.values(), (mirror) => mirror.leave()));
@@ -148,13 +148,14 @@ export class MirrorEntry {
     await Promise.all(Array.from(this.#mirrors.values(), (mirror) => mirror.flushed(timeoutMs)));
   }
 
-  /** Stops all mirrors, each after the signals that its node has already sent. */
+  /** Stops all mirrors. Each first delivers the signals that its node has already sent. */
   async retire(): Promise<void> {
     const { from, to } = this.#context;
     this.#leaving = true;
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
     for (const node of [...this.#mirrors.keys()]) this.#stop(node, (mirror) => mirror.retire(false));
-    // Disconnected nodes kept their own names only because they might have been mirrored again.
+    // Pids of disconnected nodes kept their node names in case they were mirrored again. Switch them to the bridge's
+    // name.
     for (const remote of from.map.entries)
       if (remote.cluster === to && remote.isMirrored === false && remote.exportedAs !== from.self)
         from.map.rename(remote, undefined);
@@ -167,7 +168,7 @@ export class MirrorEntry {
     await Promise.all([...mirrors.map((mirror) => mirror.close()), this.retire()]);
   }
 
-  /** The other site announces its nodes when we ask, which we have just done. Their signals wait for the answer. */
+  /** Holds another site's signals until it has answered our request for its list of nodes. */
   #awaitAnnouncements(bridge: string): void {
     const { to, clock } = this.#context;
     const connection = to.node.connection(internWeakly(bridge));
@@ -185,11 +186,13 @@ export class MirrorEntry {
     }
     if (!this.#mirrors.has(node)) return;
     this.#stop(node, (mirror) => mirror.retire(true));
-    // a node that was over the limit may get a mirror now
+    // A node that was over the `max` limit may get a mirror now.
     this.#mirrorAll();
   }
 
-  /** A node of the cluster itself has connected. If a mirror has its name, the mirror stops, and cannot start under that name again. */
+  /**
+   * Called when a real node of the cluster connects. A mirror with the same name stops, and cannot use that name again.
+   */
   #freeName(name: string): void {
     for (const mirror of [...this.#mirrors.values()]) {
       if (mirror.name !== name) continue;
@@ -205,11 +208,12 @@ export class MirrorEntry {
   }
 
   /**
-   * Mirrors a node if the entry matches it. Bridges and their mirrors are never mirrored, hidden nodes only by a pattern.
+   * Starts a mirror for a node if the entry matches it. Bridges and their mirrors are never mirrored. Hidden nodes are
+   * mirrored only if they match a pattern in `nodes`.
    */
   #mirror(node: string): void {
     const { from, to, siteNodes, visible, names, onNode, logger, clock } = this.#context;
-    // another site can announce any string
+    // Validate the name, because another site can announce any string.
     if (!isNodeName(node)) return;
     const announced = to.isRemote ? siteNodes?.get(node) : undefined;
     const connection = to.node.connection(announced?.node ?? internWeakly(node));
@@ -242,7 +246,7 @@ export class MirrorEntry {
       return;
     }
     if (!names.take(from.id, name, to.id)) {
-      const reason = `The name ${name} belongs to the mirror of another node. If nodes share the part before the @, as replicas do, set as: "{name}-{host}@${parseNodeName(name).host}".`;
+      const reason = `The name ${name} belongs to the mirror of another node. If several nodes have the same name before the @, set as: "{name}-{host}@${parseNodeName(name).host}".`;
       logger.error({ ...about, code: "MIRROR_NAME_TAKEN", reason }, "mirror name taken");
       return;
     }
@@ -286,8 +290,9 @@ export class MirrorEntry {
   }
 
   /**
-   * Whether a node really runs on the host in its mirror's name. Once the mirror is gone, nodes of `from` dial that host and start a
-   * handshake with their cookie, so a node must not be able to point them at a host of its choice.
+   * Whether a node really runs on the host that its mirror's name contains. After the mirror stops, nodes of `from`
+   * dial that host and start a handshake with their cookie. A node must not be able to send them to a host of its
+   * choice.
    */
   #isAtItsHost({ peer, remoteAddress }: Connection): boolean {
     const { from, to } = this.#context;
@@ -323,8 +328,8 @@ export class MirrorEntry {
   ): Promise<HiddenNode> {
     const { from, to, visible, limits, logger, clock } = this.#context;
     const cluster = this.#context.cluster()!;
-    // The name stays taken while that node is down, because a mirror would receive its messages and keep it from coming
-    // back.
+    // Never use the name of one of the cluster's own nodes, even while that node is down. The mirror would receive its
+    // messages and keep it from reconnecting.
     if (
       name === cluster.node ||
       this.#context.hosts().includes(name) ||
@@ -333,7 +338,7 @@ export class MirrorEntry {
     ) {
       throw bridgeError(
         "MIRROR_NAME_TAKEN",
-        `${name} is another node of ${from.id}. Choose another name with as.`,
+        `${name} is another node of ${from.id}. Give the mirror a different name with the "as" key.`,
         { context: { node: name } },
       );
     }
@@ -351,7 +356,7 @@ export class MirrorEntry {
     );
   }
 
-  /** Starts a node on a free port of the entry. */
+  /** Starts a mirror's node on a free port from the entry's `ports` range. */
   async #onFreePort(name: string, start: (port: number) => Promise<HiddenNode>): Promise<HiddenNode> {
     const { ports } = this.options;
     if (ports === undefined) return start(0);
@@ -367,7 +372,7 @@ export class MirrorEntry {
     }
     throw bridgeError(
       "MIRROR_LIMIT",
-      `All ports from ${ports.from} to ${ports.to} are in use. Give the mirrors more ports.`,
+      `All ports from ${ports.from} to ${ports.to} are in use. Widen the "ports" range of the mirrors entry.`,
       { context: { ...ports } },
     );
   }

@@ -19,7 +19,7 @@ export function mirrorNameProblem(name: string): string | undefined {
   const [character] = parseNodeName(name).name.match(NOT_IN_NAME) ?? [];
   return (
     character &&
-    `Erlang does not allow "${character}" before the @ of a node name. Use letters, digits, - and _ in as.`
+    `Erlang does not allow "${character}" before the @ of a node name. Use only letters, digits, - and _ in the "as" key.`
   );
 }
 
@@ -29,13 +29,16 @@ const MAX_OWNED = 10_000;
 /** The names of all mirrors, by cluster. */
 export class MirrorNames {
   readonly #taken = new Set<string>();
-  /** The names that each cluster's mirrors have had. While a node is down, no node of another cluster can take its mirror's name. */
+  /**
+   * The mirror names used by each cluster's nodes. They stay reserved while a node is down, so another cluster cannot
+   * take them.
+   */
   readonly #owned = new Map<string, Set<string>>();
   readonly #stopping = new Map<string, Promise<void>>();
 
   /**
-   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.stopping} before its use.
-   * @returns false when another mirror has it, or one of another cluster had it
+   * Reserves a name for a node of the cluster `of`. Wait for {@link MirrorNames.stopping} before using the name.
+   * @returns false if another mirror has the name, or if it is reserved for another cluster
    */
   take(cluster: string, name: string, of: string): boolean {
     const key = `${cluster} ${name}`;

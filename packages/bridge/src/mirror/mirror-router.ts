@@ -7,7 +7,7 @@ import { egressOf } from "../router/flow/egress.ts";
 import type { Router } from "../router/router.ts";
 import { untilRead } from "./retirement.ts";
 
-/** The router of a mirror: forwards all signals to the mirrored node. */
+/** Passes all signals that a mirror receives to its cluster's router, addressed to the mirrored node. */
 export class MirrorRouter implements SignalRouter {
   /** The nodes that have read everything from this mirror before it closed their connections. */
   readonly confirmed = new Set<Atom>();
@@ -46,8 +46,8 @@ export class MirrorRouter implements SignalRouter {
   }
 
   /**
-   * Two nodes that are mirrored to each other have a connection in each cluster. When one is lost, the other is closed,
-   * after what has already arrived on the first.
+   * Two nodes that are mirrored into each other's clusters talk over two connections, one in each cluster. When one of
+   * them closes, this delivers its remaining signals and then closes the other.
    */
   down(connection: Connection): void {
     this.#cluster.down(connection);

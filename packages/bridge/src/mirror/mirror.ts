@@ -33,13 +33,15 @@ export interface MirrorContext {
   readonly to: Router;
   /** The connection with the mirrored node, or with the bridge of its site. */
   readonly connection: Connection;
-  /** Set for a node of another site: its name and creation there, and its creation word between the sites. */
+  /**
+   * For a node at another site: its name, its own creation, and the creation (`word`) that its pids have on the trunk.
+   */
   readonly remote?: { readonly name: string; readonly creation: number; readonly word: number } | undefined;
   /** The mirror's name. */
   readonly name: string;
-  /** Whether the mirror connects to the nodes of `from`, which cannot find it. */
+  /** Whether the mirror dials the nodes of `from`, because they cannot find it by name. */
   readonly dials: boolean;
-  /** Whether it is a visible node. */
+  /** Whether the mirror is a visible node instead of a hidden one. */
   readonly visible: boolean;
   /**
    * Starts the mirror's node.
@@ -58,8 +60,8 @@ export interface MirrorContext {
 }
 
 /**
- * A node in one cluster, hidden unless `visible: true`, that represents one node incarnation of another. Its creation is the index of
- * that incarnation: it stays the same after a lost connection, and changes when the mirrored node restarts.
+ * A node that the bridge runs in one cluster to represent a node of another cluster. It is hidden unless `visible` is
+ * set. Its creation stays the same across reconnects, and changes when the mirrored node restarts.
  */
 export class Mirror {
   readonly name: string;
@@ -73,7 +75,7 @@ export class Mirror {
   #timer: Timer | undefined;
   #router: MirrorRouter | undefined;
   #attempts = 0;
-  /** Resolves after the present attempt to start. */
+  /** Resolves when the current attempt to start has finished. */
   starting: Promise<void>;
   #leaving = false;
   #closed: Promise<void> | undefined;
@@ -96,7 +98,7 @@ export class Mirror {
     return this.#node?.failed ?? [];
   }
 
-  /** Deregisters the mirror, or aborts its start. Connections stay. */
+  /** Deregisters the mirror from epmd, or aborts its start. Connections stay open. */
   async leave(): Promise<void> {
     this.#leave();
     await (this.#node === undefined ? this.starting : this.#node.deregister());
@@ -109,7 +111,7 @@ export class Mirror {
 
   /**
    * Stops after the node's last signals have been delivered.
-   * @param isNodeLost false when the node is still there and only loses its mirror
+   * @param isNodeLost false if the node is still connected and only its mirror is removed
    */
   async retire(isNodeLost: boolean): Promise<void> {
     const [node, remote, router] = [this.#node, this.#remote, this.#router];
@@ -195,7 +197,7 @@ export class Mirror {
     if (remote.isMirrored === true) {
       throw bridgeError(
         "MIRROR_NAME_TAKEN",
-        `${this.of} already has the mirror ${remote.exportedAs.text}. Remove one of the entries.`,
+        `${this.of} already has the mirror ${remote.exportedAs.text}. Make sure that only one entry of mirrors matches this node.`,
         { context: { node: this.of } },
       );
     }
@@ -226,7 +228,10 @@ export class Mirror {
     if (dials) this.#dialler = new MirrorDialler({ from, node, visible, replaced, logger, clock });
   }
 
-  /** Replaces epmd's advice, because following it would stop the mirrored node. */
+  /**
+   * Returns an error's message for the log. Replaces the advice for `EPMD_NAME_TAKEN`, which would have the user stop
+   * the mirrored node.
+   */
   #reasonOf({ code, message }: IsthmusError): string {
     if (code !== "EPMD_NAME_TAKEN") return message;
     const [name, host] = this.name.split("@");

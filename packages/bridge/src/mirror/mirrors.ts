@@ -6,11 +6,11 @@ import type { SiteNodes } from "../sites/site-nodes.ts";
 import { MirrorEntry, type MirrorStatus } from "./mirror-entry.ts";
 import { MirrorNames } from "./mirror-names.ts";
 
-/** Options of {@link Mirrors}. */
+/** The parts of the bridge that mirrors depend on. */
 export interface MirrorsOptions {
   readonly cluster: (id: string) => ClusterOptions;
   readonly router: (cluster: string) => Router;
-  /** For a cluster of another site. */
+  /** Returns the node announcements of a cluster at another site, and undefined for any other cluster. */
   readonly siteNodes: (cluster: string) => SiteNodes | undefined;
   /** The configured nodes of a cluster. */
   readonly hosts: (cluster: string) => readonly string[];
@@ -27,18 +27,18 @@ export class Mirrors {
   readonly #names = new MirrorNames();
   /** Entries that a reload has removed, until their mirrors have stopped. */
   readonly #retiring = new Set<MirrorEntry>();
-  /** By their options and trust. */
+  /** Keyed by the entry's options, trust and visibility, so that a change to any of them creates a new entry. */
   #entries: ReadonlyMap<string, MirrorEntry> = new Map();
 
   constructor(options: MirrorsOptions) {
     this.#options = options;
   }
 
-  /** Replaces the entries, which must be checked. Unchanged entries keep their mirrors. */
+  /** Replaces the entries, which must already be validated. Unchanged entries keep their mirrors. */
   configure(given: readonly MirrorOptions[]): void {
     const { router, isVisible } = this.#options;
-    // With full trust a mirror uses its node's creation, which cannot serve as the tweak for sealing pids. A change of
-    // trust therefore restarts the mirrors.
+    // A change of trust restarts the mirrors. With full trust a mirror uses its node's own creation, but sealed pids
+    // need the creation map's index instead.
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
     const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
     const before = this.#entries;
@@ -55,16 +55,16 @@ export class Mirrors {
   }
 
   /**
-   * Whether a mirror stops when a real node with its name connects. The name of a mirror that does not listen points to
-   * another host, which may run a node of this cluster. The exception is when the bridge has found the mirrored node on
-   * that host.
+   * Whether a mirror must stop when a real node with the same name connects. This applies to mirrors that do not
+   * listen, because their name points to another host, which may run a node of this cluster. It does not apply if the
+   * bridge itself dials the mirrored node, since the name is then known to belong to that node.
    */
   givesWay(cluster: string, name: string): boolean {
     const mirror = this.status().find((one) => one.from === cluster && one.name === name);
     return mirror?.port === 0 && !this.#options.router(mirror.to).dials(mirror.of);
   }
 
-  /** Deregisters all mirrors, and starts no new ones. Connections stay. */
+  /** Deregisters all mirrors from epmd and starts no new ones. Connections stay open. */
   async leave(): Promise<void> {
     await Promise.all(Array.from(this.#entries.values(), (entry) => entry.leave()));
   }
@@ -74,7 +74,7 @@ export class Mirrors {
     await Promise.all(Array.from(this.#entries.values(), (entry) => entry.flushed(timeoutMs)));
   }
 
-  /** Stops all mirrors. May be called again. */
+  /** Stops all mirrors. It is safe to call this more than once. */
   async close(): Promise<void> {
     await Promise.all([...this.#entries.values(), ...this.#retiring].map((entry) => entry.close()));
   }

@@ -1,7 +1,7 @@
-// A mirror does not simply vanish when its node disconnects or a reload removes it. Closing its connections fires every monitor
-// on them, and that must not overtake the node's last signals, which may still be waiting in the bridge or on their way. So it
-// first lets the waiting signals leave, and then waits until each receiver has confirmed them. The announcement of a node to
-// another site is withdrawn in the same way.
+// Stops a mirror gracefully when its node disconnects or a reload removes it. Closing the mirror's connections fires
+// every monitor on them, and those DOWNs must not overtake the node's last signals. So the bridge first sends the
+// queued signals, and then waits until each receiver has confirmed them. A node's announcement to another site is
+// withdrawn in the same way.
 
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
@@ -26,9 +26,9 @@ export interface Retiring {
   readonly clock: Clock;
   /** The connections that the node's signals have left on. */
   outgoing(): Connection[];
-  /** Called when no further signal may leave on them. */
+  /** Called when no more signals may be sent on the outgoing connections. */
   onDrained(): void;
-  /** Called for each of them when its peer has read everything. */
+  /** Called for each outgoing connection once its peer has read everything. */
   onConfirmed?(connection: Connection): void;
 }
 
@@ -49,7 +49,7 @@ export async function retire(retiring: Retiring): Promise<void> {
     retiring.onConfirmed?.(one);
   });
   const confirmed = whileProgressing(retiring, Promise.all(confirmations));
-  // Later signals of the node take another connection, so they wait until these have been read.
+  // The node's later signals use another connection, so they must wait until the earlier ones have been read.
   from.map.settle(remote, confirmed);
   retiring.onDrained();
   await confirmed;

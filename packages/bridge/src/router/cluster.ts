@@ -21,7 +21,7 @@ import { NodeHealth } from "./targets/node-health.ts";
 
 const MEET_AGAIN_MS = 100;
 
-/** The part of the common state that a {@link BridgedCluster} needs. */
+/** The part of the routers' shared state that a {@link BridgedCluster} needs. */
 interface Common extends HealthContext {
   readonly policy: Policy;
   readonly traffic: { direction(from: string, to: string): UnnamedTraffic };
@@ -30,11 +30,11 @@ interface Common extends HealthContext {
 
 /** A cluster and the bridge's state for it. The subclass `Router` adds the forwarding of signals. */
 export class BridgedCluster implements ClusterNames {
-  /** Its name in the configuration. */
+  /** The cluster's name in the configuration. */
   readonly id: string;
   self: Atom;
   readonly map: CreationMap<ClusterNames>;
-  /** Whether it is the cluster of another site. */
+  /** Whether the cluster belongs to another site. */
   isRemote = false;
   /**
    * For a cluster at another site: the node names that its bridge has announced, keyed by the creation in their pids.
@@ -42,7 +42,7 @@ export class BridgedCluster implements ClusterNames {
   readonly nodeNames = new Map<number, Atom>();
   /** Whether the bridge dials this node itself, because it is configured or discovery has found it. */
   dials: (node: string) => boolean = () => false;
-  /** Where a node listens, if discovery has said so. */
+  /** The address that a node listens on, if discovery has reported it. */
   endpointOf: (node: string) => Endpoint | undefined = () => undefined;
   /** The bridge's mirror nodes in this cluster, by name. Each represents a node of another cluster. */
   readonly mirrors = new Map<Atom, HiddenNode>();
@@ -62,7 +62,7 @@ export class BridgedCluster implements ClusterNames {
   readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
   /** Limits the memory used by this cluster's signals while they wait for a connection. */
   readonly waitingRoom: WaitingRoom;
-  /** For a cluster of another site: set while that site has yet to announce its nodes. Its signals wait for this. */
+  /** For a cluster at another site: set until that site has announced its nodes. The cluster's signals wait for it. */
   settling: Promise<unknown> | undefined;
   readonly #common: Common;
   readonly #directions = new Map<BridgedCluster, Direction>();
@@ -95,7 +95,7 @@ export class BridgedCluster implements ClusterNames {
     this.isRemote = isRemote;
   }
 
-  /** Resolves when the peer has processed everything that was written to this connection, or the connection is lost. */
+  /** Resolves when the peer has processed everything written to this connection, or when the connection closes. */
   async confirmed(connection: Connection): Promise<void> {
     await this.#common.states.get(connection)?.barriers.reached(connection);
   }
@@ -112,7 +112,7 @@ export class BridgedCluster implements ClusterNames {
     return name === this.self.text || this.mirrors.has(internWeakly(name));
   }
 
-  /** Our creation; 0, which no process has, until the node has started. */
+  /** The creation of the bridge's node. Until the node has started it is 0, which no pid has. */
   get creation(): number {
     return this.#node?.creation ?? 0;
   }
@@ -121,14 +121,16 @@ export class BridgedCluster implements ClusterNames {
     return this.#node?.connection(node)?.peerCreation ?? 0;
   }
 
-  /** The name of the node that a process of this cluster runs on; undefined when its site has not announced it. */
+  /**
+   * The name of the node that a process runs on. Undefined if the node is at another site and has not been announced.
+   */
   nodeOf({ node, creation }: { readonly node: Atom; readonly creation: number }): Atom | undefined {
     return this.isRemote ? this.nodeNames.get(creation) : node;
   }
 
   /**
-   * Whether a node is connected directly to a node of another cluster, bypassing the bridge. Nodes at another site are
-   * asked only by that site's bridge.
+   * Whether a node is connected directly to a node of another cluster, bypassing the bridge. We do not know the
+   * connections of nodes at another site, because only that site's bridge queries them.
    */
   isDirect(node: Atom | undefined, other: BridgedCluster, peer: Atom | undefined): boolean {
     if (node === undefined || peer === undefined) return false;
@@ -196,20 +198,20 @@ export class BridgedCluster implements ClusterNames {
   }
 }
 
-/** Everything that signals from one cluster to another share. There is one object for each direction. */
+/** The state shared by all signals that go from one cluster to another. There is one object for each direction. */
 export interface Direction {
   readonly from: BridgedCluster;
   readonly to: BridgedCluster;
   readonly translator: Translator;
   /**
-   * The copies of the current signal's body and trace token. A large message takes over `body`, and a new one is
-   * created here.
+   * Reusable buffers for copying a signal's body and trace token. A large message keeps `body` while it is being
+   * copied, and `body` is then replaced with a new buffer.
    */
   body: CopiedTerm;
   readonly token: CopiedTerm;
   readonly traffic: UnnamedTraffic;
   readonly queues: SignalQueues;
-  /** Replaced by a reload. */
+  /** A configuration reload replaces this. */
   policy: DirectionPolicy;
 }
 
@@ -220,7 +222,8 @@ export interface MirroredNode {
   readonly cluster: BridgedCluster;
   readonly node: Atom;
   /**
-   * Set for a node at another site. `node` is then that site's bridge, and this converts a name to the form it expects.
+   * Set for a node at another site, in which case `node` is that site's bridge. Converts a registered name to the
+   * `name@node` form that the other bridge expects.
    */
   readonly names?: { of(name: Atom): Atom } | undefined;
 }

@@ -17,7 +17,7 @@ interface SeenNode {
   readonly budget: NameBudget;
 }
 
-/** The nodes of a cluster that are connected to the bridge, and those that were. */
+/** Tracks a cluster's nodes that are connected to the bridge, and remembers recently connected ones. */
 export class ConnectedNodes {
   /** Changes when a node connects or disconnects, or when discovery reports different nodes. */
   version = 0;
@@ -48,7 +48,9 @@ export class ConnectedNodes {
       .sort((one, other) => (one.text < other.text ? -1 : 1));
   }
 
-  /** The atoms and functions that a node knows. The budget lives as long as the node incarnation. */
+  /**
+   * Returns the node's budget of new atoms and functions. It survives a reconnect, and resets when the node restarts.
+   */
   budget({ peer, peerCreation: creation, peerIsBridge: isBridge, remoteAddress }: Connection): NameBudget {
     const known = this.seen.get(peer);
     const budget = known?.creation === creation ? known.budget : new NameBudget();

@@ -15,13 +15,13 @@ import type { ClusterLink, ClusterMonitor, PendingSpawn } from "./relations/reco
 import type { NameMonitor } from "./targets/registered-name.ts";
 
 /**
- * The links, monitors and requests between the node of one connection and other clusters, like the dist entry of a BEAM. When the
- * connection is lost, the processes at the other ends are notified.
+ * The bridge's state for one connection, like a BEAM's dist entry. It records the node's links, monitors and requests
+ * to other clusters, so that the processes at the other ends can be notified when the connection closes.
  */
 export class ConnectionState {
   /** Which encodings the node can decode, and which atoms and functions it already knows. */
   readonly decodes: TermTarget;
-  /** Tracks and limits who sends new atoms and functions to the node. */
+  /** Limits how many new atoms and functions each sender may add to the node. */
   readonly budget: NameBudget;
   /** Links with processes of this node, by `linkKey`. */
   readonly links = new Map<string, ClusterLink>();
@@ -42,10 +42,10 @@ export class ConnectionState {
   readonly names = new Map<string, NameMonitor>();
   readonly barriers = new Barriers();
   readonly flowControl: FlowControl;
-  /** Used on the connections of mirrors. */
+  /** Tracks signals that the node may not have read yet. Used only for a mirror's connection. */
   readonly unconfirmed = new Unconfirmed();
   readonly missing: MissingProcesses;
-  /** Links, monitors and requests that processes of this node have made. */
+  /** The number of links, monitors and spawn requests that this node's processes have made. */
   relations = 0;
 
   /** @param isSite whether the node is the bridge of another site */
@@ -74,14 +74,15 @@ export class ConnectionState {
 }
 
 /**
- * Identifies a link on the connection of `own`. The key has six words, so it cannot collide with that of a reference.
+ * Builds the map key of a link. `own` is the process on this connection's node. The key has six words, more than any
+ * reference, so link keys and monitor keys can share a map.
  */
 export function linkKey(own: Pid, other: Pid): string {
   const words = [own.id, own.serial, other.creation, other.id, other.serial, 0];
   return referenceNumbers({ creation: own.creation, words });
 }
 
-/** Identifies a monitor, a link or a call of `rex` on the connection of its sender; undefined for any other signal. */
+/** Builds the map key of a monitor, link or `rex` call. Returns undefined for any other signal. */
 export function relationKey({ signal, isRpc }: Delivery): string | undefined {
   const { kind, from, to, ref } = signal;
   if (kind === SIGNAL.LINK) return linkKey(from as Pid, to as Pid);

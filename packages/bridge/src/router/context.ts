@@ -16,7 +16,7 @@ import type { ClusterMonitor } from "./relations/records.ts";
 
 /** The interface through which routers report calls to tracing. */
 export interface CallObserver {
-  /** The `seq_trace` token for an allowed message or spawn request, which is sent next. */
+  /** Returns the `seq_trace` token to attach to a message or spawn request that is about to be forwarded. */
   token(delivery: Delivery, target: Connection): TokenSource;
   /**
    * Called when a signal is not forwarded.
@@ -67,7 +67,7 @@ export function checkRoom(
 ): void {
   const { maxRelations: limit } = limits;
   const size = states.get(source)?.size ?? 0;
-  // Another site's bridge applies the per-node limit itself.
+  // For another site, that site's bridge applies the per-node limit.
   const share = cluster.isRemote ? limit : limit / NODE_SHARE;
   if (size + 1 <= limit / OWN_SHARE || (size < share && cluster.load.relations < limit)) return;
   throw bridgeError(
@@ -79,7 +79,7 @@ export function checkRoom(
 
 /**
  * Charges the node of `source` for any new atoms, functions and node names in the next copy.
- * @returns what `target` can decode
+ * @returns the encodings that `target` can decode
  */
 export function chargeNames(
   { states }: RouterContext,

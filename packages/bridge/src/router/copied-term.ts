@@ -7,18 +7,18 @@ import {
   type TermTarget,
 } from "@isthmus/etf/raw";
 
-/** A receiver that can decode everything, for copies that are not sent. */
+/** Describes a receiver that supports every encoding. Used for copies that are inspected but never sent. */
 export const ANY_TARGET: TermTarget = { node: atom(""), wide: true, records: true, atomCache: true };
 
 /** Copies of this size or larger are passed on by reference. */
 const LONG_BYTES = 32 * 1024;
 
 /**
- * A canonical copy of a term for another cluster: identifiers are translated, and the receiver can decode it. The policy checks
- * this copy, and this copy is sent. Reused for each signal.
+ * A term copied for another cluster, in canonical encoding and with its pids and references translated. The policy
+ * checks this copy, and the same bytes are sent. One instance is reused for many signals.
  */
 export class CopiedTerm implements BodySource {
-  /** The copy, and nothing else. */
+  /** Holds the bytes of the copy. */
   readonly out = new TermWriter();
   readonly #copier: TermCopier;
   /** The buffers of a large copy. */
@@ -29,7 +29,7 @@ export class CopiedTerm implements BodySource {
     this.#copier = new TermCopier(translator);
   }
 
-  /** For terms that are checked and not sent: identifiers are not translated. */
+  /** Creates a copy that leaves identifiers untranslated, for terms that are inspected but never sent. */
   static unchanged(): CopiedTerm {
     return new CopiedTerm({ translate: () => undefined });
   }
@@ -38,7 +38,7 @@ export class CopiedTerm implements BodySource {
     return this.out.atomReferences;
   }
 
-  /** What the term contains, as `FOUND` bits. */
+  /** The special kinds of term found while copying, such as funs, as `FOUND` bits. */
   get found(): number {
     return this.#copier.found;
   }
@@ -50,7 +50,7 @@ export class CopiedTerm implements BodySource {
 
   /**
    * Copies `signal.bytes[start, end)`.
-   * @throws IsthmusError when the term is malformed, too large, or `target` cannot decode it; then there is no copy
+   * @throws IsthmusError if the term is malformed or too large, or if `target` cannot decode it
    */
   copy(signal: Signal, start: number, end: number, target: TermTarget): this {
     this.clear();
@@ -68,7 +68,7 @@ export class CopiedTerm implements BodySource {
 
   /**
    * Starts or continues copying a signal's body over several turns of the event loop.
-   * @returns whether it is complete
+   * @returns whether the copy is complete
    */
   advance(signal: Signal, target: TermTarget, units: number): boolean {
     if (this.#isStarted) return this.#copier.resume(units);
@@ -89,7 +89,7 @@ export class CopiedTerm implements BodySource {
       out.copy(copy.bytes, copy.indexOf(0), copy.position);
       return;
     }
-    // the writer does not reuse these buffers, so they can be shared
+    // The writer never reuses these buffers, so they can be passed on without copying.
     if (this.#parts.length === 0) copy.takeParts(this.#parts);
     for (const part of this.#parts) out.copy(part, 0, part.length);
   }

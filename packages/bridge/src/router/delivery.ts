@@ -13,8 +13,8 @@ import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
 
 /**
- * One signal on its way to another cluster. A router has one delivery and reuses it for each signal; a signal that must wait is
- * copied with {@link Delivery.keep}.
+ * One signal on its way to another cluster. Each router reuses a single instance for every signal. A signal that must
+ * wait gets its own instance from {@link Delivery.keep}.
  */
 export class Delivery {
   /** The sending cluster. */
@@ -22,37 +22,37 @@ export class Delivery {
   /** The connection with the sender's node. `signal.to` is the receiver's address in the sender's cluster. */
   source!: Connection;
   signal!: Signal;
-  /** Set when the signal came to a mirror. */
+  /** Set if the signal was sent to a mirror. */
   mirrored: MirroredNode | undefined;
 
-  // set by resolve
+  // Fields set by the resolve step:
   /** See {@link Delivery.direction}. */
   resolved: Direction | undefined;
   /** The receiver's address in its own cluster. */
   to!: Pid | Reference | Atom;
   /** The receiver's node. */
   node: Atom | undefined;
-  /** Where the routes send a signal to an exported name or function. */
+  /** The destination that was chosen for a signal to an exported name or function. */
   route: Destination | undefined;
   /**
    * Set for a message to a group. Caches the policy decisions, so that the message counts only once against a rate
    * limit.
    */
   decided: Map<Decision, boolean> | undefined;
-  /** Whether it is a request to run a function; see `forwarded-rpc.ts`. */
+  /** Whether the signal is a request to run a function (see `targets/forwarded-rpc.ts`). */
   isRpc = false;
 
-  // set by copy
-  /** The connection with `node`; undefined while there is none. */
+  // Fields set by the copy step:
+  /** The connection to `node`, or undefined while that node is not connected. */
   target: Connection | undefined;
-  /** Set while earlier signals on another connection may be unread. */
+  /** Set if the signal must wait until the sender's earlier signals on another connection have been read. */
   confirmation: Confirmation | undefined;
   /** The copied body. */
   body!: CopiedTerm;
   /** The unfinished copy of a large body. */
   partial: CopiedTerm | undefined;
 
-  // set by authorize
+  // Fields set by the authorize step:
   /** One of `OPERATION`. */
   operation = -1;
   /** `module:function/arity` of a request to run a function. */
@@ -63,10 +63,10 @@ export class Delivery {
   /** Whether delivery has failed because of an error or a missing connection. */
   hasFailed = false;
 
-  // set for a signal that waits
-  /** When it arrived. */
+  // Fields set when the signal is queued:
+  /** The time when the signal was queued. */
   since: number | undefined;
-  /** Its sequence number among the queued signals of its cluster, or 0 if it was never queued. */
+  /** The signal's sequence number among its cluster's queued signals, or 0 if it was never queued. */
   queued = 0;
   /** Set on a queued link whose process has since exited. Called with the link's record once the link is made. */
   onLinked: ((link: ClusterLink) => void) | undefined;
@@ -93,7 +93,7 @@ export class Delivery {
     return this;
   }
 
-  /** A copy with its own bytes, for a signal that must wait. */
+  /** Returns a copy that owns its bytes, so that the signal can be queued. */
   keep(): Delivery {
     const kept = Object.assign(new Delivery(this.cluster), this);
     kept.signal = this.signal.detach();
@@ -103,7 +103,7 @@ export class Delivery {
   /** From the sender's cluster to the receiver's. */
   get direction(): Direction {
     if (this.resolved === undefined)
-      throw new TypeError(`the receiver of a ${signalName(this.signal.kind)} signal is not resolved`);
+      throw new TypeError(`the receiver of a ${signalName(this.signal.kind)} signal has not been resolved yet`);
     return this.resolved;
   }
 
@@ -113,7 +113,7 @@ export class Delivery {
 
   /** {@link Delivery.node}, for steps that run after the node has been resolved. Throws if it has not. */
   get receiverNode(): Atom {
-    return required(this.node, "the node of a receiver");
+    return required(this.node, "the receiver's node");
   }
 
   /** Whether the message goes to the members of a group. */
@@ -160,7 +160,7 @@ export const OPERATIONS_OF: Readonly<Partial<Record<SignalKind, number>>> = {
   [SIGNAL.GROUP_LEADER]: OPERATION.GROUP_LEADER,
 };
 
-/** Whether `id` belongs to the node of `source`. A node cannot send signals for processes of another. */
+/** Whether a pid or reference belongs to the node of `source`. A node may send signals only for its own processes. */
 export function belongsTo<T extends Pid | Reference>(source: Connection, id: T | Atom | undefined): id is T {
   if (id === undefined || id instanceof Atom) return false;
   return id.node === source.peer && source.hasCreation(id.creation);

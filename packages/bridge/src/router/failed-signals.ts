@@ -32,8 +32,9 @@ export class FailedSignals {
   }
 
   /**
-   * Answers as a node does when the receiver does not exist. For a lost request or reply it ends the monitor of the waiting caller.
-   * @param outcome for the span of a call
+   * Answers an undelivered signal the way a BEAM does when the receiver does not exist. If the signal is a call's
+   * request or reply, this ends the waiting caller's monitor.
+   * @param outcome the outcome to record in the call's span
    */
   answer(
     delivery: Delivery,
@@ -63,8 +64,8 @@ export class FailedSignals {
 
   /**
    * Logs a denied signal.
-   * @param reason undefined when there is no route
-   * @param why the reason for metrics
+   * @param reason the explanation for the log, or undefined if no route matches
+   * @param why the value of the `reason` label in metrics
    */
   log(delivery: Delivery, reason: string | undefined, why = reason): void {
     const { audit, policy } = this.#context;
@@ -80,8 +81,8 @@ export class FailedSignals {
   }
 
   /**
-   * Denies a signal after an error: its body is malformed or too large, the receiver cannot decode it, or a limit is reached. Only
-   * an unexpected error closes the connection.
+   * Denies a signal that caused an error, for example because its body is malformed or a limit was reached. If the
+   * error is not an `IsthmusError`, it is unexpected and closes the sender's connection.
    */
   denyAfter(error: unknown, delivery: Delivery): void {
     delivery.hasFailed = true;
@@ -89,13 +90,13 @@ export class FailedSignals {
       delivery.source.fail(error);
       return;
     }
-    // The decoder's advice names its own options, which a bridge does not have.
+    // Remove the decoder's advice, because it names options that the bridge does not have.
     this.log(delivery, error.message.replace(/ Raise max[A-Z][^.]*\./, ""), error.code);
     if (error.code.endsWith("_LIMIT")) this.#overLimit(delivery, error.code);
     else this.answer(delivery, NOPROC);
   }
 
-  /** Drops a signal because its receiver's node cannot be connected. */
+  /** Drops a signal because the bridge cannot connect to the receiver's node. */
   unreachable(delivery: Delivery): void {
     this.#drop(delivery, NOCONNECTION);
   }
@@ -134,7 +135,7 @@ export class FailedSignals {
   #answerRelation(delivery: Delivery, reason: Reason): void {
     const { source, signal } = delivery;
     const { kind, from, to } = signal;
-    // A BEAM closes the connection when it gets an exit for an earlier incarnation.
+    // A BEAM closes the connection if it gets an exit signal for a pid from before its last restart.
     if (!(from instanceof Pid) || source.closeReason !== undefined || !source.hasCreation(from.creation))
       return;
     if (kind === SIGNAL.SPAWN_REQUEST) {
@@ -150,13 +151,14 @@ export class FailedSignals {
     });
   }
 
-  /** Writes an answer after what the receiver has already sent to this sender. */
+  /** Writes an answer, ordered after the signals that the receiver has already sent to this sender. */
   #inOrder({ source, resolved, node, to }: Delivery, reason: Reason, write: () => void): void {
     const direction = resolved?.to.direction(resolved.from);
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
-    // A process that does not exist has sent nothing. Answers are not limited in number, so they wait only while there is room.
+    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. If the queue is full,
+    // other answers are also written at once, because nothing else limits their number.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
     if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) write();
     else notify(this.#context, { direction, source: other, sender: to, target: source }, write);

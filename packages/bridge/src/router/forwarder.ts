@@ -1,4 +1,4 @@
-// Steps 2 to 4 of a signal whose receiver is known: copy, authorize, forward. `router.ts` describes all four.
+// Steps 2 to 4 of routing a signal: copy, authorize and forward. See `router.ts` for an overview of all four steps.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { SIGNAL } from "@isthmus/core/channel";
@@ -56,9 +56,10 @@ export class Forwarder {
   }
 
   /**
-   * Drops and answers a signal that has to wait, if there is no room for it. Once a queue has dropped a signal, it
-   * drops all further ones until it moves again, so that the receiver gets a prefix of what was sent, with no gaps.
-   * @returns whether it was dropped
+   * Drops and answers a signal that has to wait, if its queue is stalled and the waiting limit is reached. The queue
+   * then drops all further signals until it makes progress again, so that the receiver gets a prefix of what was sent,
+   * with no gaps.
+   * @returns whether the signal was dropped
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
     const { source, signal, cluster, queue, receiverNode } = delivery;
@@ -93,7 +94,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Marks a signal as waiting from now on. */
+  /** Records the time and the sequence number of a signal that is being queued. */
   startWaiting(delivery: Delivery): void {
     delivery.since = this.#context.clock.now();
     delivery.queued = ++this.#lastQueued;
@@ -102,16 +103,16 @@ export class Forwarder {
   #enqueue(delivery: Delivery, progress: Progress): void {
     const { source, signal, route, receiverNode } = delivery;
     this.startWaiting(delivery);
-    // A demonitor or an unlink finds its waiting monitor or link here.
+    // Record a queued monitor or link, so that a later demonitor or unlink can cancel it.
     const waiting = this.#context.states.get(source)?.waiting;
     const key = relationKey(delivery);
     if (key !== undefined) waiting?.set(key, delivery);
-    // Later signals of the caller must go to the node of its monitor.
+    // Bind the caller to this destination, so that its later signals go to the same node as its monitor.
     const bound = signal.kind === SIGNAL.MONITOR ? route : undefined;
     bound?.hold(signal.from as Pid, referenceIn(signal));
     const step = (): Progress => {
       const isRemoved = key !== undefined && waiting?.get(key) !== delivery;
-      // The binding passes to the record of the monitor, which may be made in this step.
+      // Release the binding first, because `advance` may record the monitor, which binds the caller again.
       bound?.release(signal.from as Pid, referenceIn(signal));
       const result = isRemoved || this.advance(delivery);
       if (result !== true) bound?.hold(signal.from as Pid, referenceIn(signal));
@@ -122,7 +123,10 @@ export class Forwarder {
     delivery.direction.queues.append(receiverNode, task, progress);
   }
 
-  /** Sets `target` to the connection that the signal may be written to now, or answers the signal if there will be none. */
+  /**
+   * Sets `delivery.target` to the outgoing connection, dialing the node if needed. Answers the signal if the dial
+   * fails.
+   */
   #connect(delivery: Delivery): Progress {
     const { source, signal, direction, receiverNode: node } = delivery;
     const settling = direction.from.settling ?? direction.translator.settling(source, signal.from);
@@ -131,7 +135,7 @@ export class Forwarder {
     let target = egress.connection(node);
     if (target === undefined) {
       const failedAt = delivery.queue && this.#failedDials.get(delivery.queue)?.get(egress);
-      // When a connection attempt fails, all signals that waited for it fail too. Only a signal that came later tries again.
+      // When a dial fails, all signals that were waiting for it fail too. A signal that arrived later dials again.
       if (failedAt === undefined || delivery.queued === 0 || delivery.queued > failedAt)
         return { reason: "connection", until: this.#dial(delivery, egress) };
       // A message may leave from any of our nodes, so the bridge's own node sends it if the mirror cannot connect.
@@ -155,7 +159,7 @@ export class Forwarder {
     this.#failedDials.set(queue, failed.set(egress, this.#lastQueued));
   }
 
-  /** Whether the policy allows a signal, judged by the copy of its body. */
+  /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */
   #authorize(delivery: Delivery): boolean {
     const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
     const { policy } = direction;
@@ -163,23 +167,24 @@ export class Forwarder {
     const isMessage = signal.kind === SIGNAL.SEND;
     delivery.trace = policy.trusted;
     if (policy.trusted) return true;
-    // A log event may go wherever its function may print.
+    // A forwarded log event is checked as `io`, because logging is allowed wherever printing is.
     const isLog = delivery.operation === OPERATION.IO;
     const operation = isLog
       ? OPERATION.IO
       : isMessage
         ? classify(body.out, to instanceof Reference)
-        : required(OPERATIONS_OF[signal.kind], "the operation of a signal");
+        : required(OPERATIONS_OF[signal.kind], "the signal's operation");
     const decisions =
       to instanceof Atom && !isLog
         ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
         : policy.pid(source.peer, node);
-    const decision = required(decisions[operation], "the decision about an operation");
+    const decision = required(decisions[operation], "the policy decision for the operation");
     delivery.operation = operation;
     delivery.trace = decision.trace;
     const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
     const found = size > 0 ? body.found : 0;
-    // A record becomes a tuple for some members of a group and not for others, so it is judged for each.
+    // A native record is converted to a tuple for nodes that cannot decode it. The decision can then differ between
+    // group members, so it is not cached.
     const before = (found & FOUND.RECORD) === 0 ? decided?.get(decision) : undefined;
     if (before !== undefined) return before;
     const verdict = this.#context.audit.apply(decision, size, found, delivery);
@@ -199,7 +204,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Sends an allowed signal. Flow control counts what the receiver gets, which can be much more than what was received. */
+  /** Sends an allowed signal. Flow control counts the bytes written, which can far exceed the bytes received. */
   #forward(delivery: Delivery, target: Connection): void {
     const { frames } = target.signals;
     const before = frames.bytes;
@@ -213,7 +218,9 @@ export class Forwarder {
     state?.flowControl.count(delivery, frames.bytes - before);
   }
 
-  /** Answers a signal that would make a BEAM close the connection. No node may send in the name of another. */
+  /**
+   * Rejects and answers a signal that has a forged sender, or that would make the receiving BEAM close the connection.
+   */
   #canSend(delivery: Delivery, target: Connection): boolean {
     const { source, signal, direction, to } = delivery;
     const { from, kind } = signal;
@@ -227,7 +234,8 @@ export class Forwarder {
     }
     if (!isOwn || kind === SIGNAL.SEND || direction.translator.pid(from).node.text === target.localName)
       return true;
-    // With full trust a pid keeps its node's name when the mirror has stopped, and then no connection can carry its links.
+    // With full trust, a pid keeps its node name after its mirror has stopped. No connection can then carry its links
+    // or monitors.
     this.#parts.failed.answer(delivery, NOCONNECTION);
     return false;
   }
@@ -264,7 +272,7 @@ export class Forwarder {
       const leader = translator.pid(required(signal.groupLeader, "the group leader"));
       signals.groupLeader(leader, to as Pid, translator.unknownSender(source));
     }
-    // Nothing else uses the bytes of such a message.
+    // The message was reassembled into its own buffer, which can be freed as soon as it has been sent.
     if (signal.isGathered && !delivery.isOneOfMany) target.freeWhenSent(signal.bytes);
   }
 }

@@ -12,13 +12,11 @@ import { waitForRoom } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
 import type { Forwarder } from "./forwarder.ts";
 
-/**
- * The fixed cost of each copy on top of its size, and the total cost of the copies made between two checks of the
- * clock.
- */
+/** The fixed cost of one copy, which is added to the message size. */
 const COPY_BYTES = 1024;
+/** The total cost of the copies that are made before the clock is checked again. */
 const STEP_BYTES = 64 * 1024;
-/** The part of a node's backlog that is left to other senders. */
+/** The part of a node's send queue that group messages leave free for other senders. */
 const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
 /** Each queued message turns into many copies, so its sender is paused early. */
 const BACKPRESSURE_BYTES = 1024 * 1024;
@@ -28,11 +26,14 @@ export interface GroupMessage {
   readonly source: Connection;
   readonly signal: Signal;
   readonly direction: Direction;
-  /** The members, by the node that the bridge sends to. */
+  /** The members, grouped by the node that the bridge sends to. */
   readonly members: ReadonlyMap<Atom, readonly Pid[]>;
 }
 
-/** Forwards a message to every member. Each node gets one task, so the message keeps its place among its sender's signals. */
+/**
+ * Forwards a message to every member. One task is queued per node, so the message stays in order with its sender's
+ * other signals.
+ */
 export function forwardToGroup(context: RouterContext, forwarder: Forwarder, message: GroupMessage): void {
   const { source, signal, direction } = message;
   const decided = new Map<Decision, boolean>();

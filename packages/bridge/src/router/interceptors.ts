@@ -3,14 +3,20 @@ import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { Atom, type Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 
-/** Receives a message instead of a process of the bridge. `signal` is valid only during the call. */
+/** Receives a message in place of one of the bridge's processes. `signal` is valid only during the call. */
 export type Interceptor = (source: Connection, signal: Signal) => void;
 
-/** Intercepts messages to processes and names of the bridge's own node: `fan_out` groups forward them to their members. */
+/**
+ * Intercepts messages to pids and names on the bridge's own node. `fan_out` groups use this to forward the messages to
+ * their members.
+ */
 export class Interceptors {
   readonly #all = new Map<Atom | string, Set<Interceptor>>();
 
-  /** Intercepts messages to a process or name, which may have several interceptors. @returns a function that removes this one */
+  /**
+   * Intercepts messages to a pid or name. One address can have several interceptors.
+   * @returns a function that removes this interceptor
+   */
   add(to: Atom | Pid, interceptor: Interceptor): () => void {
     const key = to instanceof Atom ? to : pidKey(to);
     const interceptors = this.#all.get(key) ?? new Set();

@@ -3,7 +3,7 @@ import { KnownNames, type NAME } from "@isthmus/etf/raw";
 import { bridgeError } from "../errors.ts";
 import { NODE_SHARE } from "../plan/options.ts";
 
-/** A BEAM crashes when its table of 1,048,576 atoms or 524,288 functions is full, and never removes an entry. */
+/** A BEAM never frees atoms or functions, and crashes when it has 1,048,576 atoms or 524,288 functions. */
 export const MAX_NAMES: readonly [atoms: number, functions: number] = [100_000, 10_000];
 const WORDS = ["atoms", "functions"] as const;
 
@@ -13,8 +13,8 @@ type Used = [atoms: number, functions: number];
 type SendingCluster = { readonly id: string; readonly isRemote: boolean };
 
 /**
- * Limits the atoms and functions that are new to one node, for the life of its incarnation. Each sending cluster has a budget, and
- * within it each node, because a peer with the cookie can also invent node names.
+ * Limits how many new atoms and functions other clusters may send to one node until it restarts. Each sending node has
+ * a budget. Each sending cluster also has one, because a peer with the cookie could make up more node names.
  */
 export class NameBudget {
   readonly names = new KnownNames((kind) => this.#charge(kind));
@@ -55,7 +55,7 @@ export class NameBudget {
     if (used.all[kind] >= max || (!isRemote && own[kind] >= max / NODE_SHARE)) {
       throw bridgeError(
         "NAME_LIMIT",
-        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process there that creates them, such as by list_to_atom/1.`,
+        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process there that creates them, for example with list_to_atom/1.`,
         { context: { cluster: id, node: this.#node.text, limit: max } },
       );
     }

@@ -18,6 +18,6 @@ export class Reason extends TermBody {
 
 export const NOPROC = new Reason("noproc");
 export const NOCONNECTION = new Reason("noconnection");
-/** Replaces an answer or an exit reason that was denied. */
+/** Sent in place of a reply or an exit reason that the policy has denied. */
 export const REFUSED = new Reason("refused");
 export const SYSTEM_LIMIT = new Reason("system_limit");

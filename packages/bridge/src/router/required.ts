@@ -1,16 +1,13 @@
 import type { Signal } from "@isthmus/core/channel";
 import type { Reference } from "@isthmus/etf";
 
-/**
- * Asserts that an earlier step has set a value, so that a bug throws here instead of wherever `undefined` would do
- * harm.
- */
+/** Asserts that an earlier step has set a value. A bug then throws here, instead of causing damage later. */
 export function required<T>(value: T | undefined, what: string): T {
   if (value === undefined) throw new TypeError(`${what} is missing`);
   return value;
 }
 
-/** The reference of a signal about a monitor or a spawn request. */
+/** Returns the reference of a monitor signal or a spawn signal. */
 export function referenceIn({ ref }: Signal): Reference {
-  return required(ref, "the reference of a signal");
+  return required(ref, "the signal's reference");
 }

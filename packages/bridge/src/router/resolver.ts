@@ -34,7 +34,7 @@ export class Resolver {
   readonly #cluster: BridgedCluster;
   readonly #rpc: ForwardedRpc;
   readonly #failed: FailedSignals;
-  /** The copy of a message without a route, for the log. */
+  /** Holds the copy of a message that has no route, so that its operation can be logged. */
   readonly #unrouted = CopiedTerm.unchanged();
 
   /** @param cluster the sending cluster */
@@ -45,7 +45,6 @@ export class Resolver {
     this.#failed = failed;
   }
 
-  /** Finds the receiver. */
   resolve(delivery: Delivery): Resolved {
     const cluster = this.#cluster;
     const { source, signal, mirrored } = delivery;
@@ -56,7 +55,7 @@ export class Resolver {
       return mirrored === undefined ? this.#name(delivery, to) : this.#mirrored(delivery, to, mirrored);
     if (signal.kind === SIGNAL.SPAWN_REQUEST) return this.#function(delivery);
     if (to === undefined || to.node !== (mirrored?.name ?? cluster.self)) return "ours";
-    // A mirror has no processes, and the bridge's own processes trap exits.
+    // The pid or reference belongs to the bridge's own node. Mirrors have no processes of their own.
     if (mirrored === undefined && to.creation === cluster.creation)
       return to instanceof Pid && cluster.interceptors.intercept(source, signal, to) ? "done" : "ours";
     return this.#proxy(delivery, to);
@@ -76,7 +75,7 @@ export class Resolver {
     delivery.to = own;
     delivery.node = own.node;
     const there = delivery.direction.to;
-    // processes of the bridge itself cannot be reached from another cluster
+    // The bridge's own processes cannot be reached from another cluster.
     if (own.node !== there.self && !there.mirrors.has(own.node)) return "found";
     failed.answer(delivery, NOPROC, "noproc");
     return "done";
@@ -92,7 +91,8 @@ export class Resolver {
     if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
       const route = exported.pick(source, signal);
-      // The other site would read `orders@billing1@host` as `orders`, while the rules here would see a different name.
+      // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for that
+      // name.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
         failed.deny(delivery, "a name on one node of another site");
         return "done";
@@ -107,8 +107,7 @@ export class Resolver {
       if (resolved !== undefined) return resolved;
     }
     if (cluster.interceptors.intercept(source, signal, name)) return "done";
-    // From another site, only its bridge may use our own processes, such as scopes. The nodes behind that bridge may
-    // not.
+    // Another site's bridge may use our own processes, such as `pg` scopes, but the nodes behind that bridge may not.
     const isBridge = !cluster.isRemote || (from instanceof Pid && from.creation === source.peerCreation);
     if (isBridge && processes.whereis(name) !== undefined) return "ours";
     this.#classify(delivery);
@@ -154,9 +153,10 @@ export class Resolver {
   }
 
   /**
-   * When a function called from another cluster logs an event, the event goes to the node of its group leader, which is
-   * where the function may print.
-   * @returns undefined if that node is the bridge, which then logs the event itself
+   * Resolves a log event from a function that another cluster has called. The event goes to the node of the function's
+   * group leader, like the function's printed output.
+   * @returns undefined if the group leader is not a proxy pid, in which case the event is handled like any other
+   * message
    */
   #log(delivery: Delivery): Resolved | undefined {
     const { signal, mirrored } = delivery;
@@ -169,7 +169,7 @@ export class Resolver {
     return resolved;
   }
 
-  /** Sets the operation of a message that is not forwarded, for the log and the answer. */
+  /** Classifies a message that will not be forwarded, because the log entry and the answer depend on its operation. */
   #classify(delivery: Delivery): void {
     if (delivery.signal.kind === SIGNAL.SEND && this.#read(delivery))
       delivery.operation = classify(delivery.body.out, false);

@@ -1,8 +1,9 @@
 // How a signal crosses from one cluster to another
 //
-// The bridge has a hidden node in each cluster, and each of these nodes has a router. This page follows a signal from the cluster
-// "shop" to "billing". Our node in the shop gives each signal that it receives to `route`. If that returns false, the node handles the
-// signal itself, as a BEAM does (`onSignal` in `node.ts` of core). One reused `Delivery` collects the results of the steps:
+// The bridge has a hidden node in each cluster, and each of these nodes has a router. This comment follows a signal
+// from the cluster "shop" to "billing". Our node in shop passes each incoming signal to `route`. If that returns false,
+// the node handles the signal itself, as a BEAM does (`onSignal` in core's `node.ts`). A reused `Delivery` object
+// collects the results of four steps:
 //
 //   shop1 -> Connection -> route -> 1 resolve -> 2 copy -> 3 authorize -> 4 forward -> Connection -> billing1
 //
@@ -11,29 +12,35 @@
 //      a proxy pid    `<bridge, sealed id, sealed serial, index>`: the index identifies the node incarnation, and the seal proves
 //                     that the shop has received this pid (`../identity`)
 //      anything else  a process of our own node
-// 2. Copy the body for billing1, which must be connected first. Identifiers are translated, and every term gets its canonical encoding,
-//    which the receiver can decode. Atoms keep their numbers (`atom-references.ts` of etf). Steps 2 to 4 are in `forwarder.ts`.
-// 3. Authorize: does the policy allow the copy? The copy is what is sent, so no encoding can hide a request. `AuditLog.apply` has the
-//    last word: it applies `rate` and `policy_mode: log`, and logs. Denied signals are answered (`failed-signals.ts`).
-// 4. Forward: write the control message and the copy to the connection with billing1. Its header gives each atom a place in the
-//    atom cache of billing1 (`dist-header-writer.ts` of core). The answer takes the same steps through the router of billing.
+// 2. Copy the body for billing1, which must be connected first. Pids and references are translated, and every term
+//    gets a canonical encoding that the receiver can decode. Atoms keep their atom cache references (etf's
+//    `atom-references.ts`). Steps 2 to 4 are in `forwarder.ts`.
+// 3. Authorize: does the policy allow the copy? The policy checks the exact bytes that are sent, so an unusual
+//    encoding cannot hide a request. `AuditLog.apply` makes the final decision: it applies `rate` and
+//    `policy_mode: log`, and writes the log. Denied signals are answered (`failed-signals.ts`).
+// 4. Forward: write the control message and the copy to the connection with billing1. The header assigns each atom
+//    a slot in billing1's atom cache (core's `dist-header-writer.ts`). The reply takes the same steps through
+//    billing's router.
 //
 // A signal that cannot be forwarded at once waits in the queue between its two nodes, and everything that must follow it waits
 // behind it (`flow/signal-queue.ts`). When billing1 reads slowly, the connections that send it the most are paused now and then
 // (`flow/flow-control.ts`).
 //
-// A denied signal looks as if its receiver did not exist: monitors, links and calls end with `noproc`, a function is `undef`, and
-// messages are dropped. Over a limit the reason is `system_limit`, and for a denied reply `refused`. If billing1 cannot be connected,
-// it is `noconnection`, also for signals that would be denied. A message that is dropped for lack of resources also ends the links
-// and monitors between its two processes (`relations/gaps.ts`).
+// To its sender, a denied signal looks as if the receiver did not exist: monitors, links and calls end with `noproc`, a
+// function call fails with `undef`, and messages are dropped. The reason is `system_limit` if a limit was reached, and
+// `refused` if the reply was denied. If billing1 is unreachable, the reason is `noconnection`, even for signals that
+// would be denied. Dropping a message for lack of resources also ends the links and monitors between its two processes
+// (`relations/gaps.ts`).
 //
-// Links and monitors are recorded at both connections, spawn requests at the node that runs them (`connection-state.ts`), because
-// neither node notices when the other is lost. Signals that belong to a record (DOWN, EXIT, UNLINK ...) find it by their reference
-// or pids, and skip the steps (`flow/notices.ts`).
+// When one node disconnects, the other is still connected to the bridge and would not notice. So the bridge records
+// links and monitors on both connections, and spawn requests on the connection that runs them (`connection-state.ts`).
+// Signals such as DOWN, EXIT and UNLINK are matched to their record by reference or pids, and skip the four steps
+// (`flow/notices.ts`).
 //
-// Mirrors (`../mirror`) are further nodes of the bridge: a signal to a mirror goes to the mirrored node. Groups (`../groups`)
-// intercept messages to some of our own processes, and forward them to many. A cluster of another site is a cluster like any other.
-// Tracing (`../tracing`) chooses the `seq_trace` token of what is forwarded, and learns how calls end.
+// Mirrors (`../mirror`) are additional nodes that the bridge runs. A signal sent to a mirror goes to the mirrored node.
+// Groups (`../groups`) intercept messages to some of our own processes and forward them to every member. A cluster at
+// another site is treated like any other cluster. Tracing (`../tracing`) chooses the `seq_trace` token of each
+// forwarded signal, and is told how calls end.
 
 import type { Connection, SignalRouter } from "@isthmus/core";
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
@@ -60,7 +67,7 @@ import { ForwardedRpc } from "./targets/forwarded-rpc.ts";
 import type { RouteNameStatus } from "./targets/route-status.ts";
 import { Routes } from "./targets/routes.ts";
 
-/** Forwards signals of one cluster to others. The top of this file explains how. */
+/** Forwards one cluster's signals to the other clusters. The top of this file explains how. */
 export class Router extends BridgedCluster implements SignalRouter {
   /**
    * Whether nodes may connect. False until the bridge's node has started in every cluster, because a node's first
@@ -110,7 +117,7 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.routes.configure();
   }
 
-  /** Where the names that this cluster's routes lead to are registered. Routes with a pattern are left out. */
+  /** Reports which nodes have each name that is exported to this cluster. Routes with a pattern are left out. */
   routeNames(): RouteNameStatus[] {
     return this.routes.names();
   }
@@ -122,7 +129,7 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   // ---- signals
 
-  /** @param mirrored set for a signal that came to a mirror */
+  /** @param mirrored set if the signal was sent to a mirror */
   route(source: Connection, signal: Signal, mirrored?: MirroredNode): boolean {
     const delivery = this.#delivery.start(source, signal, mirrored);
     try {
@@ -150,7 +157,7 @@ export class Router extends BridgedCluster implements SignalRouter {
     return true;
   }
 
-  /** Lets the processes of our own node handle a signal at once. */
+  /** Passes a signal to the processes of our own node, without queueing it. */
   #handleAtOwnNode(delivery: Delivery): void {
     const { source, signal, mirrored } = delivery;
     const node = (mirrored && this.mirrors.get(mirrored.name)) ?? this.node;
@@ -160,7 +167,7 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   /**
    * Handles a signal that belongs to a recorded link, monitor or request.
-   * @returns false when it belongs to a process of our own node
+   * @returns false if the signal is for a process of our own node
    */
   #routeRecorded(source: Connection, signal: Signal): boolean {
     const { from, to, kind } = signal;
@@ -228,8 +235,9 @@ export class Router extends BridgedCluster implements SignalRouter {
   }
 
   /**
-   * A node has lost its connection to a mirror, and with it whatever was in flight. Its links and monitors of the mirrored node's
-   * processes must fire, including those that it made through the bridge's own name.
+   * Handles a closed connection between a node and a mirror. Signals in flight may have been lost, so all of the node's
+   * links and monitors to the mirrored node's processes must fire. That includes those made through the bridge's own
+   * node.
    */
   mirrorLost({ peer }: Connection, { cluster, node }: MirroredNode, word: number): void {
     const own = this.node.connection(peer);

@@ -3,7 +3,7 @@ import type { Clock } from "@isthmus/wire";
 /** The longest time that signals wait for a mirror to start or stop. After that they continue without it. */
 export const SETTLE_MS = 2000;
 
-/** Resolves when `promise` does, or after `ms`. @returns whether the promise came first */
+/** Waits for `promise`, but no longer than `ms`. @returns whether the promise resolved in time */
 export function atMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<boolean> {
   return new Promise((resolve) => {
     const timer = clock.after(ms, () => resolve(false));

@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 
-/** A name that no process has. */
+/** The name that barriers monitor. No process is ever registered under it. */
 export const BARRIER: Atom = atom("isthmus_barrier");
 /** The words of a barrier's reference. The last word is not used by any proxy or any other reference of our node. */
 const WORDS = [0, 0, 0x62617272];
@@ -14,7 +14,7 @@ export class Barriers {
   /** One callback for each unanswered barrier. */
   readonly #reached: (() => void)[] = [];
 
-  /** Resolves when the peer has processed all signals that were sent until now, or the connection is lost. */
+  /** Resolves when the peer has processed all signals sent so far, or when the connection closes. */
   reached(connection: Connection): Promise<void> {
     // A node that is not a BEAM would not answer, and might even close the connection.
     if (connection.closeReason !== undefined || !connection.isBeam) return Promise.resolve();

@@ -19,16 +19,16 @@ export interface Copying {
 }
 
 /**
- * Copies the body of a signal for `target`. A large body may take several calls. The copy starts again if it mentions a node
- * whose name in the receiving cluster is about to change.
- * @throws IsthmusError when the term is malformed or over a limit, or `target` cannot decode it
+ * Copies a signal's body for `target`. A large body may take several calls. If the body mentions a node whose mirror is
+ * starting or stopping, the copy restarts once that has finished.
+ * @throws IsthmusError if the term is malformed or over a limit, or if `target` cannot decode it
  */
 export function copyBody(context: RouterContext, copying: Copying, target: Connection): Progress {
   const { direction, source, signal } = copying;
   const { translator } = direction;
   const size = signal.bodyEnd - signal.bodyStart;
   const body = copying.partial ?? direction.body;
-  // This also decides who is charged for the names in a group leader.
+  // Call this even for an empty body, because translating a group leader's pid is also charged to the sender.
   const decodes = chargeNames(context, direction, source, target);
   let isDone = true;
   copying.body = body;

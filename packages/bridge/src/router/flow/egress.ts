@@ -24,8 +24,9 @@ export function senderEntry(
 }
 
 /**
- * The egress node is our node in the receiving cluster that forwards the signals of `sender`. It is the mirror of the sender's
- * node, or else the bridge's own node, because a BEAM closes a connection that carries links or monitors of another node.
+ * Returns the egress node: our node in the receiving cluster that forwards the signals of `sender`. This is the mirror
+ * of the sender's node if it has one, and otherwise the bridge's own node. The choice matters because a BEAM closes a
+ * connection that carries links or monitors from another node's pids.
  */
 export function egressOf(direction: Direction, source: Connection, sender: Sender): HiddenNode {
   const { to } = direction;
@@ -43,9 +44,9 @@ export interface Hop {
 }
 
 /**
- * Makes sure that the signal cannot overtake earlier ones on another connection to the same node (see `unconfirmed.ts`). A task
- * asks only once, or other processes could keep it waiting forever.
- * @returns undefined when there is nothing to wait for
+ * Keeps a signal from overtaking earlier signals on another connection to the same node (see `unconfirmed.ts`). Call
+ * this only once per task, or traffic from other processes could delay the task forever.
+ * @returns undefined if there is nothing to wait for
  */
 export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;

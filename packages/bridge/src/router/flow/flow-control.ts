@@ -33,7 +33,7 @@ const NODE = { readBytes: 1024 * 1024, window: 1, maxIdle: 2 };
 /** A trunk to another site is slower, and may reconnect. */
 const SITE = { readBytes: 512 * 1024, window: 10, maxIdle: 10 };
 
-/** The number of nodes that a connection has sent to lately. */
+/** For each sending connection, the number of nodes that it has recently sent to. */
 const receivers = new WeakMap<Connection, number>();
 const countReceiver = (source: Connection, change: 1 | -1): void =>
   void receivers.set(source, (receivers.get(source) ?? 0) + change);
@@ -54,11 +54,12 @@ export class FlowControl {
   readonly #barriers: Barriers;
   readonly #clock: Clock;
   readonly #minimum: typeof NODE;
-  /** Cost of recent signals by sending connection, and the total. */
+  /** The cost of recent signals for each sending connection. `#bytes` is the total. */
   readonly #bySource = new Map<Connection, number>();
   #bytes = 0;
-  /** The cost sent since the last barrier, and the time that barrier was sent (undefined once it is answered). */
+  /** The cost of the signals sent since the last measurement. */
   #unmeasured = 0;
+  /** When the outstanding barrier was sent, or undefined if there is none. */
   #since: number | undefined;
   /** The shortest time that a barrier took to be answered, and when this estimate was last updated. */
   #bestMs = Number.POSITIVE_INFINITY;
@@ -69,16 +70,17 @@ export class FlowControl {
    * node, which stays paused until the node catches up.
    */
   readonly #paused = new Map<Connection, number>();
-  /** How much the resumed connections may have sent in excess of what the node has read. */
+  /** The allowance that was given out beyond what the node had read. It is deducted from the next period. */
   #owed = 0;
   #timer: Timer | undefined;
-  /** The number of periods without enough progress, and the bytes that the node has read in the current window. */
+  /** The number of consecutive periods without enough progress. */
   #idle = 0;
+  /** The bytes that the node has read in the current window. */
   #taken = 0;
 
   /**
-   * @param isSite whether the node is another site's bridge. What a peer claims about itself cannot be trusted for
-   * this.
+   * @param isSite whether the peer is another site's bridge. This comes from our configuration, because a peer could
+   * lie.
    */
   constructor(connection: Connection, barriers: Barriers, clock: Clock, isSite: boolean) {
     this.#connection = connection;
@@ -131,19 +133,19 @@ export class FlowControl {
   #pause({ source, direction, mirrored, operation }: Delivery, size: number, own: number): void {
     const { blocked } = this.#connection;
     const { isRemote } = direction.from;
-    // A mirror's connection serves only this node, so pausing it harms no other. Replies are exempt, because a server
-    // must not wait for a slow client.
+    // A mirror's connection carries signals only for this node, so pausing it delays no other node. Replies are exempt,
+    // because a server must not wait for a slow client.
     const isOwn = blocked && mirrored !== undefined && !isRemote && operation !== OPERATION.REPLY;
     const senders = this.#bySource.size;
     // Many senders with equal shares also count as a flood.
     const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
-    // A node that serves several others must not be held up by one of them.
-    const isServer = required(receivers.get(source), "the count of a sender") > senders;
+    // Do not pause a node that serves several clients just because one of them is slow.
+    const isServer = required(receivers.get(source), "the sender's receiver count") > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
     this.#paused.set(source, isOwn ? Number.POSITIVE_INFINITY : Math.max(size, CHUNK_BYTES));
-    source.pause(!isRemote); // A site's connection carries the signals of many nodes.
+    source.pause(!isRemote); // a site's connection carries the signals of many nodes
   }
 
   /**

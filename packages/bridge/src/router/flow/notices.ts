@@ -1,5 +1,6 @@
-// Notices are the signals that belong to a link, monitor or spawn request: DOWN, exit, unlink, demonitor and the spawn reply. Their
-// connection is already known, so they skip the router's four steps, but they keep their place among the signals of their sender.
+// Notices are the signals that belong to an existing link, monitor or spawn request: DOWN, exit, unlink, demonitor and
+// the spawn reply. Their destination is already known, so they skip the router's four steps. They still stay in order
+// with their sender's other signals.
 
 import type { Connection } from "@isthmus/core";
 import type { Direction } from "../cluster.ts";
@@ -12,7 +13,7 @@ const RELATIONS_PER_STEP = 64;
 /** How often a task that is waiting for a slow reader checks again. */
 const ROOM_POLL_MS = 5;
 
-/** Whether a notice can simply be written. The hot path asks this first, to avoid making a task. */
+/** Whether a notice can be written directly. The hot path checks this first, to avoid allocating a task. */
 export function isClear({ queues, to }: Direction): boolean {
   return queues.isEmpty && to.mirrors.size === 0;
 }
@@ -45,7 +46,7 @@ export function notify(
   return direction.queues.post(target.peer, { source, sender, bytes, step });
 }
 
-/** Waits a moment for a node that has a backlog. */
+/** Returns a short wait, after which the task checks the node's backlog again. */
 export function waitForRoom({ clock }: RouterContext, isReading = true): Progress {
   return {
     reason: isReading ? "room" : "node",
@@ -54,10 +55,9 @@ export function waitForRoom({ clock }: RouterContext, isReading = true): Progres
 }
 
 /**
- * Calls `end` for each link, monitor or request of a closed connection. The nodes at the other ends first receive
- * everything that the bridge had accepted from the disconnected node, and receive nothing newer from it until this is
- * done.
- * @param otherEnd the direction and connection toward the node at the other end of a relation
+ * Calls `end` for each link, monitor or request of a closed connection. This is queued like a signal from the
+ * disconnected node, so it comes after that node's earlier signals and before any that it sends after reconnecting.
+ * @param otherEnd returns the direction and the connection that lead to the other end of a relation
  */
 export function endAll<T>(
   context: RouterContext,
@@ -74,7 +74,7 @@ export function endAll<T>(
     else known.left.push(relation);
   }
   for (const [target, { direction, left }] of byTarget) {
-    // Each slice posts the next one, which then follows the notices that this slice has caused.
+    // Each slice queues the next one, so that it runs after the notices that this slice has queued.
     const slice = (start: number): Task => ({
       source: lost,
       sender: undefined,

@@ -4,20 +4,21 @@
 //
 //   a connection     the receiver's node is being dialed, or a mirror is starting
 //   a confirmation   the sender's earlier signals took another connection to the same node (`unconfirmed.ts`)
-//   room             the receiver's node is reading, but has a large backlog
+//   backlog space    the receiver's node is reading, but has a large backlog
 //   the event loop   a large message is copied in slices, and so is a message to the members of a group
 //
-// All of them wait in the same place: the `SignalQueue` between the sender's node and the receiver's node. What waits is a `Task`,
-// whose `step` says whether it is done, has more work to do, or is waiting. Whatever else the bridge has to send from that process to
-// that node joins the queue behind it, including a DOWN, an exit and the news that the sender's node has disconnected. That is the
-// whole reason why signals stay in order.
+// All of them wait in the `SignalQueue` between the sender's node and the receiver's node. Each waiting signal is a
+// `Task`, whose `step` method reports whether it is done, has more work to do, or is still waiting. Every later signal
+// from that process to that node is queued behind it, including DOWNs, exits and the notification that the sender's
+// node has disconnected. This is what keeps signals in order.
 //
-// A queue belongs to two node names and not to their connections, so it outlasts a reconnection on either side. Within a queue each
-// sending process has a lane of its own (`SenderQueues` of core), so one large message does not hold up other processes. A node
-// that is down or slow holds up nothing that is meant for other nodes.
+// A queue is keyed by the two node names rather than by their connections, so it survives a reconnect on either side.
+// Within a queue, each sending process has its own lane (core's `SenderQueues`), so one large message does not delay
+// other processes. A node that is down or slow does not delay signals to other nodes.
 //
-// Memory is bounded in two ways. While a queue makes progress, a sender that has too much in it is paused (backpressure). While a
-// queue is stalled, pausing could last for seconds and would harm the sender's other traffic, so it is limited by `WaitingRoom`.
+// Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
+// (backpressure). While a queue is stalled, a pause could last for seconds and block the sender's other traffic.
+// Signals over a size limit are dropped instead (`waiting-room.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/core/channel";
@@ -27,7 +28,7 @@ import { pidKey } from "@isthmus/etf/raw";
 import { BARRIER } from "./barriers.ts";
 import type { WaitingRoom } from "./waiting-room.ts";
 
-/** A connection is paused while more than this waits in queues that are making progress. */
+/** A connection is paused while it has more than this many bytes in queues that are making progress. */
 const BACKPRESSURE_BYTES = 32 * 1024 * 1024;
 /** The memory that a task needs besides its signal. */
 export const TASK_BYTES = 500;
@@ -55,12 +56,12 @@ export type Progress = boolean | Wait;
  */
 export type Sender = Signal["from"];
 
-/** Something that must be sent in order. */
+/** A queued unit of work, usually the sending of one signal. */
 export interface Task {
   /** The connection with the sender's node. It may have closed by now. */
   readonly source: Connection;
   readonly sender: Sender;
-  /** The size of the signal that it holds. */
+  /** The size of the task's signal. */
   readonly bytes: number;
   /** Pauses the sender earlier than usual, for a task that is much more work than its size suggests. */
   readonly backpressureBytes?: number;
@@ -68,29 +69,32 @@ export interface Task {
   step(): Progress;
 }
 
-/** What the queues of one sending cluster share. */
+/** The memory limits that all queues of one sending cluster share. */
 export interface QueueLimits {
   readonly fragments: FragmentRoom;
   readonly waitingRoom: WaitingRoom;
 }
 
-/** A task in its lane, followed by the tasks that it has posted while it ran. */
+/** One item in a lane: a task, followed by the tasks that it queued while it ran. */
 interface Entry {
   readonly tasks: Task[];
   wait: Wait | undefined;
-  /** The bytes counted as being copied. While the total is too high, the cluster receives no further large messages. */
+  /**
+   * The size of the large message being copied. While the total is too high, the bridge stops reading large messages
+   * from this cluster.
+   */
   busyBytes: number;
   readonly release: () => void;
 }
 
 const queuedBytes = new WeakMap<Connection, number>();
 
-/** Returns what a task must wait for, until its sender's earlier signals have been confirmed. */
+/** Returns a `Wait` until the receiver has confirmed the sender's earlier signals, and undefined after that. */
 export type Confirmation = () => Wait | undefined;
 
-/** The signals that wait on their way from one node to another. It exists only while there are any. */
+/** The signals waiting to go from one node to another. A queue exists only while it is not empty. */
 export class SignalQueue {
-  /** Set when a signal was dropped for lack of room, until the queue moves again. */
+  /** Set when a signal has been dropped because the queue is full. Cleared when the queue makes progress again. */
   isDropping = false;
   /** The pairs of processes that already have a dropped-message report in this queue (see `relations/gaps.ts`). */
   readonly gaps = new Set<string>();
@@ -113,7 +117,7 @@ export class SignalQueue {
     this.#onEmpty = onEmpty;
   }
 
-  /** Whether a task is waiting for something that the receiver may never do. */
+  /** Whether a task is waiting for a connection or an answer, which may never come. */
   get isStalled(): boolean {
     return this.#stalls > 0;
   }
@@ -132,14 +136,15 @@ export class SignalQueue {
     this.lastSource = task.source;
     const release = this.#count(task, this.isStalled || stalls(wait));
     const entry: Entry = { tasks: [task], wait: undefined, busyBytes: 0, release };
-    // A task that waits for a connection holds up all senders. They then leave in the order in which they came, as on a BEAM.
+    // A task that waits for a connection blocks all senders, so that their signals leave in arrival order, as on a
+    // BEAM.
     this.#lanes.add(entry, NODE, laneOf(wait?.reason === "connection" ? undefined : task.sender));
     if (wait === undefined) this.#schedule();
     else this.#await(entry, wait);
   }
 
   /**
-   * Queues a task caused by the running task directly behind it in its lane.
+   * Queues a task directly behind the running task that caused it.
    * @returns false if no task is running
    */
   follow(task: Task): boolean {
@@ -229,7 +234,7 @@ export class SignalQueue {
 /** The queues from the nodes of one cluster to those of another. */
 export class SignalQueues {
   readonly #limits: QueueLimits;
-  /** By the sender's node, and then by the receiver's. */
+  /** Keyed by the sender's node, and then by the receiver's node. */
   readonly #queues = new Map<Atom, Map<Atom, SignalQueue>>();
 
   constructor(limits: QueueLimits) {
@@ -245,7 +250,7 @@ export class SignalQueues {
     return this.#queues.size === 0 ? undefined : this.#queues.get(from)?.get(to);
   }
 
-  /** Whether a signal of this size would have to wait in a stalled queue that has no room for it. */
+  /** Whether the queue to a node is stalled and cannot take another signal of this size. */
   isFull(source: Connection, to: Atom, size: number): boolean {
     const isStalled = this.find(source.peer, to)?.isStalled === true;
     return isStalled && !this.#limits.waitingRoom.hasRoom(source, size + TASK_BYTES);
@@ -277,12 +282,12 @@ export class SignalQueues {
     return progress === true;
   }
 
-  /** Whether signals from a node are waiting only for the bridge itself, or for a receiver that is reading. */
+  /** Whether a node has signals in a queue that is making progress. */
   isMoving(from: Atom): boolean {
     return [...(this.#queues.get(from)?.values() ?? [])].some((queue) => !queue.isStalled);
   }
 
-  /** Resolves when everything that is waiting now from the node of `source` has been sent. */
+  /** Resolves when all currently queued signals from the node of `source` have been sent. */
   async drained(source: Connection): Promise<void> {
     const nodes = [...(this.#queues.get(source.peer)?.keys() ?? [])];
     const marker = (reached: () => void): Task => ({
@@ -298,7 +303,9 @@ export class SignalQueues {
   }
 }
 
-/** An error that a task does not handle closes its sender's connection, as it would have when the signal arrived. */
+/**
+ * Runs one step. An unhandled error closes the sender's connection, just as it does for a signal that is not queued.
+ */
 function stepOf(task: Task): Progress {
   try {
     return task.step();

@@ -1,9 +1,10 @@
-// A node that has a mirror reaches a node of the other cluster over two connections. Its messages take the mirror's. But a spawn
-// reply, a DOWN or an exit must take the connection that the request, monitor or link came on, which may be the bridge's own. The
-// receiver reads the two connections independently, so a signal on one could overtake an earlier signal on the other.
+// A node that has a mirror reaches each node of the other cluster over two connections: the mirror's and the bridge's
+// own. Its messages use the mirror's connection. But a spawn reply, DOWN or exit must use the connection on which the
+// request, monitor or link arrived, which may be the bridge's. The receiver reads the two connections independently, so
+// a signal on one could overtake an earlier signal on the other.
 //
-// For each such pair of connections we therefore remember which processes have written to each since its last barrier. A process
-// that changes connections waits for a barrier on the one that it leaves. Processes that stay on one connection never wait.
+// To prevent that, we remember which processes have written to each connection since its last barrier. Before a process
+// switches connections, it waits for a barrier on the old one. A process that stays on one connection never waits.
 
 import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
@@ -19,11 +20,9 @@ function bitsOf(sender: Sender): number {
 
 /** The processes whose signals on one connection may not have been read yet. */
 class Senders {
-  /**
-   * The processes that have written since the last barrier was sent, and those covered by a barrier that is still
-   * unanswered.
-   */
+  /** The processes that have written since the last barrier was sent. */
   #recent: number;
+  /** The processes whose signals are covered by a barrier that has not been answered yet. */
   #asked = 0;
   #answer: Promise<void> | undefined;
 
@@ -32,7 +31,7 @@ class Senders {
   }
 
   add(sender: Sender): void {
-    // A name in a DOWN stands for a process that sends nothing more.
+    // If the sender is a name, the signal is a DOWN. That process has exited, so it needs no tracking.
     if (sender === undefined || sender instanceof Pid) this.#recent |= bitsOf(sender);
   }
 
@@ -50,7 +49,7 @@ class Senders {
   }
 }
 
-/** What may be unread on a mirror's connection to a node, and on the bridge's own connection to the same node. */
+/** Tracks unread signals on two connections to the same node: a mirror's and the bridge's own. */
 export class Unconfirmed {
   readonly onMirror = new Senders(0);
   /** Nothing was recorded before the mirror connected, so any process may have used the bridge's connection. */

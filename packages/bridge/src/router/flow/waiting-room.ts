@@ -21,7 +21,7 @@ export class WaitingRoom {
     return this.#bytes;
   }
 
-  /** Whether a signal of this size may wait. When nothing else is waiting, a message of any size may. */
+  /** Whether a signal of this size may be queued. If nothing else is waiting, any size is accepted. */
   hasRoom(source: Connection, size: number): boolean {
     const { maxWaitingBytes: limit } = this.#common.limits;
     const own = (this.#bySource.get(source) ?? 0) + size;

@@ -9,7 +9,7 @@ const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
 /** Log events can contain large reports. */
 const MAX_LOG_ELEMENTS = 2 ** 14;
-/** Reused, because this reads every request of a node whose calls have lately ended with `noproc`. */
+/** One reader is reused, because after a `noproc` every request from that node is read here. */
 const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
 
 /**
@@ -56,7 +56,7 @@ export function readTuple<T>(
   try {
     return read(reader, reader.tupleHeader());
   } catch (error) {
-    // This is just an ordinary message.
+    // The message does not have the expected shape, so it is an ordinary message.
     if (isIsthmusError(error)) return undefined;
     throw error;
   }

@@ -10,12 +10,15 @@ import { notify } from "../flow/notices.ts";
 import type { Progress } from "../flow/signal-queue.ts";
 import { REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
 
-/** A reason of this size may always wait, because the number of links and monitors is limited. */
+/**
+ * An exit reason up to this size is queued even when the queue is full. That is safe because the number of links and
+ * monitors is limited.
+ */
 export const SMALL_REASON_BYTES = 1024;
 
 /**
- * Forwards a DOWN or an exit. When it is the signal's turn, `send` is called with a copy of the reason. It gets
- * `refused` instead if the reason is denied or malformed, and `system_limit` if there is no room to queue it.
+ * Forwards a DOWN or an exit, in order, by calling `send` with a copy of the reason. The reason is replaced by
+ * `refused` if it is denied or malformed, and by `system_limit` if the queue is full.
  */
 export function forwardReason(
   context: RouterContext,
@@ -47,13 +50,13 @@ export function trustedToken(context: RouterContext, hop: Hop, signal: Signal): 
   try {
     return direction.token.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
   } catch (error) {
-    // The signal matters more than its token.
+    // If the token cannot be copied, forward the signal without it.
     if (isIsthmusError(error)) return undefined;
     throw error;
   }
 }
 
-/** Copies an exit reason, and reduces the reason of a crash to its kind. */
+/** Copies an exit reason. Without full trust, a crash's details are removed (see `policy/crash-reason.ts`). */
 function copyReason(
   context: RouterContext,
   copying: Copying,

@@ -1,8 +1,9 @@
-// In Erlang a message is lost only together with its connection, and then every monitor and link over that connection fires. The
-// bridge sometimes has to drop a single message. To keep the promise that programs rely on, it then ends the monitors and links
-// between the two processes, before anything later from the sender is delivered.
+// In Erlang, a message is lost only when its connection closes, and then every monitor and link over that connection
+// fires. The bridge sometimes has to drop a single message. To keep Erlang's guarantee, it then ends the monitors and
+// links between the two processes before it delivers anything else from the sender.
 //
-// The bridge does not know which pid is behind a name or an alias, so it ends every relation that may be between the two.
+// The bridge does not know which pid is behind a name or an alias, so it ends every link and monitor that could be
+// between the two processes.
 
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { pidKey, referenceNumbers } from "@isthmus/etf/raw";
@@ -36,7 +37,8 @@ export class Gaps {
   }
 
   /**
-   * Must be called before the caller of a dropped reply is answered, because the caller is identified by its monitor.
+   * Reports a dropped message. For a dropped reply, call this before answering the caller, because answering removes
+   * the monitor that identifies the caller.
    */
   report(delivery: Delivery, reason: Reason): void {
     const { source, signal, resolved: direction, node } = delivery;
@@ -46,14 +48,14 @@ export class Gaps {
     const sender = !isWide && signal.from instanceof Pid ? signal.from : undefined;
     const receiver = isWide ? undefined : this.#receiverOf(delivery);
     const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
-    // A queue that is dropping accepts no message or monitor in between, so one waiting report is enough for each pair.
+    // While the queue is dropping, no new monitor can get through, so one queued report per pair is enough.
     if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
     pending?.add(pair);
     const step = (): boolean => {
       pending?.delete(pair);
-      // This keeps a flood to a node that is down cheap.
+      // If the node is down there is nothing to end. Returning early keeps a flood of dropped messages cheap.
       if (this.#statesOf(direction.to, node).length === 0) return true;
-      // If the node has restarted since, its new processes have lost nothing.
+      // Match the creation too, because a node that has restarted in the meantime has lost no messages.
       for (const state of this.#statesOf(direction.from, source.peer, source.peerCreation))
         this.#end(state, node, [sender, receiver], reason);
       return true;
@@ -69,7 +71,7 @@ export class Gaps {
     return signal.to instanceof Reference ? watched?.get(referenceNumbers(signal.to))?.watcher : undefined;
   }
 
-  /** A node may be connected to mirrors as well as to the bridge's own node. */
+  /** Returns the state of each of a node's connections, to the bridge's own node and to its mirrors. */
   #statesOf(cluster: BridgedCluster, node: Atom, creation?: number): ConnectionState[] {
     return [cluster.node, ...cluster.mirrors.values()].flatMap((own) => {
       const connection = own.connection(node);
@@ -85,7 +87,8 @@ export class Gaps {
         this.#monitors.end(monitor, reason);
     for (const monitor of state.watched.values()) {
       if (monitor.awaitsReply === true) continue;
-      // With neither process known, this would fail every call between the two nodes.
+      // If neither the monitored process nor the receiver is known by pid, skip the monitor. Otherwise every call
+      // between the two nodes would fail.
       const isKnown = monitor.to instanceof Pid || receiver instanceof Pid || sender === undefined;
       if (
         isKnown &&
@@ -114,7 +117,7 @@ function mayBe(one: Pid | Atom, other: End): boolean {
   if (one instanceof Pid && other instanceof Pid)
     return one.id === other.id && one.serial === other.serial && one.creation === other.creation;
   if (!(one instanceof Atom && other instanceof Atom)) return true;
-  // A name on a node of another site has that node appended.
+  // A name at another site has its node appended, as in `orders@billing1@host`.
   return one === other || (one.text[other.text.length] === "@" && one.text.startsWith(other.text));
 }
 

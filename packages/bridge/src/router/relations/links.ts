@@ -13,9 +13,7 @@ import { forwardReason, SMALL_REASON_BYTES } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 import type { ClusterLink, LinkEnd } from "./records.ts";
 
-/**
- * The third word of the references of monitors that implement links. No proxy or other reference of our node uses it.
- */
+/** Marks the references of monitors that implement links. No other reference of our node has this third word. */
 const LINK_WORD = 0x6c696e6b;
 const WORD_0 = 2 ** 18;
 
@@ -40,7 +38,7 @@ export class ClusterLinks {
     const own = signal.from as Pid;
     const other = signal.to as Pid;
     const key = linkKey(own, other);
-    // The link was sent before our unlink arrived, so that unlink removes it too.
+    // The node sent this link before it received our unlink, which will remove the link again.
     if (here?.unlinking.has(key) === true) return;
     const ownThere = direction.translator.pid(own);
     // When the sender's node has disconnected, only the other end still has the record.
@@ -65,7 +63,7 @@ export class ClusterLinks {
     this.#endAfterWaiting(link, delivery);
   }
 
-  /** A link that was queued may have ended in the meantime. Its end is sent after the other signals of its process. */
+  /** Handles a link whose process exited or whose node disconnected while the link was queued. */
   #endAfterWaiting(link: ClusterLink, { source, signal, direction, receiverNode, onLinked }: Delivery): void {
     onLinked?.(link);
     if (source.closeReason === undefined) return;
@@ -90,7 +88,7 @@ export class ClusterLinks {
   /** Handles an unlink signal, which removes the link of both processes. */
   unlink(source: Connection, signal: Signal): void {
     const [from, to] = [signal.from as Pid, signal.to as Pid];
-    // a BEAM closes the connection when it gets an acknowledgement for an earlier incarnation
+    // A BEAM closes the connection if it gets an acknowledgement for a pid from before its last restart.
     if (signal.unlinkId !== undefined && source.hasCreation(from.creation))
       source.signals.unlinkAck(signal.unlinkId, to, from);
     const state = this.#context.states.get(source);
@@ -127,7 +125,7 @@ export class ClusterLinks {
   /** Queues the exit of a process behind its link, which is still waiting. */
   #exitAfter(waiting: Delivery, signal: Signal): void {
     const { source, direction, receiverNode } = waiting;
-    // If there is no room to queue the reason, it is truncated, and is then delivered as `refused`.
+    // If the queue is full, truncate the reason. It then fails to decode and is delivered as `refused`.
     if (direction.queues.isFull(source, receiverNode, signal.size))
       signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + SMALL_REASON_BYTES);
     const exit = signal.detach();
@@ -142,13 +140,13 @@ export class ClusterLinks {
     direction.queues.append(receiverNode, { source, sender: exit.from, bytes: exit.size, step });
   }
 
-  /** Handles DOWN of the process that the bridge monitors for a link. */
+  /** Handles the DOWN of the monitor that implements a one-way link. */
   down(link: ClusterLink, signal: Signal): void {
     link.monitor = undefined;
     this.#exit(link, link.second.connection, signal);
   }
 
-  /** Ends all links of a lost connection with `noconnection`. */
+  /** Ends all links of a closed connection with `noconnection`. */
   lost(connection: Connection, { links }: ConnectionState): void {
     const remaining = (link: ClusterLink): [Direction, Connection] => {
       const { direction, target } = hopTo(link, otherEnd(link, connection));
@@ -157,7 +155,7 @@ export class ClusterLinks {
     endAll(this.#context, connection, links.values(), remaining, (link) => this.#lose(link));
   }
 
-  /** Ends a link although both processes may be alive. Each one that is linked gets an exit signal. */
+  /** Ends a link even though both processes may be alive, and sends an exit signal to each linked process. */
   break(link: ClusterLink, reason: Reason): void {
     if (link.hasEnded) return;
     this.#forget(link);
@@ -165,7 +163,7 @@ export class ClusterLinks {
       this.#notify(link, end, reason);
   }
 
-  /** Ends a link if one of its connections is lost. */
+  /** Ends a link if one of its connections has closed. */
   #lose(link: ClusterLink): void {
     const isLost = [link.first, link.second].some(({ connection }) => connection.closeReason !== undefined);
     if (isLost) this.break(link, NOCONNECTION);
@@ -177,7 +175,7 @@ export class ClusterLinks {
       notify(this.#context, hopTo(link, end), () => connection.signals.exit(other, own, reason));
   }
 
-  /** Sends the exit of the process at `source` to the other one. */
+  /** Forwards the exit signal of the process at `source` to the other end of the link. */
   #exit(link: ClusterLink, source: Connection, signal: Signal): void {
     const remaining = this.#end(link, source);
     if (remaining === undefined) return;
@@ -195,7 +193,9 @@ export class ClusterLinks {
     return isLinked && remaining.connection.closeReason === undefined ? remaining : undefined;
   }
 
-  /** Monitors the second process. With a non-BEAM node that does not support monitors, only a disconnect is noticed. */
+  /**
+   * Monitors the second process of a one-way link. If its node does not support monitors, only a disconnect is noticed.
+   */
   #watch(link: ClusterLink): void {
     const { connection: source, own: watcher, other: address } = link.first;
     const { connection: target, own: to, other: watcherThere } = link.second;
@@ -227,7 +227,7 @@ function otherEnd({ first, second }: ClusterLink, than: Connection): LinkEnd {
   return first.connection === than ? second : first;
 }
 
-/** The hop that a signal takes to `end` from the other end of the link. */
+/** Describes the path of a signal to `end` from the other end of the link. */
 function hopTo(link: ClusterLink, end: LinkEnd): Hop {
   const { cluster, connection, own } = end === link.first ? link.second : link.first;
   return {
@@ -239,7 +239,7 @@ function hopTo(link: ClusterLink, end: LinkEnd): Hop {
 }
 
 /**
- * Shared by all clusters, because several may monitor processes on the same node for their links. It stays below 2 **
- * 50.
+ * The counter for unlink ids and link monitors. All clusters share it, because several may monitor processes on the
+ * same node. It stays below `2 ** 50`.
  */
 let lastNumber = 0;

@@ -5,7 +5,10 @@ import type { Clock } from "@isthmus/wire";
 import { OPERATION } from "../../policy/operation.ts";
 import { callerMonitor } from "./caller-monitor.ts";
 
-/** A request follows its monitor at once, but may be held up behind large messages or by backpressure. */
+/**
+ * How long a monitor is remembered. Its request normally follows at once, but large messages or backpressure can delay
+ * it.
+ */
 const REMEMBER_MS = 60_000;
 const MAX_REMEMBERED = 10_000;
 
@@ -26,7 +29,7 @@ export class MissingProcesses {
   }
 
   add(monitor: Reference): void {
-    // Dropping half at a time keeps this cheap, and keeps the newest.
+    // Evict the older half at once, which is cheaper than evicting one at a time.
     if (this.#monitors.size >= MAX_REMEMBERED)
       for (const key of [...this.#monitors].slice(0, MAX_REMEMBERED / 2)) this.#monitors.delete(key);
     this.#monitors.add(referenceNumbers(monitor));

@@ -14,7 +14,7 @@ import { referenceIn } from "../required.ts";
 import { forwardReason } from "./exit-reason.ts";
 import type { ClusterMonitor } from "./records.ts";
 
-/** Monitors between clusters. */
+/** Forwards and records monitors between clusters, and ends them when a node disconnects or a call fails. */
 export class ClusterMonitors {
   readonly #context: RouterContext;
 
@@ -71,7 +71,7 @@ export class ClusterMonitors {
     return true;
   }
 
-  /** Removes a monitor, also on the target's node. */
+  /** Removes a monitor's record, and sends a demonitor to the target's node. */
   remove(monitor: ClusterMonitor): void {
     this.#forget(monitor);
     const { direction, source, watcher, target, watcherThere, to, refThere } = monitor;
@@ -89,7 +89,7 @@ export class ClusterMonitors {
     this.#context.calls.ended(monitor, reason.outcome);
     this.remove(monitor);
     const { source, address, watcher, ref, to } = monitor;
-    // The process behind a name may send more, and that must not overtake the DOWN.
+    // For a monitor by name we do not know the pid, so the DOWN is ordered against all signals from that node.
     notify(this.#context, backTo(monitor, to instanceof Pid ? to : undefined), () =>
       source.signals.down(address, watcher, ref, reason, senderOf(monitor), false),
     );
@@ -98,7 +98,7 @@ export class ClusterMonitors {
   /**
    * Sends DOWN to a caller on the node of `source` whose request was not delivered.
    * @param ref the caller's monitor
-   * @param inOrder delays the DOWN of a monitor that is not recorded, until earlier signals have been sent
+   * @param inOrder for an unrecorded monitor, delays the DOWN until earlier signals have been sent
    */
   fail(
     source: Connection,
@@ -118,7 +118,7 @@ export class ClusterMonitors {
       inOrder(() => source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0));
   }
 
-  /** Sends DOWN to a caller whose reply, from the node of `target`, was not delivered. */
+  /** Sends DOWN to a caller because the reply from the node of `target` was not delivered. */
   failAnswered(target: Connection, refThere: Reference, reason: Reason): void {
     const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(refThere));
     if (monitor !== undefined) this.end(monitor, reason);
@@ -148,7 +148,7 @@ export class ClusterMonitors {
     );
   }
 
-  /** Ends all monitors of a lost connection. The watchers of its processes get `noconnection`. */
+  /** Ends all monitors of a closed connection. Processes that were monitoring that node get `noconnection`. */
   lost(connection: Connection, { watched, watching }: ConnectionState): void {
     const otherEnd = ({ direction, source, target }: ClusterMonitor): [Direction, Connection] =>
       source === connection ? [direction, target] : [direction.to.direction(direction.from), source];
@@ -169,7 +169,7 @@ export class ClusterMonitors {
   }
 }
 
-/** The hop that a DOWN takes from the monitored process to its watcher. */
+/** Describes the path of a DOWN from the monitored process to its watcher. */
 function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sender: Sender): Hop {
   return { direction: to.direction(from), source: target, sender, target: source };
 }

@@ -9,14 +9,15 @@ import type { Destination } from "../targets/destination.ts";
 export interface LinkEnd {
   readonly cluster: BridgedCluster;
   readonly connection: Connection;
-  /** The process, and the proxy of the other one on its node. */
+  /** The process on this connection's node. */
   readonly own: Pid;
+  /** The proxy pid under which that node knows the other process. */
   readonly other: Pid;
 }
 
 /** A link between processes of two clusters. */
 export interface ClusterLink {
-  /** The process that called `link/1`, or called it first. */
+  /** The process that called `link/1`. If both did, the one that called it first. */
   readonly first: LinkEnd;
   readonly second: LinkEnd;
   /**
@@ -34,15 +35,12 @@ export interface ClusterLink {
 export interface ClusterMonitor {
   /** From the monitoring process (the watcher) to the monitored one (the target). */
   readonly direction: Direction;
-  /**
-   * The watcher's connection, followed by the watcher, the reference and the target's address as the watcher's node
-   * sees them.
-   */
+  /** The watcher's connection. The next three fields hold the values that the watcher's node sees. */
   readonly source: Connection;
   readonly watcher: Pid;
   readonly ref: Reference;
   readonly address: Pid | Atom;
-  /** The target's connection, followed by the same three values as the target's node sees them. */
+  /** The target's connection. The next three fields hold the values that the target's node sees. */
   readonly target: Connection;
   readonly watcherThere: Pid;
   readonly refThere: Reference;
@@ -56,12 +54,12 @@ export interface ClusterMonitor {
    * first.
    */
   awaitsReply?: boolean;
-  /** The key of `refThere`. `ClusterMonitors.add` sets it; undefined when the monitor has ended. */
+  /** The map key of `refThere`. It is set by `ClusterMonitors.add`, and cleared when the monitor ends. */
   key?: string | undefined;
 }
 
 /**
- * A spawn request that has no reply yet. It holds the monitor that the caller may get, and in `relations` whether the
- * caller asked for a link or a monitor (as spawn reply flags).
+ * A spawn request that has no reply yet. Most fields describe the monitor that the reply may create. `relations` holds
+ * the link and monitor flags that the caller asked for.
  */
 export type PendingSpawn = Omit<ClusterMonitor, "address" | "target" | "to"> & { readonly relations: number };

@@ -1,4 +1,4 @@
-// Keeps a caller with one process for as long as it monitors an exported name.
+// Keeps routing a caller to the same process for as long as it monitors an exported name. We call this a binding.
 //
 // `gen_server:call` is a monitor followed by a request. If the two went to different nodes, the monitor would watch the wrong
 // process. So while a caller monitors a name, all its signals to that name go where the monitor went. A monitor
@@ -16,7 +16,7 @@ const ENDED_MS = 60_000;
 /** The monitors that one caller has on one name. */
 interface Binding<To> {
   readonly destination: To;
-  /** Almost every caller has a single monitor, which needs no set. */
+  /** The first monitor is stored outside the set, because almost every caller has only one. */
   first: Reference | undefined;
   others: Set<Reference> | undefined;
   /** The newest monitor, whose request may still follow. Cleared when the caller sends a message. */
@@ -63,7 +63,7 @@ export class Bindings<To extends { readonly as: Atom }> {
     if (held.awaited !== undefined) this.#remember(id, held);
   }
 
-  /** Ends a binding although the caller has monitors. @returns these monitors */
+  /** Ends a binding even though the caller still has monitors. @returns the references of those monitors */
   drop(as: Atom, caller: Pid): Reference[] {
     const id = key(caller, as);
     const { first, others = [] } = this.#held.get(id) ?? {};
@@ -73,7 +73,7 @@ export class Bindings<To extends { readonly as: Atom }> {
 
   /**
    * Finds the destination that the sender's monitors went to.
-   * @returns "removed" if the routes no longer lead there, unless the signal is the request of the newest monitor
+   * @returns "removed" if a reload has removed that destination. A call in flight still gets the destination.
    */
   find(
     signal: Signal,

@@ -7,15 +7,16 @@ import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
 import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
 import type { NodeChoice } from "./node-choice.ts";
 
-/** The interval while functions are being called. It grows with the number of nodes, to bound the cost for the bridge. */
+/**
+ * The polling interval while functions are being called. It is multiplied for every `NODES_AT_ONCE` nodes, to limit the
+ * load.
+ */
 const BUSY_MS = 100;
 const NODES_AT_ONCE = 20;
-/**
- * After `BUSY_TURNS` turns without a function call, nodes that have started are polled only once in this many turns.
- */
+/** After `BUSY_TURNS` intervals without a function call, started nodes are polled only every `IDLE_TURNS` intervals. */
 const IDLE_TURNS = 10;
 const BUSY_TURNS = 100;
-/** A node that runs a script reports `starting` for as long as it lives. */
+/** A node counts as started after this long, because a node that runs a script reports `starting` forever. */
 const MAX_STARTING_MS = 60_000;
 const TIMEOUT_MS = 60_000;
 
@@ -50,7 +51,10 @@ export class BootPhases {
     this.#clock = clock;
   }
 
-  /** Nodes that are never asked, such as foreign nodes and other bridges, count as started. */
+  /**
+   * Returns a node's boot phase. Nodes that are never polled, such as non-BEAM nodes and other bridges, count as
+   * started.
+   */
   of(node: Atom): BootPhase {
     return this.#polled.get(node)?.phase ?? "started";
   }
@@ -103,7 +107,7 @@ export class BootPhases {
       polled.phase = phaseOf(status, this.#clock.now() - polled.connectedAt);
       polled.mayAsk = true;
     } catch (error) {
-      // a node that has no such function, such as one written in Node.js, has no boot phases either
+      // A node without `init:get_status/0`, such as one written in Node.js, has no boot phases.
       if (hasNoInit(error)) polled.phase = "started";
       else polled.mayAsk = true;
     }
@@ -116,7 +120,9 @@ function phaseOf(status: Term, connectedMs: number): BootPhase {
   return phase === STARTING && connectedMs < MAX_STARTING_MS ? "starting" : "started";
 }
 
-/** Whether the call raised an error. A BEAM that stops may kill the call instead, which is an exit. */
+/**
+ * Whether the call raised an error such as `undef`. An exit does not count, because a stopping BEAM may kill the call.
+ */
 function hasNoInit(error: unknown): boolean {
   return isIsthmusError(error) && error.code === "RPC_FAILED" && error.context["class"] === "error";
 }

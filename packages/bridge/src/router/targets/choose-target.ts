@@ -2,10 +2,10 @@ import type { Pid } from "@isthmus/etf";
 import type { Allows, Target } from "./target.ts";
 
 /**
- * Chooses among the targets of one name or function: those with the best nodes, then the lowest `priority`, then by `weight`.
+ * Chooses among the targets of one name or function: first by node health, then by lowest `priority`, then by `weight`.
  *
- * The weights are applied by rendezvous hashing of the caller. A process therefore stays with one target, which keeps its cast and
- * its next call together, and a change of weights moves as few callers as possible.
+ * Weights are applied by rendezvous hashing of the caller's pid. A process therefore keeps using one target, so its
+ * cast and its next call reach the same server. Changing the weights moves as few callers as possible.
  * @returns undefined if no target has a node that `allows` accepts
  */
 export function chooseTarget(targets: readonly Target[], caller: Pid, allows?: Allows): Target | undefined {

@@ -6,7 +6,7 @@ import type { Bindings } from "./bindings.ts";
 
 /** What a destination needs from the route that chose it. */
 export interface DestinationOwner {
-  /** The route's current bindings, or those of its successor after a reload. */
+  /** The route's bindings. After a reload, these are the bindings of the route that replaced it. */
   readonly bindings: Bindings<Destination> | undefined;
   /** Whether callers must be bound, because their next signal could go elsewhere. */
   readonly binds: boolean;
@@ -18,7 +18,7 @@ export interface DestinationTarget {
   readonly cluster: BridgedCluster;
   readonly as: Atom;
   readonly name: Atom;
-  /** The same for two targets that stand for the same name, also across a reload. */
+  /** Identifies the registered name or via name. It stays the same across a reload. */
   readonly identity: string;
   readonly calls: Traffic;
   readonly isRule: boolean;

@@ -34,7 +34,7 @@ export class ExportedName implements DestinationOwner {
   readonly targets: readonly Target[];
   /** Whether two signals of one caller could go to different processes. */
   readonly chooses: boolean;
-  /** Whether a signal was sent to it since this was last reset. */
+  /** Whether the name has been used since the last check for unused names. */
   isUsed = false;
   readonly #table: NameTable;
   readonly #bindings: Bindings<Destination>;
@@ -91,7 +91,7 @@ export class ExportedName implements DestinationOwner {
     const { targets } = this;
     const caller = signal.from as Pid;
     const { cluster, enforces } = this.#table;
-    // a caller that may only monitor still gets a target that allows that
+    // For a monitor, prefer a target that the caller may call, and fall back to one that it may only monitor.
     const operations = signal.kind === SIGNAL.MONITOR ? MONITOR_OPERATIONS : MESSAGE_OPERATIONS;
     for (const operation of enforces ? operations : []) {
       const allows = (target: Target, node: Atom): boolean => {
@@ -105,7 +105,7 @@ export class ExportedName implements DestinationOwner {
       const target = chooseTarget(targets, caller, allows);
       if (target !== undefined) return target.pick(allows);
     }
-    // the router denies the signal or answers that there is no node
+    // No allowed target was found. Pick any, and the router will deny the signal or answer `noconnection`.
     return (chooseTarget(targets, caller) ?? targets[0]!).pick();
   }
 }

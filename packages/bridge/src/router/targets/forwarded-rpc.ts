@@ -42,7 +42,9 @@ export interface ForwardedRpcParts {
   readonly answer: (delivery: Delivery) => void;
 }
 
-/** Forwards requests to run functions in other clusters: spawn requests (`erpc`) and calls of `rex` (`rpc`). */
+/**
+ * Forwards requests to run functions in other clusters. These are spawn requests (`erpc`) and calls to `rex` (`rpc`).
+ */
 export class ForwardedRpc {
   readonly #parts: ForwardedRpcParts;
 
@@ -69,8 +71,8 @@ export class ForwardedRpc {
   }
 
   /**
-   * Chooses the node that runs the function: sets `direction` and `node`.
-   * @returns false when it is denied, or no node is connected
+   * Chooses the node that runs the function, and sets `direction` and `node`.
+   * @returns false if the request is denied or no node is connected
    */
   choose(delivery: Delivery): boolean {
     const { cluster, failed, routes } = this.#parts;
@@ -108,8 +110,8 @@ export class ForwardedRpc {
   }
 
   /**
-   * Denies a request: our own node answers that the function does not exist.
-   * @param call the function; undefined when it is not known
+   * Denies a request, and lets our own node answer that the function does not exist.
+   * @param call the requested function, if it is known
    */
   deny(delivery: Delivery, call: FunctionCall | undefined): false {
     const { context, cluster } = this.#parts;
@@ -150,18 +152,18 @@ export class ForwardedRpc {
     this.#forget(request);
     const { source: requester, watcher: caller, ref, watcherThere, refThere, direction } = request;
     const started = signal.result;
-    // a link that the caller did not ask for could kill it
+    // Ignore flags that the caller did not ask for, because an unexpected link could kill it.
     const flags = signal.flags & request.relations;
     const isLinked = (flags & LINKED) !== 0;
     const isMonitored = (flags & MONITORED) !== 0;
-    // without a monitor, no result will follow
+    // The result arrives in a DOWN, so without a monitor the call ends here.
     if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
       this.#ended(
         request,
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
     if (requester.closeReason !== undefined) {
-      // the caller's node has disconnected, so treat the new process as if that had happened just after the reply
+      // The caller's node has disconnected. Tell the new process, as if the disconnect had come just after the reply.
       if (!belongsTo<Pid>(source, started)) return true;
       if (isMonitored) source.signals.demonitor(watcherThere, started, refThere);
       if (isLinked) source.signals.exit(watcherThere, started, NOCONNECTION);
@@ -172,10 +174,10 @@ export class ForwardedRpc {
       if (belongsTo(source, started as Pid | Atom)) {
         const { translator } = cluster.direction(direction.from);
         const proxy = translator.pid(started as Pid);
-        // A BEAM expects the process on the node that it has asked, which may be the bridge and not the mirror.
+        // A BEAM expects the new pid to be on the node that it asked, which may be the bridge rather than the mirror.
         const { index } = required(
           translator.entry(source.peer, (started as Pid).creation),
-          "the node of a proxy",
+          "the proxy pid's creation map entry",
         );
         const asked = atom(requester.localName);
         result = proxy.node === asked ? proxy : new Pid(asked, proxy.id, proxy.serial, index);
@@ -221,7 +223,7 @@ export class ForwardedRpc {
     return true;
   }
 
-  /** Answers the open requests of a lost connection with `noconnection`. */
+  /** Answers the pending spawn requests of a closed connection with `noconnection`. */
   lost(connection: Connection, { spawns }: ConnectionState): void {
     const caller = ({ direction, source }: PendingSpawn) =>
       [direction.to.direction(direction.from), source] as const;
@@ -258,7 +260,7 @@ export class ForwardedRpc {
     optionsReader.reset(bytes, optionsStart, optionsEnd, atomRefs);
     const read = optionsReader.term();
     const asked = Array.isArray(read) ? (read as readonly Term[]) : [];
-    // another cluster cannot choose heap sizes and priorities
+    // Without full trust only `link` and `monitor` are forwarded, so that a caller cannot set heap sizes or priorities.
     const decodes = chargeNames(context, direction, source, target);
     const options = policy.trusted
       ? direction.token.copyInFull(signal, optionsStart, optionsEnd, decodes)
@@ -282,7 +284,7 @@ export class ForwardedRpc {
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);
-    // the caller monitors the bridge's `rex`, so the bridge monitors the real one
+    // The caller monitors the bridge's `rex`, so the bridge must monitor the real `rex` on its behalf.
     this.#parts.monitors.monitor(delivery, target, callerMonitor(signal, OPERATION.CALL));
     const token = this.#parts.context.calls.token(delivery, target);
     target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
@@ -297,12 +299,12 @@ export class ForwardedRpc {
   }
 }
 
-/** Whether the options of a spawn have `name`, or `{name, ...}`. */
+/** Whether the spawn options contain `name` or `{name, ...}`. */
 function hasOption(options: readonly Term[], name: Atom): boolean {
   return options.some((one) => one === name || (one instanceof Tuple && one.elements[0] === name));
 }
 
-/** The function that a request would run; undefined for any other signal. */
+/** Reads which function a request would run from its copied body. Undefined if the signal is not such a request. */
 export function readCall({ signal, body }: Delivery): FunctionCall | undefined {
   if (signal.kind !== SIGNAL.SPAWN_REQUEST) return rexCall(body.out, body.inner);
   return spawnedCall(body.out, signal.module!, signal.function!, signal.arity);

@@ -12,7 +12,10 @@ export interface NodeRanking {
   inFlight(node: Atom): number;
 }
 
-/** The `nodes` and `balance` of a route or rule. A node given by name is dialed when needed; a pattern covers connected nodes. */
+/**
+ * Chooses a node according to a route's or rule's `nodes` and `balance`. A node given by name is dialed when needed. A
+ * pattern matches only connected nodes.
+ */
 export class NodeChoice {
   /** Whether there can be more than one node. */
   readonly chooses: boolean;
@@ -52,7 +55,7 @@ export class NodeChoice {
   pick(ranking: NodeRanking): Atom | undefined {
     const { nodes } = this;
     const countsCalls = this.#balance === "least_busy";
-    // equally busy nodes take turns
+    // Start after the last chosen node, so that equally good nodes take turns.
     const start = this.#balance === "first_up" ? 0 : this.#turn;
     let best = -1;
     let bestRank = -1;

@@ -5,7 +5,7 @@ import type { HealthContext } from "./health-context.ts";
 import type { RegisteredName } from "./registered-name.ts";
 import { Silence } from "./silence.ts";
 
-/** What the bridge of another site says it can serve. */
+/** The list of names and functions that another site's bridge says it can serve. */
 export interface FarList {
   /** Undefined for a bridge of an older version, which publishes no list. */
   has(group: Term): boolean | undefined;
@@ -21,7 +21,7 @@ export class NodeHealth {
   readonly names = new Set<RegisteredName>();
   /** Called after anything that may change what these nodes can serve. */
   readonly listeners = new Set<() => void>();
-  /** Only meaningful for the cluster of another site. */
+  /** Used only for a cluster at another site. */
   farList: FarList = { has: () => undefined, isSilent: () => false };
   readonly #cluster: { readonly self: Atom };
 

@@ -1,5 +1,6 @@
-// Finds out which function a request would run without copying its arguments, which may be large. The result only chooses the node.
-// The policy judges the copy that is sent (`readCall`), so a request that fools this reader gains nothing.
+// Finds out which function a request would run without copying its arguments, which may be large. The result is used
+// only to choose the node. The policy checks the copy that is sent (`readCall`), so fooling this reader does not bypass
+// the policy.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, TermReader } from "@isthmus/etf";

@@ -1,8 +1,9 @@
 // Finds out on which nodes a name is registered, and notices when that changes.
 //
-// The bridge monitors the name on each node. A monitor gives no positive answer, but if a barrier sent after it is answered first,
-// the process exists, and its DOWN will report when it ends. For a `global` or via name, `whereis_name/1` first finds the pid to
-// monitor. Nothing reports that a name was registered or unregistered, so nodes are also asked again on a timer.
+// The bridge monitors the name on each node. A successful monitor gets no reply, so a barrier is sent right after it.
+// If the barrier is answered before a DOWN arrives, the process exists. For a `global` or via name, `whereis_name/1`
+// first finds the pid to monitor. A BEAM does not report when a name is registered or unregistered, so nodes are also
+// polled.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
@@ -12,12 +13,15 @@ import type { ViaName } from "../../plan/via-name.ts";
 import type { Barriers } from "../flow/barriers.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
-/** The third word of these monitors' references. No proxy or other reference of our node uses it. */
+/** Marks the references of these monitors. No other reference of our node has this third word. */
 const NAME_WORD = 0x6e616d65;
 const WORD_0 = 2 ** 18;
-/** The interval while no node has the name. */
+/** The polling interval while no node has the name. */
 const NOWHERE_MS = 100;
-/** While some node has it, the interval starts short after each change, because applications tend to restart together. */
+/**
+ * While some node has the name, the polling interval doubles from `FIRST_MS` to `STEADY_MS` after each change. It
+ * starts short because applications tend to restart together.
+ */
 const FIRST_MS = 10;
 const STEADY_MS = 1000;
 /** With more names than this, the intervals grow so that the total rate stays bounded. */
@@ -51,11 +55,11 @@ interface Context {
 /** What is known about the name on one connected node. */
 interface AtNode {
   readonly connection: Connection;
-  /** The key of our monitor; undefined if the name was missing. */
+  /** The key of our monitor, or undefined if the name was missing. */
   monitor: string | undefined;
   /** The name or pid that the monitor watches. */
   address: Atom | Pid;
-  /** Nodes that cannot be asked count as having the name. */
+  /** Whether the node has the name. Nodes that cannot be asked count as having it. */
   has: boolean;
   isLookingUp: boolean;
 }
@@ -78,7 +82,9 @@ export class RegisteredName {
   #recheckedAt: number;
   #nowhereSince: number | undefined;
 
-  /** @param charge charges the caller who made up the name, and throws if the node must not learn another atom */
+  /**
+   * @param charge charges the name's atom to the caller that used it, and throws if the node's atom budget is used up
+   */
   constructor(
     { cluster, name, via }: { cluster: NameHost; name: Atom; via?: ViaName | undefined },
     context: Context,
@@ -95,7 +101,7 @@ export class RegisteredName {
   }
 
   /**
-   * Sets the nodes to ask. What is known about nodes that stay is kept, so a reload causes no gap.
+   * Sets the nodes to ask. Results for nodes that remain are kept, so a reload does not interrupt routing.
    * @param rechecks whether to keep asking nodes that have the name, which matters only if signals could go elsewhere
    */
   cover(choices: readonly NodeChoice[], rechecks: boolean): void {
@@ -126,7 +132,7 @@ export class RegisteredName {
     return at?.has === true && at.address instanceof Pid ? at.address : undefined;
   }
 
-  /** The nodes that have the name, those that cannot be asked, and for how many milliseconds there have been neither. */
+  /** Returns the nodes that have the name, the nodes that cannot be asked, and how long both lists have been empty. */
   status(): { nodes: string[]; unknown: string[]; nowhereMs: number | undefined } {
     const having = [...this.#nodes.values()].filter(({ has }) => has).map(({ connection }) => connection);
     const names = (known: boolean) =>
@@ -153,7 +159,7 @@ export class RegisteredName {
     this.#changed();
   }
 
-  /** Handles the DOWN of our monitor: the process has ended, or there was none. */
+  /** Handles the DOWN of our monitor, which means that the process has exited or never existed. */
   ended(connection: Connection, monitor: string): void {
     const at = this.#at(connection);
     if (at?.monitor !== monitor) return;
@@ -161,7 +167,7 @@ export class RegisteredName {
     this.#lose(at);
   }
 
-  /** A caller got `noproc`, so the name may have been unregistered while its process lives. */
+  /** Called when a caller got `noproc`. The name may have been unregistered while its process is still alive. */
   missing(connection: Connection): void {
     const at = this.#at(connection);
     if (at?.has === true && canAsk(connection) && this.#via === undefined) this.#lose(at);
@@ -217,11 +223,12 @@ export class RegisteredName {
     at.isLookingUp = true;
     const { erpc } = this.#cluster.node.processes;
     const options = { timeoutMs: LOOKUP_TIMEOUT_MS };
-    // an exception means that the registry does not run there
+    // An exception means that the registry is not running on that node.
     const found = await erpc.call(peer, module, "whereis_name", [name], options).catch(() => undefined);
     at.isLookingUp = false;
     if (this.#nodes.get(peer) !== at) return;
-    // Every node of the route is asked, so only a node's own processes count in its answer.
+    // Accept only a pid on the node that was asked. If the process is on another of the route's nodes, that node
+    // reports it.
     if (!(found instanceof Pid) || found.node !== peer || !connection.hasCreation(found.creation))
       this.#lose(at);
     else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);
@@ -305,7 +312,10 @@ export class RegisteredName {
   }
 }
 
-/** Non-BEAM nodes do not answer, and another site's bridge chooses the node itself. */
+/**
+ * Whether we can check a name on this node. Non-BEAM nodes do not answer, and another site's bridge does its own
+ * routing.
+ */
 function canAsk({ isBeam, peerIsBridge }: Connection): boolean {
   return isBeam && !peerIsBridge;
 }

@@ -10,18 +10,18 @@ export interface RouteNameStatus {
   readonly name: string;
   /** The connected nodes of the route on which it is registered. */
   readonly nodes: readonly string[];
-  /** Connected nodes that cannot be asked: foreign nodes, and the bridge of another site, which chooses the node itself. */
+  /** Connected nodes that cannot be asked, which are non-BEAM nodes and the bridges of other sites. */
   readonly unknown: readonly string[];
-  /** For how many milliseconds both lists have been empty; undefined if they are not. */
+  /** How long `nodes` and `unknown` have both been empty, in milliseconds. Undefined if either has an entry. */
   readonly nowhereMs: number | undefined;
 }
 
 /**
- * Whether a node can take the calls of a route. `missing`: it does not have the name. `not ready`: it does not have the route's
- * `ready` name. `starting` and `stopping` come from `init:get_status/0`.
+ * Whether a node can take a route's calls. `missing` means that the name is not registered on the node, and `not ready`
+ * that the route's `ready` name is not. `starting` and `stopping` come from `init:get_status/0`.
  */
 export type NodeState = (typeof NODE_STATES)[number];
-/** Every {@link NodeState}, for example to report a count of 0 for those that no node has. */
+/** Lists every {@link NodeState}, so that metrics can report 0 for a state that no node is in. */
 export const NODE_STATES = [
   "up",
   "silent",
@@ -32,7 +32,7 @@ export const NODE_STATES = [
   "disconnected",
 ] as const;
 
-/** One node of a route, with the calls that it got since it connected. */
+/** One node of a route, with statistics about the calls that it has received since it connected. */
 export interface TargetNodeStatus {
   readonly node: string;
   readonly state: NodeState;
@@ -45,11 +45,11 @@ export interface TargetNodeStatus {
 
 /** One route, or one function of an `rpc` rule, with the state of its nodes. */
 export interface TargetStatus {
-  /** Its place in the configuration, such as `routes[2]`, or the id of the rule. */
+  /** The route's position in the configuration, such as `routes[2]`, or the rule's id. */
   readonly id: string;
   readonly from: string;
   readonly to: string;
-  /** The exported name, pattern or function as the configuration writes it. `traffic` uses the same text. */
+  /** The exported name, pattern or function, as written in the configuration. `traffic` uses the same string. */
   readonly name: string;
   readonly kind: "name" | "pattern" | "function";
   readonly balance: Balance;
@@ -59,7 +59,7 @@ export interface TargetStatus {
 }
 
 export function nameStatus(targets: readonly Target[]): RouteNameStatus[] {
-  // targets that differ only in their nodes share one entry
+  // Targets that differ only in their nodes share one entry.
   const distinct = new Map(targets.map((target) => [target.registered, target]));
   return [...distinct.values()].flatMap(({ registered, calls: { from, to }, as }) =>
     registered === undefined ? [] : [{ from, to, name: as.text, ...registered.status() }],

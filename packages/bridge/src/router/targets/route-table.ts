@@ -1,4 +1,4 @@
-// The routes of one calling cluster, as they are between two reloads.
+// The routes available to one calling cluster. Each reload builds a new table.
 
 import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
@@ -61,7 +61,7 @@ export class RouteTable implements NameTable {
   readonly #watched = new Set<ExportedName>();
   #timer: Timer | undefined;
 
-  /** @param before the table that this one replaces, whose knowledge of registered names is kept */
+  /** @param before the table that this one replaces. Its tracking of registered names is taken over. */
   constructor(parts: RouteTableParts, before: RouteTable | undefined) {
     const { cluster, context } = parts;
     this.cluster = cluster;

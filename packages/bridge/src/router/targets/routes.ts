@@ -25,7 +25,7 @@ import { RouteTable, type RouteTableParts } from "./route-table.ts";
 import { type Served, served } from "./served.ts";
 import type { Allows, Target } from "./target.ts";
 
-/** A function without a node is logged at most this often. */
+/** The warning `function has no node` is logged at most this often for each function. */
 const REPEAT_MS = 30_000;
 
 /** The names and functions that one cluster may call. */
@@ -57,7 +57,7 @@ export class Routes {
     const calls = table.targets.map((target) => target.calls);
     this.#context.traffic.keep(this.#cluster.id, calls);
     const clusters = new Set([...(before?.targets ?? []), ...table.targets].map(({ cluster }) => cluster));
-    // the boot phase matters only where a function could run elsewhere
+    // Poll the boot phase only if a function has more than one node to choose from.
     const polled = [...table.functions.values()]
       .flatMap((targets) => targets.filter(({ chooses }) => chooses || targets.length > 1))
       .filter(({ parts }) => parts.ready === undefined);
@@ -111,7 +111,10 @@ export class Routes {
     return (this.#table?.targets ?? []).map(targetStatus);
   }
 
-  /** Binds every caller that holds a monitor, including those of routes that had only one node and so kept no bindings. */
+  /**
+   * After a reload, binds every caller that holds a monitor. A route that had only one node kept no bindings, but may
+   * need them now.
+   */
   #rebind(): void {
     const cluster = this.#cluster;
     for (const { watching, waiting } of this.#context.states.values()) {

@@ -1,5 +1,5 @@
-// What a bridge can serve to one cluster right now. A pool publishes this list on the cluster's nodes, and every bridge
-// publishes it on its trunks.
+// Lists the names and functions that a bridge can serve to one cluster right now. Each bridge of a pool publishes this
+// list on the cluster's nodes, and every bridge sends it to the other sites.
 
 import { atom, type Term, tuple } from "@isthmus/etf";
 import type { Plan } from "../../plan/plan.ts";
@@ -14,7 +14,7 @@ const USES = [OPERATION.CALL, OPERATION.CAST, OPERATION.INFO, OPERATION.SPAWN];
 export interface Served {
   /** An exported name, `{module, Module}` for functions, or `{cluster, Id}` for patterns. */
   readonly group: Term;
-  /** Whether every node that has it is silent. */
+  /** Whether all nodes that serve this entry have stopped answering. */
   readonly silent: boolean;
 }
 
@@ -22,7 +22,8 @@ export function served(plan: Plan, cluster: BridgedCluster, targets: readonly Ta
   const found = new Map<string, Served>();
   for (const target of targets) {
     const { kind, planned, as } = target.parts;
-    // two sites that listed each other's entries would keep them alive forever
+    // Do not list one site's entries for another site, or two sites could keep each other's stale entries alive
+    // forever.
     if (cluster.isRemote && planned.isRemote) continue;
     const rank = target.bestRank();
     if (rank < RANK.HAS || !isAllowed(plan, cluster.id, target)) continue;
@@ -34,10 +35,13 @@ export function served(plan: Plan, cluster: BridgedCluster, targets: readonly Ta
   return [...found.values()];
 }
 
-/** Cached, because the list is computed after every change of a node. A reload makes new targets. */
+/**
+ * Caches `isAllowed`, because the list is rebuilt whenever a node changes. A reload creates new targets, which clears
+ * the cache.
+ */
 const allowed = new WeakMap<Target, boolean>();
 
-/** Whether at least some node of the cluster may use the target. */
+/** Whether the policy lets at least one node of the cluster use the target. */
 function isAllowed(plan: Plan, from: string, target: Target): boolean {
   const { kind, planned, judgedAs } = target.parts;
   const question = {

@@ -1,8 +1,9 @@
 // Notices nodes that have stopped answering, long before the tick time would close their connection.
 //
-// A timer visits every connection in rounds. If the bridge has written to a node and a round brings no byte back, it sends one
-// barrier, which the node's runtime answers however busy its processes are. After `silent_after_ms` worth of rounds without a
-// byte, the node is silent. Counting rounds instead of reading the clock means that a stall of the bridge itself blames no node.
+// A timer checks every connection in rounds. If the bridge has written to a node and receives nothing during a round,
+// it sends a barrier, which the node's runtime answers even when its processes are busy. The node counts as silent
+// after `silent_after_ms` worth of rounds without any data. We count rounds instead of reading the clock, so that a
+// stall in the bridge itself does not mark nodes as silent.
 
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
@@ -31,7 +32,10 @@ export class Silence {
   readonly #context: HealthContext;
   readonly #onChange: (node: Atom, isSilent: boolean) => void;
   readonly #watched = new Map<Connection, Watched>();
-  /** The number of silent connections by node. A node has further connections to mirrors, and calls may use those. */
+  /**
+   * The number of silent connections for each node. This includes its connections to mirrors, because calls may use
+   * them.
+   */
   readonly #silent = new Map<Atom, number>();
   #timer: Timer | undefined;
 
@@ -46,7 +50,7 @@ export class Silence {
   }
 
   up(connection: Connection): void {
-    // foreign nodes answer no barrier
+    // Non-BEAM nodes do not answer barriers.
     if (!connection.isBeam) return;
     const { chunksRead, sent } = connection;
     this.#watched.set(connection, {
@@ -87,7 +91,7 @@ export class Silence {
   #visit(connection: Connection, watched: Watched): void {
     const { chunksRead, sent, backlog } = connection;
     const hasAnswered = chunksRead !== watched.chunksRead;
-    // the barrier is somewhere in the backlog, and the node is working its way towards it
+    // The node is still reading its backlog, and may not have reached the barrier yet.
     const isCatchingUp = watched.hadBacklog && sent > watched.sent;
     watched.chunksRead = chunksRead;
     watched.sent = sent;

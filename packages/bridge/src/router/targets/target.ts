@@ -33,7 +33,10 @@ export interface TargetParts {
   readonly as: Atom;
   readonly name: Atom;
   readonly via: ViaName | undefined;
-  /** The text to ask the policy about when there is no signal at hand: the name, or one function that the pattern matches. */
+  /**
+   * The name to check against the policy when there is no actual signal. For a function pattern, it is one function
+   * that matches.
+   */
   readonly judgedAs: string;
   /** Distinguishes the targets of one export when callers are spread by weight. */
   readonly seed: number;
@@ -55,7 +58,7 @@ export class Target implements NodeRanking {
   /** The entry to look for in the list of another site. */
   readonly #group: Term;
   readonly #destinations = new Map<Atom | undefined, Destination>();
-  /** Set if there is nothing to choose. */
+  /** Set if the target has only one possible destination. */
   readonly #only: Destination | undefined;
   #allows: Allows | undefined;
 
@@ -83,7 +86,8 @@ export class Target implements NodeRanking {
     const { kind, ready, planned } = this.parts;
     const { connected, health } = this.cluster;
     const isReady = ready?.has(node) ?? (kind !== "function" || health.phases.of(node) === "started");
-    // a function cannot be missing the way a name can, so `ready` takes that role
+    // The bridge cannot check whether a node has a function, so it relies on the `ready` name and excludes nodes
+    // without it.
     if (kind === "function" && ready !== undefined && !isReady) return EXCLUDED;
     if (this.cluster.creation === 0 || !connected.has(node)) return 0;
     const isSilent = health.silent.has(node) || (planned.isRemote && health.farList.isSilent(this.#group));
@@ -95,7 +99,7 @@ export class Target implements NodeRanking {
     return this.calls.nodes.get(node)?.inFlight ?? 0;
   }
 
-  /** The rank of the best node; negative if there is none. */
+  /** The rank of the best node, or a negative number if there is no usable node. */
   bestRank(allows?: Allows): number {
     this.#allows = allows;
     let best: number = EXCLUDED;
