@@ -4,7 +4,8 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 /** The codes that this package throws. */
 export const BRIDGE_ERRORS = {
   IDENTITY_LIMIT: {
-    meaning: "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
+    meaning:
+      "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
     cure: "Look for a node that makes up node names, or raise the limit.",
   },
   NAME_LIMIT: {
@@ -28,7 +29,8 @@ export const BRIDGE_ERRORS = {
     cure: 'Set `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   MIRROR_HOST_INVALID: {
-    meaning: "A node should be mirrored under its own name, but its address does not match the host in that name.",
+    meaning:
+      "A node should be mirrored under its own name, but its address does not match the host in that name.",
     cure: "Add the node to `hosts` or discovery, or correct its name.",
   },
   MIRROR_LIMIT: {

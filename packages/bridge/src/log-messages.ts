@@ -29,7 +29,7 @@ export const BRIDGE_LOG = {
   },
   "mirror name taken": {
     meaning: "Another mirror already has the name.",
-    cure: 'Set the entry's `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
+    cure: 'Set `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
   },
   "mirror start failed": {
     meaning: "A mirror cannot start. The bridge tries again after `retryMs`.",

@@ -90,13 +90,13 @@ export class DuplicateWatch {
       from.node.processes.erpc.call(node, module, name, args, { timeoutMs: TURN_MS });
     const keyOf = ({ text }: Atom): string => JSON.stringify([from.id, to, scope, text]);
     const members = listOf(await call("pg", "get_members", atom(scope), group));
-    const strangers = [
+    const candidates = [
       ...new Set(members.flatMap((member) => (member instanceof Pid ? [member.node] : []))),
     ].filter((name) => name !== from.self && !nodes.includes(name) && !this.#asked.has(keyOf(name)));
-    if (strangers.length === 0) return;
+    if (candidates.length === 0) return;
     const hidden = listOf(await call("erlang", "nodes", atom("hidden")));
     if (this.#asked.size > MAX_REMEMBERED) this.#asked.clear();
-    for (const other of strangers.filter((name) => hidden.includes(name)).slice(0, MAX_ASKED)) {
+    for (const other of candidates.filter((name) => hidden.includes(name)).slice(0, MAX_ASKED)) {
       this.#asked.add(keyOf(other));
       const question = tuple(...[scope, to, pool].map((text) => Buffer.from(text)));
       const answer = await call("gen_server", "call", tuple(SERVER, other), question, TURN_MS).catch(

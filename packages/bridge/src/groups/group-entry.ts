@@ -48,12 +48,12 @@ export class GroupEntry {
   }
 
   /** Returns how many of `count` new members still fit into a group of `size`. Logs once when a limit is reached. */
-  room(size: number, count: number): number {
+  admit(size: number, count: number): number {
     const { maxMembers = DEFAULT_MAX_MEMBERS, maxMembersPerGroup = DEFAULT_MAX_MEMBERS_PER_GROUP } =
       this.options;
-    const room = Math.max(0, Math.min(count, maxMembers - this.members, maxMembersPerGroup - size));
-    this.leaveOut(count - room, { maxMembers, maxMembersPerGroup });
-    return room;
+    const admitted = Math.max(0, Math.min(count, maxMembers - this.members, maxMembersPerGroup - size));
+    this.leaveOut(count - admitted, { maxMembers, maxMembersPerGroup });
+    return admitted;
   }
 
   /** Records a member that could not be exported because the other cluster has reached a limit. */

@@ -140,10 +140,18 @@ export class GroupFederation {
     const to = router(toId);
     const here = this.#scope(from, scope);
     const there = this.#scope(to, scope);
-    const fromFar = isRemote(toId) && !isRemote(fromId);
+    const isFromSite = isRemote(toId) && !isRemote(fromId);
     const list = this.#options.pool?.in(from);
     const seats = list?.addSeats({ to, there, here, hides: (peer, member) => isDirect(from, peer, member) });
-    const share = new ScopeShare({ from, here: seats?.scope ?? here, to, there, fromFar, context, logger });
+    const share = new ScopeShare({
+      from,
+      here: seats?.scope ?? here,
+      to,
+      there,
+      isFromSite,
+      context,
+      logger,
+    });
     const shared = { from, to, here, there, share, list, seats };
     this.#shares.set(key, shared);
     return shared;

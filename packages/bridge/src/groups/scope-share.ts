@@ -25,7 +25,7 @@ export interface ScopeShareOptions {
   readonly to: Router;
   readonly there: PgScope;
   /** Whether `to` is at another site, whose bridge announces the members on behalf of its nodes. */
-  readonly fromFar: boolean;
+  readonly isFromSite: boolean;
   readonly context: Pick<RouterContext, "policy" | "audit">;
   readonly logger: Logger;
 }
@@ -145,10 +145,10 @@ export class ScopeShare {
    * all of its members.
    */
   #isOwnMember(pid: Pid, node: Atom): boolean {
-    const { to, fromFar } = this.#options;
+    const { to, isFromSite } = this.#options;
     const connection = to.node.connection(node);
     if (connection === undefined) return false;
-    return connection.peerIsBridge ? fromFar : pid.creation === connection.peerCreation;
+    return connection.peerIsBridge ? isFromSite : pid.creation === connection.peerCreation;
   }
 
   #allows(name: string, node: string): boolean {

@@ -57,7 +57,7 @@ export class SharedGroup {
   add(pids: readonly Pid[]): void {
     const { entry, size } = this;
     const fitting = entry.options.named ? this.#named(pids) : pids;
-    const added = fitting.slice(0, entry.room(size, fitting.length));
+    const added = fitting.slice(0, entry.admit(size, fitting.length));
     for (const pid of added) this.#members.add(pid);
     entry.members += added.length;
     this.#exported?.add(added);
@@ -88,13 +88,13 @@ export class SharedGroup {
   /** Returns the pids that still fit into a named group. */
   #named(pids: readonly Pid[]): readonly Pid[] {
     const counts = new Map<Atom, number>();
-    const hasRoom = ({ node }: Pid): boolean => {
+    const fits = ({ node }: Pid): boolean => {
       const count = (counts.get(node) ?? 0) + 1;
       counts.set(node, count);
       return count <= MAX_NAMED_PER_NODE;
     };
-    this.#members.pids().forEach(hasRoom);
-    const fitting = pids.filter(hasRoom);
+    this.#members.pids().forEach(fits);
+    const fitting = pids.filter(fits);
     this.entry.leaveOut(pids.length - fitting.length, { maxMembersPerNode: MAX_NAMED_PER_NODE });
     return fitting;
   }

@@ -153,9 +153,9 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
       (by !== undefined &&
         (this.#mentionsOf(by[0]) >= most ||
           (by[1] !== undefined && this.#mentionsOf(by[1]) >= most / NODE_SHARE)));
-    const makesRoom = (): boolean =>
+    const evictOne = (): boolean =>
       this.#forget(true) || this.#forget(false, remote.cluster) || this.#forget(false);
-    if (isFull && (by !== undefined || !makesRoom())) {
+    if (isFull && (by !== undefined || !evictOne())) {
       throw bridgeError(
         "IDENTITY_LIMIT",
         `${this.#self.text} has reached the limit of ${this.limit} remote node incarnations. Look for a peer that invents node names, or raise max_identities.`,

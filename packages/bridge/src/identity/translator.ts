@@ -14,7 +14,7 @@ export interface ClusterNames {
   /** Whether this cluster and `other` have full trust. */
   trusts(other: ClusterNames): boolean;
   /** Connects to a node that we know only from a pid. @returns undefined if there is nothing to wait for */
-  meet?(node: Atom): Promise<unknown> | undefined;
+  dialUnknown?(node: Atom): Promise<unknown> | undefined;
 }
 
 /**
@@ -162,8 +162,8 @@ export class Translator implements IdentifierTranslator {
     const added = to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
     // With full trust a pid must never change. Connect to the node first, so that its mirror starts before its first
     // pid crosses.
-    const meeting = isConnected || added.sealed ? undefined : cluster.meet?.(node);
-    if (meeting !== undefined) to.map.settle(added, meeting);
+    const dialing = isConnected || added.sealed ? undefined : cluster.dialUnknown?.(node);
+    if (dialing !== undefined) to.map.settle(added, dialing);
     return added;
   }
 }

@@ -185,5 +185,5 @@ export class Pool {
 }
 
 function isReachable({ node, health }: Router): boolean {
-  return node.nodes().length > 0 && health.farList.has(BRIDGES) !== false;
+  return node.nodes().length > 0 && health.remoteList.has(BRIDGES) !== false;
 }

@@ -15,7 +15,7 @@ import type { ListedNode } from "./listed-node.ts";
 const HANDOVER = atom("handover");
 /** How long the old holder waits for a successor, and how often it checks. */
 const SUCCESSOR_MS = 1000;
-const LOOK_MS = 50;
+const CHECK_MS = 50;
 /** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
 const SWAP_MS = 500;
 /** By this time a predecessor has certainly withdrawn its members itself. */
@@ -160,7 +160,7 @@ export class Seat {
       process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
       await this.#successor(sleeper).catch(() => undefined);
       // Wait in steps, so that a stall of this process does not use up the whole time.
-      for (let waited = 0; waited < SWAP_MS; waited += LOOK_MS) await pause(clock, LOOK_MS);
+      for (let waited = 0; waited < SWAP_MS; waited += CHECK_MS) await pause(clock, CHECK_MS);
     } finally {
       this.#withdraw();
     }
@@ -170,10 +170,10 @@ export class Seat {
   async #successor(sleeper: Pid): Promise<void> {
     const { name, clock } = this.#context;
     const hasRival = (): boolean => [...this.#node.bridges.values()].some((other) => !other.isStopping);
-    for (let waited = 0; waited < SUCCESSOR_MS && hasRival(); waited += LOOK_MS) {
+    for (let waited = 0; waited < SUCCESSOR_MS && hasRival(); waited += CHECK_MS) {
       const holder = await this.#node.call("erlang", "whereis", [name]);
       if (holder instanceof Pid && (holder.id !== sleeper.id || holder.serial !== sleeper.serial)) return;
-      await pause(clock, LOOK_MS);
+      await pause(clock, CHECK_MS);
     }
   }
 

@@ -96,7 +96,7 @@ export class Seats {
   get delivery(): "possible" | "silent" | "impossible" {
     const { to, there } = this.groups;
     const peers = there.nodes();
-    if (peers.length === 0 || to.health.farList.has(BRIDGES) === false) return "impossible";
+    if (peers.length === 0 || to.health.remoteList.has(BRIDGES) === false) return "impossible";
     return peers.every((peer) => to.health.silent.has(atom(peer))) ? "silent" : "possible";
   }
 

@@ -46,7 +46,7 @@ export class SiteList {
         else this.#peer = "unknown";
       }),
     ];
-    router.health.farList = this;
+    router.health.remoteList = this;
   }
 
   /** Whether the other site serves this. @returns undefined if its bridge publishes no list */

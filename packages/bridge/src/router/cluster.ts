@@ -13,13 +13,13 @@ import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
 import { atMost, SETTLE_MS } from "./flow/at-most.ts";
 import { SignalQueues } from "./flow/signal-queue.ts";
-import { WaitingRoom } from "./flow/waiting-room.ts";
+import { WaitingBudget } from "./flow/waiting-budget.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
 import type { HealthContext } from "./targets/health-context.ts";
 import { NodeHealth } from "./targets/node-health.ts";
 
-const MEET_AGAIN_MS = 100;
+const REDIAL_MS = 100;
 
 /** The part of the routers' shared state that a {@link BridgedCluster} needs. */
 interface Common extends HealthContext {
@@ -61,7 +61,7 @@ export class BridgedCluster implements ClusterNames {
   /** Limits the total size of the send queues to this cluster's nodes. */
   readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
   /** Limits the memory used by this cluster's signals while they wait for a connection. */
-  readonly waitingRoom: WaitingRoom;
+  readonly waitingBudget: WaitingBudget;
   /** For a cluster at another site: set until that site has announced its nodes. The cluster's signals wait for it. */
   settling: Promise<unknown> | undefined;
   readonly #common: Common;
@@ -76,7 +76,7 @@ export class BridgedCluster implements ClusterNames {
     this.#common = common;
     this.health = new NodeHealth(this, common);
     this.fragments = new FragmentRoom(common.limits.maxMessageBytes * 2);
-    this.waitingRoom = new WaitingRoom(common);
+    this.waitingBudget = new WaitingBudget(common);
   }
 
   /** The bridge's own node in this cluster. */
@@ -144,13 +144,13 @@ export class BridgedCluster implements ClusterNames {
    * Dials a node that was seen in a pid. It tries twice, because discovery may learn of a new node just after the
    * node's first pid arrives.
    */
-  meet(node: Atom): Promise<unknown> | undefined {
+  dialUnknown(node: Atom): Promise<unknown> | undefined {
     const own = this.#node;
     if (own === undefined || this.isRemote || this.isOwnName(node.text) || own.connection(node))
       return undefined;
     const { clock } = this.#common;
     const dial = (): Promise<unknown> => new Promise((resolve) => own.whenConnected(node, resolve));
-    const attempts = dial().then((connection) => connection ?? pause(clock, MEET_AGAIN_MS).then(dial));
+    const attempts = dial().then((connection) => connection ?? pause(clock, REDIAL_MS).then(dial));
     return atMost(clock, SETTLE_MS, attempts);
   }
 

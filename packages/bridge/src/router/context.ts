@@ -60,7 +60,7 @@ export function countRelation(
  * Checks that the node of `source` may have one more link, monitor or request to another cluster.
  * @throws IsthmusError `RELATION_LIMIT`
  */
-export function checkRoom(
+export function checkRelationLimit(
   { states, limits }: RouterContext,
   cluster: BridgedCluster,
   source: Connection,

@@ -11,7 +11,7 @@ import {
 export const ANY_TARGET: TermTarget = { node: atom(""), wide: true, records: true, atomCache: true };
 
 /** Copies of this size or larger are passed on by reference. */
-const LONG_BYTES = 32 * 1024;
+const LARGE_BYTES = 32 * 1024;
 
 /**
  * A term copied for another cluster, in canonical encoding and with its pids and references translated. The policy
@@ -85,7 +85,7 @@ export class CopiedTerm implements BodySource {
 
   writeTo(out: TermWriter): void {
     const copy = this.out;
-    if (this.#parts.length === 0 && copy.length < LONG_BYTES) {
+    if (this.#parts.length === 0 && copy.length < LARGE_BYTES) {
       out.copy(copy.bytes, copy.indexOf(0), copy.position);
       return;
     }

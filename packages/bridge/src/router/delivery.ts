@@ -103,7 +103,9 @@ export class Delivery {
   /** From the sender's cluster to the receiver's. */
   get direction(): Direction {
     if (this.resolved === undefined)
-      throw new TypeError(`the receiver of a ${signalName(this.signal.kind)} signal has not been resolved yet`);
+      throw new TypeError(
+        `the receiver of a ${signalName(this.signal.kind)} signal has not been resolved yet`,
+      );
     return this.resolved;
   }
 
@@ -117,7 +119,7 @@ export class Delivery {
   }
 
   /** Whether the message goes to the members of a group. */
-  get isOneOfMany(): boolean {
+  get isGroupMessage(): boolean {
     return this.decided !== undefined;
   }
 
@@ -130,7 +132,7 @@ export class Delivery {
   get traffic(): Traffic | undefined {
     if (this.route?.traffic !== undefined) return this.route.traffic;
     const unnamed = this.resolved?.traffic;
-    return unnamed?.[this.isRpc ? "rpc" : this.isOneOfMany ? "group" : this.mirrored ? "mirror" : "pid"];
+    return unnamed?.[this.isRpc ? "rpc" : this.isGroupMessage ? "group" : this.mirrored ? "mirror" : "pid"];
   }
 
   /** The fields for the audit log. */

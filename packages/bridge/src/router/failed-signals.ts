@@ -41,12 +41,12 @@ export class FailedSignals {
     reason: Reason,
     outcome: Outcome = reason === NOPROC ? "denied" : reason.outcome,
   ): void {
-    const { source, signal, operation, to, isOneOfMany, isRpc } = delivery;
+    const { source, signal, operation, to, isGroupMessage, isRpc } = delivery;
     if (reason === NOCONNECTION) {
       this.#cluster.counters.undeliverable++;
       this.#context.traffic.unreachable(delivery);
     }
-    if (isOneOfMany) return;
+    if (isGroupMessage) return;
     this.#context.calls.failed(delivery, outcome);
     if (signal.kind !== SIGNAL.SEND) {
       this.#answerRelation(delivery, reason);
@@ -105,15 +105,15 @@ export class FailedSignals {
    * Denies a message that was truncated on arrival, because the message or its label exceeded a limit, or because the
    * memory was needed for other messages.
    */
-  denyTooLong(delivery: Delivery): void {
+  denyOversized(delivery: Delivery): void {
     const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
     if (refusal !== undefined) {
       this.denyAfter(refusal, delivery);
       return;
     }
-    const isTooLong = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
-    this.log(delivery, isTooLong ? "longer than max_message_bytes" : "too many long messages at once");
-    this.#overLimit(delivery, isTooLong ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
+    const isOversized = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
+    this.log(delivery, isOversized ? "longer than max_message_bytes" : "too many long messages at once");
+    this.#overLimit(delivery, isOversized ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
   }
 
   #overLimit(delivery: Delivery, code: string): void {

@@ -48,7 +48,7 @@ export class Forwarder {
   forward(delivery: Delivery): void {
     const { queue } = delivery;
     if (delivery.signal.missingBytes > 0) {
-      this.#parts.failed.denyTooLong(delivery);
+      this.#parts.failed.denyOversized(delivery);
       return;
     }
     const progress = queue?.delays(delivery.signal.from) === true ? false : this.advance(delivery);
@@ -63,17 +63,17 @@ export class Forwarder {
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
     const { source, signal, cluster, queue, receiverNode } = delivery;
-    const { waitingRoom } = cluster;
+    const { waitingBudget } = cluster;
     const isStalled = queue?.isStalled === true || stalls(progress);
     const isFull =
-      isStalled && (queue?.isDropping === true || !waitingRoom.hasRoom(source, signal.size + TASK_BYTES));
+      isStalled && (queue?.isDropping === true || !waitingBudget.accepts(source, signal.size + TASK_BYTES));
     if (queue !== undefined) queue.isDropping = isFull;
     if (!isFull) return false;
     const limit = this.#context.limits.maxWaitingBytes;
     const error = bridgeError(
       "WAITING_LIMIT",
       `Too much data is waiting for ${receiverNode.text}, so a signal from ${source.peer.text} was dropped. Check why ${receiverNode.text} does not connect or answer.`,
-      { context: { node: source.peer.text, waiting: waitingRoom.bytes, limit } },
+      { context: { node: source.peer.text, waiting: waitingBudget.bytes, limit } },
     );
     this.#parts.failed.denyAfter(error, delivery);
     return true;
@@ -273,7 +273,7 @@ export class Forwarder {
       signals.groupLeader(leader, to as Pid, translator.unknownSender(source));
     }
     // The message was reassembled into its own buffer, which can be freed as soon as it has been sent.
-    if (signal.isGathered && !delivery.isOneOfMany) target.freeWhenSent(signal.bytes);
+    if (signal.isGathered && !delivery.isGroupMessage) target.freeWhenSent(signal.bytes);
   }
 }
 

@@ -8,7 +8,7 @@ import type { Direction } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import { Delivery } from "./delivery.ts";
 import { egressOf } from "./flow/egress.ts";
-import { waitForRoom } from "./flow/notices.ts";
+import { waitForBacklog } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
 import type { Forwarder } from "./forwarder.ts";
 
@@ -89,7 +89,7 @@ function sendToMembers(
     const target = egressOf(direction, source, from).connection(node);
     const flowControl = target && context.states.get(target)?.flowControl;
     for (let cost = 0; next < members.length && cost < STEP_BYTES; cost += COPY_BYTES + size) {
-      if (flowControl?.delays(size + RESERVED_BYTES) === true) return waitForRoom(context);
+      if (flowControl?.delays(size + RESERVED_BYTES) === true) return waitForBacklog(context);
       delivery.to = members[next] as Pid;
       const progress = forwarder.advance(delivery);
       if (progress !== true) return progress;

@@ -108,7 +108,7 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   /** The total size of the signals that are waiting for their receiver's node to connect. */
   get pendingBytes(): number {
-    return this.waitingRoom.bytes;
+    return this.waitingBudget.bytes;
   }
 
   /** Replaces the routes and applies the current policy and limits. Links, monitors and connections are kept. */
@@ -161,7 +161,7 @@ export class Router extends BridgedCluster implements SignalRouter {
   #handleAtOwnNode(delivery: Delivery): void {
     const { source, signal, mirrored } = delivery;
     const node = (mirrored && this.mirrors.get(mirrored.name)) ?? this.node;
-    if (signal.missingBytes > 0) this.#failed.denyTooLong(delivery);
+    if (signal.missingBytes > 0) this.#failed.denyOversized(delivery);
     else node.processes.signal(source, signal);
   }
 

@@ -1,7 +1,7 @@
 // To add a limit:
 //
 // 1. Check it where the resource is counted. Existing limits are in `router/context.ts`,
-// `router/flow/waiting-room.ts`, `router/name-budget.ts` and `identity/creation-map.ts`, and in core's
+// `router/flow/waiting-budget.ts`, `router/name-budget.ts` and `identity/creation-map.ts`, and in core's
 // `fragments.ts` and `connection.ts`.
 // 2. Throw an error whose code ends in `_LIMIT`. Only those signals are answered with `system_limit` and
 // counted in `overLimit`.

@@ -83,17 +83,17 @@ export class Calls implements CallObserver {
   }
 
   token(delivery: Delivery, target: Connection): TokenSource {
-    const { signal, to, operation, isOneOfMany } = delivery;
+    const { signal, to, operation, isGroupMessage } = delivery;
     const hasToken = signal.tokenEnd > 0;
     if (!hasToken && this.#size === 0 && !this.#tracer.isOn) return undefined;
-    const answered = this.#size > 0 && !isOneOfMany ? this.#answered(delivery) : undefined;
+    const answered = this.#size > 0 && !isGroupMessage ? this.#answered(delivery) : undefined;
     const token = answered && this.#answer(answered, delivery, target);
     const { otherWork, isOn } = this.#tracer;
     if (answered !== undefined || to instanceof Reference || operation === OPERATION.REPLY) {
       if (isOn && signal.from instanceof Pid) otherWork.answered(signal.from);
     } else otherWork.received(to);
     if (answered !== undefined) return token;
-    if (!isOneOfMany && mayBeRequest(delivery)) return this.#request(delivery, target);
+    if (!isGroupMessage && mayBeRequest(delivery)) return this.#request(delivery, target);
     // The caller of an untracked call sent no token, so its answer must not carry one.
     if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
     return copyToken(this.#context(), delivery, target);

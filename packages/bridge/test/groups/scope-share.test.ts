@@ -20,11 +20,11 @@ const member = (id: number, { node = NODE, serial = 1, creation = 5 } = {}): Pid
 /** One cluster that sees the groups of another, with the scopes and routers as far as they matter here. */
 function setUp({
   entries = [ORDERS],
-  fromFar = false,
+  isFromSite = false,
   rules = [],
 }: {
   entries?: readonly GroupOptions[];
-  fromFar?: boolean;
+  isFromSite?: boolean;
   rules?: readonly PolicyRule[];
 } = {}) {
   const clock = new FakeClock();
@@ -83,7 +83,7 @@ function setUp({
     here: here as unknown as PgScope,
     to: to as unknown as Router,
     there: scope as unknown as PgScope,
-    ...{ fromFar, context, logger: silentLogger },
+    ...{ isFromSite, context, logger: silentLogger },
   });
   const ready = entries.map((options) => new GroupEntry(options, silentLogger));
   return {
@@ -168,7 +168,7 @@ describe("members", () => {
   });
 
   it("of a cluster of another site are those that its bridge announces", () => {
-    const { share, ready, change, take } = setUp({ fromFar: true });
+    const { share, ready, change, take } = setUp({ isFromSite: true });
     share.configure(ready);
     change("join", [member(1, { node: BRIDGE, creation: 77 })], { node: BRIDGE });
     expect(take()).toEqual(["+ orders 1 of bridge@h"]);

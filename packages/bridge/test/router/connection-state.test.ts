@@ -2,14 +2,14 @@ import type { Connection } from "@isthmus/core";
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import type { BridgedCluster } from "../../src/router/cluster.ts";
-import { checkRoom, type RouterContext } from "../../src/router/context.ts";
+import { checkRelationLimit, type RouterContext } from "../../src/router/context.ts";
 
 it("a node may always have some links and monitors, however many the others of its cluster have", () => {
   const source = { peer: atom("shop1@shop") } as unknown as Connection;
   const check =
     (size: number, relations: number, isRemote = false) =>
     () =>
-      checkRoom(
+      checkRelationLimit(
         { states: new Map([[source, { size }]]), limits: { maxRelations: 4096 } } as unknown as RouterContext,
         { id: "shop", isRemote, load: { relations } } as unknown as BridgedCluster,
         source,

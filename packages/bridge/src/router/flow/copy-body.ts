@@ -4,7 +4,7 @@ import { SIZES } from "@isthmus/core/internal";
 import type { Direction } from "../cluster.ts";
 import { chargeNames, type RouterContext } from "../context.ts";
 import { CopiedTerm } from "../copied-term.ts";
-import { waitForRoom } from "./notices.ts";
+import { waitForBacklog } from "./notices.ts";
 import type { Progress } from "./signal-queue.ts";
 
 /** A signal whose body is being copied for a node. */
@@ -36,7 +36,7 @@ export function copyBody(context: RouterContext, copying: Copying, target: Conne
   if (size > SIZES.largeTermBytes) {
     if (copying.partial === undefined) body.clear();
     const flowControl = context.states.get(target)?.flowControl;
-    if (flowControl?.delays(Math.max(size, body.out.length)) === true) return waitForRoom(context);
+    if (flowControl?.delays(Math.max(size, body.out.length)) === true) return waitForBacklog(context);
     isDone = runSlice((units) => body.advance(signal, decodes, units));
   } else if (size > 0) body.copy(signal, signal.bodyStart, signal.bodyEnd, decodes);
   const until = translator.unsettled;

@@ -10,7 +10,7 @@ import type { FlowControl } from "./flow-control.ts";
 import type { Confirmation, Sender } from "./signal-queue.ts";
 
 /** How often a task that waits for a confirmation checks that the node is still reading. */
-const LOOK_MS = 50;
+const CHECK_MS = 50;
 
 /** The receiving cluster's identity entry for the sender's node. Undefined if no pid of that node has crossed yet. */
 export function senderEntry(
@@ -73,7 +73,7 @@ export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Conf
     // nothing is dropped.
     const isDraining = asked.some(({ flowControl }) => flowControl.isDraining);
     return isDraining
-      ? { reason: "room", until: atMost(clock, LOOK_MS, answers) }
+      ? { reason: "backlog", until: atMost(clock, CHECK_MS, answers) }
       : { reason: "node", until: answers };
   };
 }

@@ -11,7 +11,7 @@ import type { Confirmation, Progress, Task } from "./signal-queue.ts";
 /** How many links, monitors or requests of a closed connection are ended in one step. */
 const RELATIONS_PER_STEP = 64;
 /** How often a task that is waiting for a slow reader checks again. */
-const ROOM_POLL_MS = 5;
+const BACKLOG_POLL_MS = 5;
 
 /** Whether a notice can be written directly. The hot path checks this first, to avoid allocating a task. */
 export function isClear({ queues, to }: Direction): boolean {
@@ -47,10 +47,10 @@ export function notify(
 }
 
 /** Returns a short wait, after which the task checks the node's backlog again. */
-export function waitForRoom({ clock }: RouterContext, isReading = true): Progress {
+export function waitForBacklog({ clock }: RouterContext, isReading = true): Progress {
   return {
-    reason: isReading ? "room" : "node",
-    until: new Promise<void>((resolve) => clock.after(ROOM_POLL_MS, resolve)),
+    reason: isReading ? "backlog" : "node",
+    until: new Promise<void>((resolve) => clock.after(BACKLOG_POLL_MS, resolve)),
   };
 }
 
@@ -81,7 +81,7 @@ export function endAll<T>(
       bytes: 0,
       step: () => {
         if (target.blocked)
-          return waitForRoom(context, context.states.get(target)?.flowControl.isDraining === true);
+          return waitForBacklog(context, context.states.get(target)?.flowControl.isDraining === true);
         const next = start + RELATIONS_PER_STEP;
         for (const relation of left.slice(start, next)) end(relation);
         if (next < left.length) direction.queues.post(target.peer, slice(next));

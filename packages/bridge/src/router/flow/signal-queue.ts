@@ -18,7 +18,7 @@
 //
 // Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
 // (backpressure). While a queue is stalled, a pause could last for seconds and block the sender's other traffic.
-// Signals over a size limit are dropped instead (`waiting-room.ts`).
+// Signals over a size limit are dropped instead (`waiting-budget.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/core/channel";
@@ -26,7 +26,7 @@ import { SIZES } from "@isthmus/core/internal";
 import { type Atom, Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import { BARRIER } from "./barriers.ts";
-import type { WaitingRoom } from "./waiting-room.ts";
+import type { WaitingBudget } from "./waiting-budget.ts";
 
 /** A connection is paused while it has more than this many bytes in queues that are making progress. */
 const BACKPRESSURE_BYTES = 32 * 1024 * 1024;
@@ -38,10 +38,10 @@ const NODE = 0;
 /** Why a task cannot continue yet. `until` never rejects. */
 export interface Wait {
   /**
-   * `room` means that the node is reading its backlog. `node` means that the node has to read or answer first, and may
+   * `backlog` means that the node is reading its backlog. `node` means that the node has to read or answer first, and may
    * never do so.
    */
-  readonly reason: "connection" | "node" | "room";
+  readonly reason: "connection" | "node" | "backlog";
   readonly until: Promise<unknown>;
 }
 
@@ -72,7 +72,7 @@ export interface Task {
 /** The memory limits that all queues of one sending cluster share. */
 export interface QueueLimits {
   readonly fragments: FragmentRoom;
-  readonly waitingRoom: WaitingRoom;
+  readonly waitingBudget: WaitingBudget;
 }
 
 /** One item in a lane: a task, followed by the tasks that it queued while it ran. */
@@ -158,7 +158,7 @@ export class SignalQueue {
    */
   #count({ source, bytes, backpressureBytes = BACKPRESSURE_BYTES }: Task, isStalled: boolean): () => void {
     const size = bytes + TASK_BYTES;
-    if (isStalled) return this.#limits.waitingRoom.take(source, size);
+    if (isStalled) return this.#limits.waitingBudget.take(source, size);
     const before = queuedBytes.get(source) ?? 0;
     queuedBytes.set(source, before + size);
     if (before > backpressureBytes && !this.#paused.has(source)) {
@@ -253,7 +253,7 @@ export class SignalQueues {
   /** Whether the queue to a node is stalled and cannot take another signal of this size. */
   isFull(source: Connection, to: Atom, size: number): boolean {
     const isStalled = this.find(source.peer, to)?.isStalled === true;
-    return isStalled && !this.#limits.waitingRoom.hasRoom(source, size + TASK_BYTES);
+    return isStalled && !this.#limits.waitingBudget.accepts(source, size + TASK_BYTES);
   }
 
   /** See {@link SignalQueue.append}. */
@@ -317,7 +317,7 @@ function stepOf(task: Task): Progress {
 
 /** Whether a wait depends on something that may take seconds. */
 export function stalls(progress: Progress | undefined): boolean {
-  return typeof progress === "object" && progress.reason !== "room";
+  return typeof progress === "object" && progress.reason !== "backlog";
 }
 
 function laneOf(sender: Sender): string {

@@ -63,8 +63,8 @@ export class Gaps {
     direction.queues.post(node, { source, sender, bytes: 0, step });
   }
 
-  #receiverOf({ source, signal, to, route, isOneOfMany }: Delivery): End {
-    if (isOneOfMany) return undefined;
+  #receiverOf({ source, signal, to, route, isGroupMessage }: Delivery): End {
+    if (isGroupMessage) return undefined;
     if (!(to instanceof Reference)) return route?.address ?? to;
     // The alias of a call is the reference of the caller's monitor.
     const watched = this.#context.states.get(source)?.watched;

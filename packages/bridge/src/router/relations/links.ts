@@ -4,7 +4,7 @@ import { atom, type Pid, Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
 import type { Direction } from "../cluster.ts";
 import { type ConnectionState, linkKey } from "../connection-state.ts";
-import { checkRoom, countRelation, type RouterContext } from "../context.ts";
+import { checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
 import type { Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
 import { endAll, notify } from "../flow/notices.ts";
@@ -52,7 +52,7 @@ export class ClusterLinks {
       this.#endAfterWaiting(known, delivery);
       return;
     }
-    checkRoom(this.#context, direction.from, source);
+    checkRelationLimit(this.#context, direction.from, source);
     const { policy } = direction;
     const isMutual = policy.trusted || policy.pid(source.peer, receiverNode)[OPERATION.EXIT]!.allows;
     const first = { cluster: direction.from, connection: source, own, other };

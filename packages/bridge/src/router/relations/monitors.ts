@@ -4,7 +4,7 @@ import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import type { Direction } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
-import { checkRoom, countRelation, type RouterContext } from "../context.ts";
+import { checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
 import { endAll, isClear, notify } from "../flow/notices.ts";
@@ -32,7 +32,7 @@ export class ClusterMonitors {
     // A reference that belongs to another node, or is already in use, would overwrite another monitor.
     if (here === undefined || !belongsTo(source, ref)) return;
     if (here.watching.has(referenceNumbers(ref))) return;
-    checkRoom(this.#context, direction.from, source);
+    checkRelationLimit(this.#context, direction.from, source);
     const watcher = signal.from as Pid;
     const { translator } = direction;
     const [watcherThere, refThere] = [translator.pid(watcher), translator.reference(ref)];

@@ -9,7 +9,7 @@ import { outcomeOf } from "../../tracing/call-signals.ts";
 import type { Outcome } from "../../tracing/span.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
-import { chargeNames, checkRoom, countRelation, type RouterContext } from "../context.ts";
+import { chargeNames, checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { FailedSignals } from "../failed-signals.ts";
 import { endAll, notify } from "../flow/notices.ts";
@@ -136,7 +136,7 @@ export class ForwardedRpc {
   /** Sends a request to the node that runs the function. */
   forward(delivery: Delivery, target: Connection): void {
     const { context, cluster } = this.#parts;
-    checkRoom(context, cluster, delivery.source);
+    checkRelationLimit(context, cluster, delivery.source);
     if (delivery.signal.kind === SIGNAL.SPAWN_REQUEST) this.#spawn(delivery, target);
     else this.#callRex(delivery, target);
   }

@@ -6,7 +6,7 @@ import type { RegisteredName } from "./registered-name.ts";
 import { Silence } from "./silence.ts";
 
 /** The list of names and functions that another site's bridge says it can serve. */
-export interface FarList {
+export interface RemoteList {
   /** Undefined for a bridge of an older version, which publishes no list. */
   has(group: Term): boolean | undefined;
   /** Whether every node that serves this entry is silent. */
@@ -22,7 +22,7 @@ export class NodeHealth {
   /** Called after anything that may change what these nodes can serve. */
   readonly listeners = new Set<() => void>();
   /** Used only for a cluster at another site. */
-  farList: FarList = { has: () => undefined, isSilent: () => false };
+  remoteList: RemoteList = { has: () => undefined, isSilent: () => false };
   readonly #cluster: { readonly self: Atom };
 
   constructor(

@@ -90,7 +90,7 @@ export class Target implements NodeRanking {
     // without it.
     if (kind === "function" && ready !== undefined && !isReady) return EXCLUDED;
     if (this.cluster.creation === 0 || !connected.has(node)) return 0;
-    const isSilent = health.silent.has(node) || (planned.isRemote && health.farList.isSilent(this.#group));
+    const isSilent = health.silent.has(node) || (planned.isRemote && health.remoteList.isSilent(this.#group));
     const has = this.#has(node);
     return RANK.CONNECTED | (has ? RANK.HAS : 0) | (isSilent ? 0 : RANK.ANSWERS) | (isReady ? RANK.READY : 0);
   }
@@ -129,8 +129,10 @@ export class Target implements NodeRanking {
   #has(node: Atom): boolean {
     const { kind, planned } = this.parts;
     if (planned.isRemote) {
-      const { farList } = this.cluster.health;
-      return farList.has(this.#group) !== false || (kind !== "function" && farList.has(ANY_PATTERN) === true);
+      const { remoteList } = this.cluster.health;
+      return (
+        remoteList.has(this.#group) !== false || (kind !== "function" && remoteList.has(ANY_PATTERN) === true)
+      );
     }
     // Nodes are asked about a name that matches a pattern only once it is used. Until then it could be on any of them.
     if (kind === "pattern" && this.registered?.isKnown !== true) return true;

@@ -1,17 +1,17 @@
 import type { Connection } from "@isthmus/core";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
-import { WaitingRoom } from "../../src/router/flow/waiting-room.ts";
+import { WaitingBudget } from "../../src/router/flow/waiting-budget.ts";
 
 const LIMIT = 2_000_000;
 const node = () => ({}) as Connection;
 
 function start() {
-  const room = new WaitingRoom({ limits: { ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT } });
+  const room = new WaitingBudget({ limits: { ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT } });
   const taken: (() => void)[] = [];
   /** @returns false when the message may not wait */
   const send = (source: Connection, bytes: number): boolean =>
-    room.hasRoom(source, bytes) && taken.push(room.take(source, bytes)) > 0;
+    room.accepts(source, bytes) && taken.push(room.take(source, bytes)) > 0;
   return { room, send, taken };
 }
 

@@ -8,7 +8,7 @@ const SHARE = 2;
  * Limits the memory of one cluster's signals that wait in stalled queues, mostly for a node that is being dialed. No single sender
  * can use up `maxWaitingBytes`.
  */
-export class WaitingRoom {
+export class WaitingBudget {
   readonly #common: { readonly limits: BridgeLimits };
   readonly #bySource = new Map<Connection, number>();
   #bytes = 0;
@@ -22,7 +22,7 @@ export class WaitingRoom {
   }
 
   /** Whether a signal of this size may be queued. If nothing else is waiting, any size is accepted. */
-  hasRoom(source: Connection, size: number): boolean {
+  accepts(source: Connection, size: number): boolean {
     const { maxWaitingBytes: limit } = this.#common.limits;
     const own = (this.#bySource.get(source) ?? 0) + size;
     const free = limit - this.#bytes;
