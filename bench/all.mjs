@@ -1,4 +1,5 @@
-// Measures the tables of docs/performance.md, all or some, and writes them into the page, where a comment names the program of each.
+// Measures all or some of the tables in docs/performance.md and writes them into that page.
+// An HTML comment above each table names the program that measures it.
 //
 //   node bench/all.mjs [bridge codec ...] [--rounds 3] [--ms 600]
 import { spawnSync } from "node:child_process";
@@ -20,7 +21,7 @@ const parts = Array.from(
 const unknown = names.filter((wanted) => !parts.some(({ name }) => name === wanted));
 if (unknown.length > 0) {
   console.error(
-    `No ${unknown.join(", ")} in docs/performance.md. It has ${parts.map(({ name }) => name).join(", ")}.`,
+    `docs/performance.md has no table named ${unknown.join(", ")}. Choose from ${parts.map(({ name }) => name).join(", ")}.`,
   );
   process.exit(1);
 }
@@ -32,7 +33,7 @@ for (const { marker, name, own } of parts) {
   const table = run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
   if (table !== undefined) writeTable(page, marker, table);
   else {
-    console.error(`${name} failed: its table is unchanged`);
+    console.error(`The benchmark ${name} failed, so its table was not updated.`);
     process.exitCode = 1;
   }
 }
@@ -41,7 +42,7 @@ const cores = `${cpus().length} cores (${cpus()[0].model.trim()})`;
 writeTable(page, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
 console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
 
-/** What a program prints; undefined when it fails. */
+/** Runs a program and returns its output, or undefined if it fails. */
 function run(command, ...args) {
   const options = { cwd: root, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 600_000 };
   const { status, stdout } = spawnSync(command, args, options);

@@ -1,15 +1,18 @@
-// What crossing a bridge costs: `isthmus run` between two BEAMs, beside relays written in Erlang by hand, and beside a connection from
-// one to the other. With --checkout it compares the bridges of one or two checkouts, which have to be built.
+// Measures the cost of crossing a bridge, compared with relays written in Erlang and with a direct connection.
+// With --checkout, it measures the bridges of one or two built checkouts instead.
 //
 //   node bench/bridge.mjs [--checkout DIR [--checkout DIR]] [--only messages,call] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
 import { lookupPort, startEpmdServer } from "@isthmus/epmd-client";
 import { beam, bridge, cluster, compare, HOST, options, print, ROWS, start } from "./measure.mjs";
 
-// a monitor, a message, the reply and a demonitor: no relay carries them
-const without = ["relay-cookies", "relay-tcp"];
+// The relays cannot carry a gen_server call, because it needs a monitor.
+const without = ["one Erlang relay", "two Erlang relays"];
 const rows = [
-  ...[ROWS.messages, ROWS.ask, ROWS.terms, ROWS.binaries],
+  ROWS.messages,
+  ROWS.ask,
+  ROWS.terms,
+  ROWS.binaries,
   ...[ROWS.call, ROWS.callers].map((row) => ({ ...row, without })),
 ];
 
@@ -38,7 +41,7 @@ async function relayCookies() {
     flags: ["-hidden"],
     args: ["cookies", ...known],
   });
-  return { title: "relay-cookies", way: `relay@${HOST},relay@${HOST},b1@${HOST}`, pids: [pid] };
+  return { title: "one Erlang relay", way: `relay@${HOST},relay@${HOST},b1@${HOST}`, pids: [pid] };
 }
 
 async function relayTcp() {
@@ -46,20 +49,24 @@ async function relayTcp() {
     beam("relay", `relay_${id}`, `cookie_${id}`, { core: 1, flags: ["-hidden"], args: [port] });
   const a = await side("a", "0");
   const b = await side("b", a.first);
-  return { title: "relay-tcp", way: `relay_a@${HOST},relay_b@${HOST},b1@${HOST}`, pids: [a.pid, b.pid] };
+  return {
+    title: "two Erlang relays",
+    way: `relay_a@${HOST},relay_b@${HOST},b1@${HOST}`,
+    pids: [a.pid, b.pid],
+  };
 }
 
-/** Only the bytes, so the node behind it needs an epmd of its own: its name leads to the relay. */
+/** A plain TCP proxy. It registers under the name of the node behind it, so that node needs a separate epmd. */
 async function bytes() {
   const { port: epmdPort } = await startEpmdServer({ port: 0 });
   await beam("sink", "a3", "cookie_a", { flags: ["-hidden"], epmdPort });
   const { port } = await lookupPort("a3", { port: epmdPort });
   const relay = fileURLToPath(new URL("peers/pipe.mjs", import.meta.url));
   const { pid } = await start(1, "= ", process.execPath, [relay, "a3", String(port)]);
-  return { title: "bytes, `pipe()`", way: `a3@${HOST}`, pids: [pid] };
+  return { title: "TCP proxy", way: `a3@${HOST}`, pids: [pid] };
 }
 
-/** What one cluster would have. */
+/** The baseline, which is a direct connection within one cluster. */
 async function directly() {
   await beam("sink", "a2", "cookie_a");
   return { title: "one cluster", way: `a2@${HOST}` };

@@ -1,4 +1,4 @@
-// What one core carries: calls and one-way messages of several sizes through a bridge, by the CPU time that each takes.
+// Measures how many calls and one-way messages of several sizes a bridge carries per second of CPU time.
 //
 //   node bench/capacity.mjs [--rounds 3] [--ms 1000]
 import { beam, bridge, cluster, HOST, measure, print, turns } from "./measure.mjs";
@@ -24,4 +24,4 @@ for (const [title, size] of Object.entries(SIZES)) {
   }
   rows.push([title, ...cells]);
 }
-print(table(["", "calls a second", "MiB/s each way", "one-way messages a second", "MiB/s"], rows));
+print(table(["size", "calls per second", "MiB/s each way", "one-way messages per second", "MiB/s"], rows));

@@ -1,5 +1,5 @@
-// How often a second a term is encoded and decoded: by @isthmus/etf, erlang_js, @msgpack/msgpack and the BEAM. MessagePack has no atoms,
-// tuples and pids, and gets plain objects instead.
+// Measures how fast @isthmus/etf, erlang_js, @msgpack/msgpack and the BEAM encode and decode terms.
+// MessagePack has no atoms, tuples or pids, so it gets plain objects instead.
 //
 //   node bench/codec.mjs [--only call,rows] [--rounds 3] [--ms 300]
 import { readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ const TERMS = {
   bytes: "binary, 1 MiB",
 };
 
-/** Each gives `encode`, `decode`, and the value that it encodes for the bytes of a BEAM. */
+/** Each loader returns `encode`, `decode` and `value`, which converts a BEAM's bytes into the codec's own input. */
 const CODECS = {
   Isthmus: async () => {
     const { decode, encode } = await import("@isthmus/etf");
@@ -64,13 +64,13 @@ async function compareCodecs() {
     for (const command of ["encode", "decode"]) {
       const found = await turns(subjects, (subject, ms) => measure(subject, { way }, command, ms));
       const rates = found.map((rounds) => rounds.map(({ count, us }) => (count * 1e6) / us));
-      rows.push([command === "encode" ? `**${title}** encode` : command, ...rates.map(spread)]);
+      rows.push([command === "encode" ? `**${title}**: encode` : command, ...rates.map(spread)]);
     }
   }
-  print(table(["a second", ...Object.keys(CODECS), "BEAM"], rows));
+  print(table(["operations per second", ...Object.keys(CODECS), "BEAM"], rows));
 }
 
-/** Answers "encode FILE MILLISECONDS" with how often in how many microseconds. */
+/** Reads commands such as "encode FILE MILLISECONDS", and prints the number of operations and the microseconds they took. */
 async function run({ decode, encode, value }) {
   console.log("= ready");
   for await (const line of createInterface({ input: process.stdin })) {

@@ -1,7 +1,7 @@
-// What one node can do to the calls of the others: ten nodes make 1,000 calls a second to a service of another cluster, while one
-// more misbehaves. Prints the slowest call in milliseconds, and how many failed: on one cluster without a bridge, through a bridge, and
-// through two with a trunk. "VM" is how long a call on a connection of its own took at most: the VM with the service stood still, too.
-// With --details also 99 % of the calls, the memory of a bridge, links and monitors that were lost, and new atoms.
+// Measures how much a misbehaving node delays other nodes. Ten nodes make 1,000 calls a second to a service, directly, through
+// a bridge, or through two bridges and a trunk. The table shows the slowest call and the number of failed calls.
+// "BEAM blocked" is the slowest call on a separate connection, which shows that the service's own VM was unresponsive.
+// --details adds the 99th percentile, the bridge's memory, the number of broken links and monitors, and the number of new atoms.
 //
 //   node bench/fairness.mjs [--checkout DIR] [--ways plain,bridge,trunk] [--only "is frozen,floods"] [--seconds 15] [--rounds 1] [--details]
 import { execFileSync } from "node:child_process";
@@ -19,9 +19,9 @@ await import(LOADER.href);
 const { MISBEHAVIOURS } = await import("../test/fairness/misbehaviours.ts");
 const { Scene } = await import("../test/fairness/scene.ts");
 
-/** Shorter halts of the VM are not named. */
+/** The table mentions a blocked BEAM only if it was blocked for longer than this. */
 const HALT_MS = 100;
-/** As long as `gen_server:call/2` waits. */
+/** The default timeout of `gen_server:call/2`. */
 const TIMEOUT_MS = 5000;
 const { values } = parseArgs({
   strict: false,
@@ -53,7 +53,7 @@ const ROWS = {
   "a thousand sockets": "1,000 sockets connect and stay silent",
   "a million monitors": "a node creates a million monitors",
 };
-const DETAILS = ["99 %, ms", "memory, MiB", "lost", "atoms"];
+const DETAILS = ["99th percentile, ms", "memory, MiB", "broken links and monitors", "new atoms"];
 try {
   execFileSync("erlc", [
     "-o",
@@ -68,10 +68,10 @@ try {
       for (let i = 0; i < Number(values.rounds); i++) rounds.push(await measure(way, what));
       const failed = rounds.reduce((sum, round) => sum + round.failed, 0);
       const slowest = rounds.some(({ alive }) => !alive)
-        ? "the VM stops"
+        ? "the BEAM crashes"
         : spread(rounds.map((round) => round.slowest));
       const halt = Math.max(...rounds.map((round) => round.halt));
-      const still = way !== "plain" && halt > HALT_MS ? `, VM ${digits(halt)}` : "";
+      const still = way !== "plain" && halt > HALT_MS ? ` (BEAM blocked for ${digits(halt)})` : "";
       row.push(`${slowest}${still}${failed === 0 ? "" : `, ${failed} failed`}`);
       if (values.details)
         row.push(...rounds[0].details.map((_, i) => spread(rounds.map(({ details }) => details[i]))));

@@ -1,5 +1,5 @@
-%% The BEAMs of the benchmarks; measure.mjs starts them. A `source` sends what the lines of its input ask for, a `sink` answers, and a
-%% `relay` joins two clusters as one would write it by hand.
+%% The BEAM nodes of the benchmarks, which measure.mjs starts. A `source` reads commands from its input and sends messages.
+%% A `sink` answers them. A `relay` links two clusters in plain Erlang, for comparison with the bridge.
 -module(isthmus_bench).
 -export([sink/0, source/0, relay/0]).
 
@@ -16,12 +16,12 @@ lines(Do) ->
         _ -> halt(0)
     end.
 
-%% Marked, because the logger writes to the same place.
+%% Results start with "= ", to tell them from the logger's output.
 print(Result) -> io:format("= ~w~n", [Result]).
 
 %% ---------------------------------------------------------------- sink
 
-%% Has `bench`, and as many more names as its argument says.
+%% Registers a server as `bench`. An optional argument gives the number of additional servers.
 sink() ->
     {ok, _} = pg:start(pg),
     More = [service(I) || [Count] <- [init:get_plain_arguments()], I <- lists:seq(0, list_to_integer(Count) - 1)],
@@ -39,11 +39,12 @@ serve(Count) ->
         {'$gen_call', From, Term} -> gen_server:reply(From, Term), serve(Count)
     end.
 
-%% A pid means nothing on the other side of a relay, so a name there is answered.
+%% A relay cannot carry pids, so an answer through a relay is sent to a registered name.
 answer({Relay, To}, Term) -> {relay, Relay} ! {to, To, {answer, Term}};
 answer(Pid, Term) -> Pid ! {answer, Term}.
 
-%% Members of a hundred groups of pg: "fill COUNT" adds up to so many at once, "join COUNT" more, one by one, and "leave" ends these.
+%% Controls the members of 100 pg groups. "fill COUNT" raises the total to COUNT in bulk, "join COUNT" adds COUNT members one by one,
+%% and "leave" kills the members that "join" added.
 members(["fill", Count]) ->
     Known = case get(members) of undefined -> 0; Number -> Number end,
     put(members, list_to_integer(Count)),
@@ -63,13 +64,13 @@ idle() -> spawn(fun() -> timer:sleep(infinity) end).
 
 relay() -> spawn(fun() -> relay(init:get_plain_arguments()) end).
 
-%% One hidden node that knows the cookies of both clusters,
+%% The first kind of relay is one hidden node that knows the cookies of both clusters.
 relay(["cookies" | Known]) ->
     [erlang:set_cookie(list_to_atom(Node), list_to_atom(Cookie))
      || Pair <- Known, [Node, Cookie] <- [string:lexemes(Pair, ",")]],
     register(relay, spawn(fun Forward() -> receive {to, To, Term} -> To ! Term end, Forward() end)),
     start(ready, fun(_) -> ok end);
-%% or one in each, and a socket between them. The first prints its port for the second.
+%% The second kind has a node in each cluster and a socket between them. The node that listens prints its port.
 relay([Port]) ->
     Options = [binary, {packet, 4}, {active, false}, {nodelay, true}, {sndbuf, 262144}, {recbuf, 262144}],
     case list_to_integer(Port) of
@@ -88,8 +89,8 @@ relay([Port]) ->
     end)),
     from_socket(Socket).
 
-%% gen_tcp:send looks for its reply in the mailbox, past all that waits there. So one process gathers, and another sends what came
-%% meanwhile.
+%% gen_tcp:send scans the whole mailbox for its reply, which is slow when many messages wait. So this process collects
+%% the messages, and a separate process sends them in batches.
 gather(Sender, IsIdle, Terms) ->
     receive
         {to, _, _} = Term when IsIdle -> Sender ! [Term], gather(Sender, false, []);
@@ -109,7 +110,7 @@ from_socket(Socket) ->
 
 %% ---------------------------------------------------------------- source
 
-%% "KIND WAY MILLISECONDS ARGUMENT...": answers [Number, Microseconds, Median, Slowest1Percent] of the messages or calls.
+%% Reads commands of the form "KIND NODES MILLISECONDS ARGUMENT...", and prints [Count, Microseconds, Median, Percentile99].
 source() ->
     {ok, _} = pg:start(pg),
     start(ready, fun([Kind, Way, Ms | Arguments]) ->
@@ -120,7 +121,7 @@ source() ->
         receive {'DOWN', Ref, _, _, {done, Figures}} -> Figures; {'DOWN', Ref, _, _, Reason} -> exit(Reason) end
     end).
 
-%% The codec: a file with the term, and how often it can be encoded and decoded.
+%% For codec.mjs: writes a term to a file, or measures how fast the term is encoded or decoded.
 measure("write", [File], _, []) ->
     file:write_file(File, term_to_binary(term(filename:basename(File)), [{minor_version, 2}]));
 measure("encode", [File], Us, []) ->
@@ -138,7 +139,8 @@ measure(Kind, Way, Us, Arguments) ->
     {Send, Me} = way(Way),
     measure(Kind, Send, Me, Us, Arguments).
 
-%% How to send to a name, and who is answered: at a node, or through a relay to the node behind it, which has one for the way back.
+%% Returns a function that sends to a name, and the address for answers. The argument is either the receiving node,
+%% or the outgoing relay, the relay for answers and the receiving node.
 way([Node]) ->
     To = list_to_atom(Node),
     {fun(Name, Term) -> {Name, To} ! Term end, self()};
@@ -147,7 +149,7 @@ way(Nodes) ->
     true = register(client, self()),
     {fun(Name, Term) -> {relay, Relay} ! {to, {Name, To}, Term} end, {Back, {client, node()}}}.
 
-%% until there is an answer, and no more come
+%% Retries until the server answers, then discards any late answers.
 measure("up", Send, Me, _, []) ->
     Send(bench, {ask, Me, up}),
     receive {answer, up} -> quiet() after 200 -> measure("up", Send, Me, 0, []) end;
@@ -163,22 +165,22 @@ measure("messages", Send, Me, Us, [Size]) ->
     stream(Send, Me, Us, [bench], {binary:copy(<<1>>, Size)});
 measure("names", Send, Me, Us, [Count]) ->
     stream(Send, Me, Us, [service(I) || I <- lists:seq(0, Count - 1)], {one});
-%% ten thousand keys in each message, so many of them in a map
+%% Each message has 10,000 keys, split into maps of `Keys` keys.
 measure("keys", Send, Me, Us, [Keys]) ->
     Map = fun(At) -> maps:from_list([{service(I), I} || I <- lists:seq(At, At + Keys - 1)]) end,
     stream(Send, Me, Us, [bench], {[Map(At) || At <- lists:seq(0, 9999, Keys)]});
-%% a hundred pids in each message, so many of them different
+%% Each message has 100 pids, taken from `Count` different pids.
 measure("pids", Send, Me, Us, [Count]) ->
     Lists = [pids(At, Count) || At <- lists:seq(0, Count - 1, 100)],
     stream(Send, Me, Us, [bench], list_to_tuple(Lists));
-%% until so many members of groups are seen here
+%% Waits until this node sees `Count` group members.
 measure("members", _, _, Us, [Count]) ->
     case lists:sum([length(pg:get_members(Group)) || Group <- pg:which_groups()]) of
         Count -> [Count, 0, 0, 0];
         _ -> timer:sleep(50), measure("members", none, none, Us, [Count])
     end.
 
-%% A hundred of so many pids, by their bytes: to start that many processes would take longer than to send them.
+%% Builds 100 pids from their encoded form, because starting that many processes would take longer than the measurement.
 pids(At, Count) ->
     Bytes = term_to_binary(self()),
     {Node, Creation} = {binary:part(Bytes, 1, byte_size(Bytes) - 13), binary:part(Bytes, byte_size(Bytes), -4)},
@@ -188,7 +190,7 @@ pids(At, Count) ->
 
 quiet() -> receive _ -> quiet() after 300 -> [] end.
 
-%% Sends each name and each term in turn, and asks each name how many have come. The questions and answers count, too.
+%% Sends the terms to the names in rotation, then checks that all have arrived. The messages of that check count toward the total.
 stream(Send, Me, Us, Names, Terms) ->
     Start = now_us(),
     Sent = messages(Send, list_to_tuple(Names), Terms, 0, Start + Us),
@@ -203,7 +205,7 @@ messages(Send, Names, Terms, I, End) ->
         false -> I + 1
     end.
 
-%% In order, and none is missing.
+%% Asks for 20,000 messages at a time, and waits for each of them by its number.
 blast(Ask, Start, End, Count) ->
     Ask(),
     [receive {message, I, _} -> ok end || I <- lists:seq(1, 20000)],
@@ -212,7 +214,7 @@ blast(Ask, Start, End, Count) ->
         Now -> [Count + 20000, Now - Start, 0, 0]
     end.
 
-%% A question for each answer, until the end; what then still comes is compared.
+%% Sends a new request for each answer until the time is up. The remaining answers are checked against the request.
 answers(_, _, 0, _, _, Times) -> Times;
 answers(Ask, Term, Window, Last, End, Times) ->
     receive {answer, Got} ->
@@ -234,7 +236,7 @@ figures(Start, Times) ->
 
 now_us() -> erlang:monotonic_time(microsecond).
 
-%% Asks the clock only now and then.
+%% Runs `Do` in growing batches, so that reading the clock does not distort the result.
 repeat(Do, Us) -> repeat(Do, now_us(), Us, 0, 1).
 repeat(Do, Start, Us, Count, Part) ->
     [Do() || _ <- lists:seq(1, Part)],
@@ -244,7 +246,7 @@ repeat(Do, Start, Us, Count, Part) ->
         _ -> repeat(Do, Start, Us, Count + Part, Part)
     end.
 
-%% The terms of the codec by their names; otherwise bytes, or without a size about 2 KB with some of every common type.
+%% Returns a named term for codec.mjs, a binary for `[Size]`, or for `[]` a term of about 2 KB with all common types.
 term("call") -> {'$gen_call', {self(), [alias | make_ref()]}, {get, <<"user:1234">>, 42}};
 term("mixed") -> term([]);
 term("rows") ->

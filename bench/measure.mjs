@@ -1,4 +1,4 @@
-// What the benchmarks share: programs on a core of their own, rounds in which subjects take turns, and tables in Markdown.
+// Shared code of the benchmarks. It pins programs to cores, and measures the compared programs (the subjects) in alternating rounds.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { digits, method, spread, table } from "./table.mjs";
 export const HOST = "127.0.0.1";
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
-/** Options of all benchmarks, and those of one. */
+/** The options that all benchmarks share. Parsing is not strict, so a benchmark can have more. */
 const { values } = parseArgs({
   strict: false,
   options: {
@@ -24,7 +24,7 @@ const { values } = parseArgs({
 });
 export const options = values;
 
-/** What is not part of Node.js, by the package of Debian that has it. */
+/** The Debian package that provides each external program or library. */
 const PACKAGES = {
   erl: "erlang-base",
   erlc: "erlang-base",
@@ -35,13 +35,13 @@ const PACKAGES = {
   jinterface: "erlang-jinterface",
 };
 
-/** The folder of a library of Erlang/OTP; empty when it is missing. */
+/** Returns the folder of an OTP library, or an empty string if it is not installed. */
 export function otpLibrary(name) {
   const code = `io:put_chars(case code:lib_dir(${name}) of {error, _} -> ""; Folder -> Folder end), halt().`;
   return execFileSync("erl", ["-noshell", "-eval", code], { encoding: "utf8" });
 }
 
-/** Ends with a sentence that says what to install, if a program or library is missing. */
+/** Exits with installation advice if a program or library is missing. */
 export function need(...names) {
   const has = (name) =>
     name.endsWith("interface") ? otpLibrary(name) !== "" : spawnSync("which", [name]).status === 0;
@@ -64,8 +64,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.e
 execFileSync("erlc", ["-o", folder, join(ROOT, "bench/isthmus_bench.erl")]);
 
 /**
- * Starts a program on one core, if there are several: otherwise figures depend on where the kernel puts it. It is ready, and answers,
- * with a line that contains `ready`.
+ * Starts a program pinned to one core, so that the results do not depend on the kernel's scheduling.
+ * The program marks its first line and each later answer with the string `ready`.
  */
 export async function start(core, ready, command, args, epmdPort = epmd.port) {
   const child = spawn("taskset", ["-c", String(core % availableParallelism()), command, ...args], {
@@ -91,7 +91,7 @@ export async function start(core, ready, command, args, epmdPort = epmd.port) {
   return { pid: child.pid, first, ask, stop: () => child.kill("SIGKILL") };
 }
 
-/** A BEAM with a role of isthmus_bench.erl. Driver and sink share a core, and what is measured has the other. */
+/** Starts a BEAM in one of the roles of isthmus_bench.erl. Source and sink share core 0, and the measured program has core 1. */
 export function beam(role, name, cookie, { core = 0, flags = [], args = [], epmdPort } = {}) {
   const node = ["-name", `${name}@${HOST}`, "-setcookie", cookie, "-start_epmd", "false"];
   const loopback = ["-kernel", "inet_dist_use_interface", "{127,0,0,1}"];
@@ -99,15 +99,18 @@ export function beam(role, name, cookie, { core = 0, flags = [], args = [], epmd
   return start(core, "= ", "erl", ["-noshell", ...node, ...loopback, ...flags, ...run], epmdPort);
 }
 
-/** One cluster in the configuration of a bridge that is called `name` there. */
+/** Returns the configuration of cluster `id` for the bridge called `name`. */
 export function cluster(id, name, hosts = [`${id}1@${HOST}`]) {
   return {
-    ...{ node: `${name}_${id}@${HOST}`, cookie: `cookie_${id}`, listen: { host: HOST } },
-    ...{ epmd: { port: epmd.port }, discovery: { hosts } },
+    node: `${name}_${id}@${HOST}`,
+    cookie: `cookie_${id}`,
+    listen: { host: HOST },
+    epmd: { port: epmd.port },
+    discovery: { hosts },
   };
 }
 
-/** `isthmus run` of a checkout, by default this one. */
+/** Starts `isthmus run` from the given checkout, or from this one. */
 export async function bridge(name, configuration, checkout = ROOT, core = 1) {
   const file = join(folder, `${name}.yaml`);
   writeFileSync(file, JSON.stringify(configuration), { mode: 0o600 });
@@ -115,7 +118,7 @@ export async function bridge(name, configuration, checkout = ROOT, core = 1) {
   return start(core, "isthmus started", process.execPath, [command, "run", "--log-format", "json", file]);
 }
 
-/** CPU time of programs so far, in microseconds. */
+/** The CPU time that these processes have used so far, in microseconds. */
 export function cpuOf(pids) {
   let ns = 0;
   for (const pid of pids) {
@@ -125,7 +128,7 @@ export function cpuOf(pids) {
   return ns / 1000;
 }
 
-/** Measures a subject once: what `source` sends to its `way`, and the CPU time of its `pids`. */
+/** Measures a subject once. `source` sends to the nodes in `way`, and the CPU time of the processes in `pids` is counted. */
 export async function measure(source, { way, pids }, command, ms) {
   const before = pids && cpuOf(pids);
   const [kind, ...args] = command.split(" ");
@@ -133,41 +136,41 @@ export async function measure(source, { way, pids }, command, ms) {
   return { count, us, median, p99, cpu: pids && cpuOf(pids) - before };
 }
 
-const RATE = ["a second", "µs of CPU each"];
-/** What several tables measure, with the command for `source`. */
+const RATE = ["per second", "CPU time each, µs"];
+/** The rows that several tables share. `command` is sent to the source node. */
 export const ROWS = {
   messages: { id: "messages", title: "one-way messages", command: "messages 64", figures: RATE },
   ask: {
     id: "ask",
-    title: "message and answer",
+    title: "one round trip",
     command: "ask 1 64",
-    figures: ["µs, median", "µs, 99 %", "µs of CPU each"],
+    figures: ["median time, µs", "99th percentile, µs", "CPU time each, µs"],
   },
-  terms: { id: "terms", title: "2 KB terms there and back, 64 in flight", command: "ask 64", figures: RATE },
+  terms: { id: "terms", title: "2 KB round trips, 64 at a time", command: "ask 64", figures: RATE },
   binaries: {
     id: "binaries",
-    title: "1 MiB there and back, 4 in flight",
+    title: "1 MiB round trips, 4 at a time",
     command: "ask 4 1048576",
     figures: RATE,
   },
   call: {
     id: "call",
-    title: "`gen_server:call`",
+    title: "one `gen_server:call`",
     command: "call 1 64",
-    figures: ["µs, median", "µs of CPU each"],
+    figures: ["median time, µs", "CPU time each, µs"],
   },
-  callers: { id: "callers", title: "64 callers", command: "call 64 64", figures: RATE },
+  callers: { id: "callers", title: "calls, 64 at a time", command: "call 64 64", figures: RATE },
 };
 
-/** The figures of a measurement, by the words of the tables. */
+/** How each figure is computed from a measurement, keyed by its label in the tables. */
 const FIGURES = {
-  "a second": ({ count, us }) => (count * 1e6) / us,
-  "µs, median": ({ median }) => median,
-  "µs, 99 %": ({ p99 }) => p99,
-  "µs of CPU each": ({ count, cpu }) => cpu && cpu / count,
+  "per second": ({ count, us }) => (count * 1e6) / us,
+  "median time, µs": ({ median }) => median,
+  "99th percentile, µs": ({ p99 }) => p99,
+  "CPU time each, µs": ({ count, cpu }) => cpu && cpu / count,
 };
 
-/** The results of `run` for each subject, in as many rounds as the options say. Before that all warm up, for twice as long. */
+/** Runs the subjects in turn and returns each subject's results by round. A first round of double length warms them up and is discarded. */
 export async function turns(subjects, run) {
   const found = subjects.map(() => []);
   for (let round = 0; round <= Number(options.rounds); round++) {
@@ -193,7 +196,7 @@ export async function compare(source, subjects, rows) {
     for (const name of figures) {
       const values = found.map((all) => all.map(FIGURES[name]));
       if (isRatio) values.push(values[1].map((value, i) => value / values[0][i]));
-      lines.push([name === figures[0] ? `**${title}** ${name}` : name, ...values.map(spread)]);
+      lines.push([name === figures[0] ? `**${title}**: ${name}` : name, ...values.map(spread)]);
     }
   }
   lines.push([

@@ -1,5 +1,5 @@
-// A BEAM sends to a node, and is answered: one of @isthmus/core, a BEAM, C on erl_interface, and Java on JInterface. Each decodes the
-// terms and encodes them again.
+// Compares nodes that exchange messages with a BEAM: @isthmus/core, another BEAM, C with erl_interface, and Java with JInterface.
+// Each node decodes every term and encodes it again.
 //
 //   node bench/node.mjs [--only messages,ask] [--rounds 3] [--ms 1000]
 import { execFileSync } from "node:child_process";
@@ -39,24 +39,26 @@ async function compareNodes() {
   const run = (...command) => start(1, "= ", ...command);
   const subjects = [
     subject("Isthmus", "js", run(process.execPath, [file("node.mjs"), "echo", `js@${HOST}`, "cookie"])),
-    subject("BEAM, hidden", "beam", beam("sink", "beam", "cookie", { core: 1, flags: ["-hidden"] })),
-    subject("C, erl_interface", "c", run(c, ["c", `c@${HOST}`, "cookie"])),
+    subject("hidden BEAM node", "beam", beam("sink", "beam", "cookie", { core: 1, flags: ["-hidden"] })),
+    subject("C (erl_interface)", "c", run(c, ["c", `c@${HOST}`, "cookie"])),
     subject(
-      "Java, JInterface",
+      "Java (JInterface)",
       "java",
       run("java", ["-cp", `${folder}:${jar}`, "Echo", `java@${HOST}`, "cookie"]),
     ),
   ];
   const { messages, ask, terms, binaries } = ROWS;
   const rows = [
-    { ...messages, title: "one-way messages to it" },
-    { ...messages, id: "blast", title: "one-way messages from it", command: "blast 64" },
-    ...[ask, terms, binaries],
+    { ...messages, title: "messages received" },
+    { ...messages, id: "blast", title: "messages sent", command: "blast 64" },
+    ask,
+    terms,
+    binaries,
   ];
   print(await compare(source, await Promise.all(subjects), rows));
 }
 
-/** What `serve` of isthmus_bench.erl does. */
+/** The Node.js version of `serve` in isthmus_bench.erl. */
 async function echo(name, cookie) {
   const node = await startNode({ name, cookie, listen: { host: "127.0.0.1" } });
   const [answer, message] = [atom("answer"), atom("message")];
@@ -75,7 +77,7 @@ async function echo(name, cookie) {
   node.processes.register("bench", bench);
   console.log("= ready");
 
-  /** In slices, so that what waits to be sent stays bounded. */
+  /** Sends in batches and respects backpressure, so that the send buffer stays small. */
   async function blast(self, to, number, payload) {
     const connection = node.connection(to.node);
     for (let i = 1; i <= number; i++) {

@@ -1,4 +1,4 @@
-// The programs that bench/pool.mjs disturbs: two BEAM nodes, bridges as processes of their own, and a network with a delay.
+// The setup for bench/pool.mjs: two BEAM nodes, each bridge in its own OS process, and proxies that add network latency.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
@@ -30,7 +30,7 @@ function run(command, args, { lastSignal = "SIGKILL", ...options } = {}) {
 
 export async function until(what, isTrue) {
   for (const end = Date.now() + 120_000; !(await isTrue()); await sleep(50))
-    if (Date.now() > end) throw new Error(`Waited in vain until ${what}.`);
+    if (Date.now() > end) throw new Error(`Timed out while waiting until ${what}.`);
 }
 
 async function freePort() {
@@ -80,9 +80,13 @@ async function startNode(id, rttMs) {
     inet_dist_listen_max: port,
   };
   const beam = await start(0, "= ", "erl", [
-    ...["-noshell", "-name", name, "-setcookie", `cookie_${id}`, "-start_epmd", "false", "+sbwt", "none"],
+    ...`-noshell -name ${name} -setcookie cookie_${id} -start_epmd false +sbwt none`.split(" "),
     ...Object.entries(kernel).flatMap(([key, value]) => ["-kernel", key, String(value)]),
-    ...["-pa", folder, "-s", "pool_load", "console"],
+    "-pa",
+    folder,
+    "-s",
+    "pool_load",
+    "console",
   ]);
   const wire = rttMs === undefined ? undefined : await delayed(port, rttMs);
   const cluster = (suffix) => ({
@@ -145,7 +149,7 @@ async function bridgeOf(name, configuration) {
 
 /**
  * Starts the callers' node `shop`, the server's node `billing`, and `size` bridges between them.
- * @param rttMs between a bridge and each node, and on a trunk; undefined for a direct connection
+ * @param rttMs the round-trip time between a bridge and each node, and on a trunk. Leave it out for direct connections.
  * @param sites whether each node has its own pool, with trunks between them
  * @param ttlSeconds makes the bridges share a lease in PostgreSQL instead of forming a pool
  */

@@ -1,5 +1,5 @@
-// What callers see while the bridges of a pool are upgraded, crash or freeze, what a pool costs, and the same for a lease in a real
-// PostgreSQL. Build first. The nodes run on the `erl` in PATH.
+// Measures what callers see while the bridges of a pool are upgraded, crash or freeze, and how much CPU time a pool needs.
+// It also measures takeovers with a lease in a real PostgreSQL. Build first. The nodes run on the `erl` in PATH.
 //
 //   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--write]
 //
@@ -16,8 +16,9 @@ const { values } = parseArgs({
   options: { only: { type: "string" }, rtt: { type: "string", default: "20" }, write: { type: "boolean" } },
 });
 const rttMs = Number(values.rtt);
+const count = (number) => Number(number).toLocaleString("en");
 
-/** Runs `event` under load. It may return the time at which it disturbed a bridge. */
+/** Runs `event` under load. `event` may return the time at which it killed or froze a bridge. */
 async function underLoad({ shop }, kind, rate, event) {
   await shop.ask(`pool_load:start(${kind}, ${rate})`);
   await sleep(500);
@@ -31,15 +32,16 @@ async function underLoad({ shop }, kind, rate, event) {
 
 const calls = (rate, event) => async (scene) => {
   const { sent, failed, lateMs, reasons } = await underLoad(scene, "both", rate, () => event(scene));
-  const late = lateMs > 0 ? `, the last began after ${lateMs} ms` : "";
-  return `${failed} of ${sent} failed${failed > 0 ? ` (${reasons})${late}` : ""}`;
+  const late = lateMs > 0 ? `, all started within ${lateMs} ms of the fault` : "";
+  const why = failed > 0 ? ` (${reasons.replaceAll(",", ", ")})${late}` : "";
+  return `${count(failed)} of ${count(sent)} calls failed${why}`;
 };
 
 const broadcasts = (rate, event) => async (scene) => {
   const { sent } = await underLoad(scene, "broadcast", rate, () => event(scene));
   await sleep(500);
   const [lost, twice] = JSON.parse(await scene.billing.ask(`pool_load:received(${sent})`));
-  return `${lost} of ${sent} lost, ${twice} duplicated`;
+  return `${count(lost)} of ${count(sent)} broadcasts lost, ${twice} duplicated`;
 };
 
 let slowestStopMs = 0;
@@ -62,7 +64,7 @@ async function scaleDown({ bridges }) {
   await Promise.all(bridges.slice(1).map(stop));
 }
 
-/** Sends a signal to the bridge that holds the seat, and waits until it is out of the list. */
+/** Sends an OS signal to the bridge that announces the groups, and waits until the callers no longer list that bridge. */
 const disturb =
   (signal) =>
   async ({ shop, bridges, listed }) => {
@@ -80,7 +82,7 @@ const evictions = (event) => async (scene) => {
   const evicted = scene.bridges.filter(({ program }) =>
     program.output.includes("pool bridge evicted"),
   ).length;
-  return `${evicted} evicted, ${failed} of ${sent} failed`;
+  return `${count(failed)} of ${count(sent)} calls failed; ${evicted} bridges evicted`;
 };
 
 /** One bridge gets far more calls than it can forward. */
@@ -106,7 +108,7 @@ const bySize = (sizes, measure) => async () => {
   const results = [];
   for (const size of sizes) {
     const scene = await startScene({ size });
-    results.push(`${size}: ${await measure(scene, size)}`);
+    results.push(`${await measure(scene, size)} with ${size} ${size === 1 ? "bridge" : "bridges"}`);
     await scene.stop();
   }
   return results.join("; ");
@@ -131,13 +133,14 @@ async function idleCost({ shop }) {
 const leased = (event) => async (scene) => {
   const call = `gen_server:call({orders, 'bridge@${HOST}'}, N, 5000)`;
   await scene.shop.ask("persistent_term:put(failed, counters:new(1, []))");
-  const count = "counters:add(persistent_term:get(failed), 1, 1)";
-  const kind = `fun(N) -> spawn(fun() -> try ${call} catch _:_ -> ${count} end end) end`;
+  const onFailure = "counters:add(persistent_term:get(failed), 1, 1)";
+  const kind = `fun(N) -> spawn(fun() -> try ${call} catch _:_ -> ${onFailure} end end) end`;
   const { sent } = await underLoad(scene, kind, 100, async () => {
     await event(scene);
     await until("calls succeed", async () => (await scene.shop.ask(`N = 1, catch ${call}`)) === "1");
   });
-  return `${await scene.shop.ask("counters:get(persistent_term:get(failed), 1)")} of ${sent} failed`;
+  const failed = await scene.shop.ask("counters:get(persistent_term:get(failed), 1)");
+  return `${count(failed)} of ${count(sent)} calls failed`;
 };
 
 const endActive =
@@ -151,33 +154,33 @@ const postgresDown =
     await postgres.stop();
     await sleep(ms);
     await postgres.start();
-    // long enough for the holder to lose the lease, if it is going to
+    // If the active bridge is going to lose the lease, it does so within this time.
     await sleep(2500);
   };
 
 const LEASE = { size: 2, ttlSeconds: 3, rttMs: undefined };
-/** Title, measurement, and options of the scene; `null` if the measurement starts its own. */
+/** Each row has a title, a measurement and the options for `startScene`, which are `null` if the measurement calls it itself. */
 const ROWS = {
   upgrade: ["rolling upgrade, 100 calls a second", calls(100, upgrade)],
   "upgrade-2000": ["rolling upgrade, 2,000 calls a second", calls(2000, upgrade)],
-  "scale-down": ["from three bridges to one, 100 calls a second", calls(100, scaleDown)],
-  "scale-down-2000": ["from three bridges to one, 2,000 calls a second", calls(2000, scaleDown)],
+  "scale-down": ["scaling down to one bridge, 100 calls a second", calls(100, scaleDown)],
+  "scale-down-2000": ["scaling down to one bridge, 2,000 calls a second", calls(2000, scaleDown)],
   sites: ["rolling upgrade of two sites, 100 calls a second", calls(100, upgrade), { sites: true }],
   "sites-2000": ["rolling upgrade of two sites, 2,000 calls a second", calls(2000, upgrade), { sites: true }],
-  crash: ["one of three crashes, 100 calls a second", calls(100, disturb("SIGKILL"))],
-  frozen: ["one of three freezes, 100 calls a second", calls(100, disturb("SIGSTOP"))],
+  crash: ["one bridge crashes, 100 calls a second", calls(100, disturb("SIGKILL"))],
+  frozen: ["one bridge freezes, 100 calls a second", calls(100, disturb("SIGSTOP"))],
   broadcasts: ["rolling upgrade, 2,000 broadcasts a second", broadcasts(2000, upgrade)],
   "broadcasts-sites": [
     "rolling upgrade of two sites, 2,000 broadcasts a second",
     broadcasts(2000, upgrade),
     { sites: true },
   ],
-  "broadcasts-crash": ["one of three crashes, 100 broadcasts a second", broadcasts(100, disturb("SIGKILL"))],
+  "broadcasts-crash": ["one bridge crashes, 100 broadcasts a second", broadcasts(100, disturb("SIGKILL"))],
   overload: ["one bridge is overloaded for 4 s", evictions(overload), { rttMs: undefined }],
   cut: ["the callers are cut off from all bridges for 3 s", evictions(cutOff)],
-  share: ["share of 30,000 callers for each bridge", share],
-  cpu: ["CPU per call at 1,000 calls a second and bridge, by pool size", bySize([1, 3], cpuPerCall), null],
-  idle: ["CPU of an idle node, by pool size", bySize([3, 10], idleCost), null],
+  share: ["how 30,000 callers are spread over the bridges", share],
+  cpu: ["CPU time per call, at 1,000 calls a second per bridge", bySize([1, 3], cpuPerCall), null],
+  idle: ["CPU load of an idle BEAM node", bySize([3, 10], idleCost), null],
   "lease-stop": ["lease: the active bridge is stopped", leased(endActive("SIGTERM")), LEASE],
   "lease-crash": ["lease: the active bridge crashes", leased(endActive("SIGKILL")), LEASE],
   "lease-restart": ["lease: PostgreSQL restarts", leased(postgresDown(0)), LEASE],
@@ -196,13 +199,13 @@ for (const id of ids) {
   [slowestStopMs, outAfterMs] = [0, undefined];
   const scene = options === null ? undefined : await startScene({ rttMs, ...options });
   const results = [await measure(scene)];
-  if (slowestStopMs > 0) results.push(`a stop took at most ${digits(slowestStopMs / 1000)} s`);
-  if (outAfterMs !== undefined) results.push(`out of the list after ${digits(outAfterMs / 1000)} s`);
+  if (slowestStopMs > 0) results.push(`each bridge stopped within ${digits(slowestStopMs / 1000)} s`);
+  if (outAfterMs !== undefined) results.push(`callers stopped using it after ${digits(outAfterMs / 1000)} s`);
   await scene?.stop();
   lines.push([title, results.join("; ")]);
   console.error(`${id}: ${lines.at(-1)[1]}`);
 }
-console.log(`${table(["event", "result"], lines)}\n\n${rttMs} ms of round trip; ${disturbance()}`);
+console.log(`${table(["event", "result"], lines)}\n\nThe round-trip time was ${rttMs} ms; ${disturbance()}`);
 if (values.write) {
   const page = new URL("../docs/high-availability.md", import.meta.url);
   const rows = readFileSync(page, "utf8").matchAll(/^\| (.*?) +\| (.*?) +\|$/gm);

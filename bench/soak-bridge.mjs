@@ -1,4 +1,4 @@
-// The bridge of soak.mjs: `isthmus run` as a user runs it. Root gives it a small disk for its log, and a name server.
+// Runs `isthmus run` for soak.mjs. When run as root, the bridge gets a small disk for its log and its own DNS server.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", impo
 const PROBE = fileURLToPath(new URL("soak-probe.mjs", import.meta.url));
 const DISK_MIB = 64;
 
-/** Whether the bridge can have its own disk and name server: both need mounts. */
+/** Only root can create the mounts for the bridge's own disk and DNS server. */
 export const isRoot = process.getuid() === 0;
 
 export class SoakBridge {
@@ -43,7 +43,7 @@ export class SoakBridge {
     writeFileSync(this.file, JSON.stringify(all), { mode: 0o600 });
   }
 
-  /** A path below our folder as the bridge sees it. */
+  /** Translates a path into the bridge's mount namespace. */
   seen(path) {
     return isRoot ? join(`/proc/${this.child.pid}/root`, path) : path;
   }
@@ -55,18 +55,18 @@ export class SoakBridge {
   async logged(text, from = 0) {
     for (const limit = Date.now() + 120_000; ; await sleep(100)) {
       if (this.child.exitCode !== null)
-        throw new Error(`the bridge has ended with status ${this.child.exitCode}`);
+        throw new Error(`The bridge exited with status ${this.child.exitCode}`);
       const found = tried(() =>
         this.lines()
           .slice(from)
           .some((line) => line.includes(text)),
       );
       if (found) return;
-      if (Date.now() > limit) throw new Error(`the bridge does not log "${text}"`);
+      if (Date.now() > limit) throw new Error(`The bridge did not log "${text}" within two minutes.`);
     }
   }
 
-  /** What it uses, and its status. */
+  /** Returns the bridge's resource usage and status. With `collect`, the heap is measured after a garbage collection. */
   async sample(collect) {
     this.child.send({ collect });
     const [{ heap }] = await once(this.child, "message");
@@ -76,27 +76,27 @@ export class SoakBridge {
     const { bridge, problems } = await (await fetch(`http://127.0.0.1:${this.port}/status`)).json();
     const sum = (name) => bridge.clusters.reduce((total, cluster) => total + cluster[name], 0);
     return {
-      ...{ heap, rss: Number(rss) * 1024, files: readdirSync(`${proc}/fd`).length },
+      heap,
+      rss: Number(rss) * 1024,
+      files: readdirSync(`${proc}/fd`).length,
       // a tick is 10 ms
       cpuMs: (Number(user) + Number(system)) * 10,
       log: statSync(this.seen(this.log)).size,
-      ...{
-        identities: sum("identities"),
-        forwarded: sum("forwarded"),
-        relations: bridge.relations,
-        problems,
-      },
+      identities: sum("identities"),
+      forwarded: sum("forwarded"),
+      relations: bridge.relations,
+      problems,
     };
   }
 
-  /** No byte more can be written to the disk of the log until the returned function is called. */
+  /** Fills the log's disk until the returned function is called. */
   fillDisk() {
     const filler = this.seen(join(this.folder, "disk", "filler"));
     tried(() => writeFileSync(filler, Buffer.alloc((DISK_MIB + 1) * 2 ** 20)));
     return () => rmSync(filler);
   }
 
-  /** The folder of the state file is away until the returned function is called. */
+  /** Moves the state file's folder away until the returned function is called. */
   hideState() {
     const state = join(this.folder, "state");
     renameSync(state, `${state}-away`);
@@ -115,7 +115,7 @@ export class SoakBridge {
   }
 }
 
-/** What `use` returns; false if the file cannot be read or written. */
+/** Returns the result of `use`, or false if it throws. */
 function tried(use) {
   try {
     return use();

@@ -1,4 +1,4 @@
-// What soak.mjs does to the nodes and the bridge. Each fault is over when its function returns.
+// The faults that soak.mjs injects into the nodes and the bridge. Each fault is over when its function returns.
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { TICK_SECONDS } from "./soak-node.mjs";
 
 const SECONDS = 1000;
 
-/** Paused: its connections stay open, and stall. */
+/** Freezes a process for `ms`. Its connections stay open but carry nothing. */
 const paused = (ms) => async (node) => {
   node.child.kill("SIGSTOP");
   await sleep(ms);
@@ -26,7 +26,7 @@ const FAULTS = {
   "the connections of NODE stall for 2 s": paused(2 * SECONDS),
   "the connections of NODE stall for longer than the tick time": paused(TICK_SECONDS * 1.5 * SECONDS),
   "the connections of the bridge stall for 2 s": (_, bridge) => paused(2 * SECONDS)(bridge),
-  "the folder of the state file is away": async (_, bridge) => {
+  "the state file's folder is missing": async (_, bridge) => {
     const restore = bridge.hideState();
     await sleep(25 * SECONDS);
     restore();
@@ -55,7 +55,7 @@ const FAULTS = {
   },
 };
 
-/** The configuration of a bridge on another host, with an epmd that does not know the first one. */
+/** The same configuration without epmd registration, to simulate a duplicate bridge on another host. */
 const twinOf = ({ clusters, ...others }) => {
   const twin = Object.entries(clusters).map(([id, all]) => [
     id,
@@ -64,9 +64,9 @@ const twinOf = ({ clusters, ...others }) => {
   return { ...others, clusters: Object.fromEntries(twin) };
 };
 
-/** Those that need a disk and a name server for the bridge alone. */
+/** The faults that need root, because the bridge must have its own disk and DNS server. */
 const MOUNTED = {
-  "the disk of the log is full": async (_, bridge) => {
+  "the log's disk is full": async (_, bridge) => {
     const free = bridge.fillDisk();
     await sleep(20 * SECONDS);
     free();
@@ -78,7 +78,7 @@ const MOUNTED = {
   },
 };
 
-/** Numbers from 0 to 1, the same for the same seed. */
+/** A seeded generator of random numbers between 0 and 1. */
 function numbers(seed) {
   let state = seed;
   return () => {
@@ -87,7 +87,7 @@ function numbers(seed) {
   };
 }
 
-/** @returns a function that causes the next fault: each once, in a random order, then all again */
+/** @returns a function that injects the next fault. Every fault occurs once, in random order, before any is repeated. */
 export function randomFaults(seed, nodes, bridge) {
   const random = numbers(seed);
   const pick = (list) => list.splice(Math.floor(random() * list.length), 1)[0];

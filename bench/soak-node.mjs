@@ -6,10 +6,10 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Seconds without a sign of life after which a node or the bridge counts as lost. */
+/** The tick time. A node or bridge that is silent for this many seconds is disconnected. */
 export const TICK_SECONDS = 8;
 
-/** A BEAM node with its checker, to which it talks by a Unix socket. */
+/** A BEAM node that runs the checker, which is controlled through a Unix socket. */
 export class SoakNode {
   constructor(id, cluster, { bin, cookie, epmd }, folder) {
     Object.assign(this, { id, cluster, bin, cookie, epmd, folder });
@@ -37,7 +37,7 @@ export class SoakNode {
     for (const limit = Date.now() + 120_000; ; await sleep(50)) {
       const up = await this.ask("report").catch((error) => error);
       if (!(up instanceof Error)) break;
-      if (Date.now() > limit) throw new Error(`${this.id} does not come up`, { cause: up });
+      if (Date.now() > limit) throw new Error(`${this.id} did not start within two minutes`, { cause: up });
     }
     if (this.request !== undefined) await this.ask(this.request);
   }
@@ -47,7 +47,7 @@ export class SoakNode {
     await this.ask(request);
   }
 
-  /** Its counters, with those of earlier lives. */
+  /** Returns the checker's counters, including those from before the node was last killed. */
   async report() {
     const report = await this.ask("report");
     for (const [name, count] of Object.entries(this.past)) report[name] = (report[name] ?? 0) + count;
@@ -92,7 +92,7 @@ async function exited(child) {
   if (child.exitCode === null && child.signalCode === null) await once(child, "exit");
 }
 
-/** Ends a child process, paused or not, and waits for that. */
+/** Stops a child process, even a frozen one, and waits until it has exited. */
 export async function stopped(child) {
   if (child === undefined) return;
   child.kill("SIGTERM");

@@ -1,7 +1,7 @@
-// Loaded into the bridge of soak.mjs: answers each message with the bytes that JavaScript holds, buffers included.
+// soak.mjs preloads this file into the bridge. It answers each IPC message with the size of the heap, including buffers.
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** Without garbage, and without messages that are just passing: the least of some looks. */
+/** Takes the lowest of ten readings after garbage collection, so that messages in transit do not count. */
 async function kept() {
   let least = Number.POSITIVE_INFINITY;
   for (let looks = 0; looks < 10; looks++) {

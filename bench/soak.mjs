@@ -1,12 +1,11 @@
-// Soak test: two clusters of two BEAM nodes, a bridge between them, the load of test/faults in both directions, and a
-// fault now and then (soak-faults.mjs), for many minutes. Samples what the bridge and the nodes use, and says at the end
-// whether that is what it was at the start, and whether anything was lost without notice, came twice, out of order, or never.
+// A soak test of one bridge between two clusters of two BEAM nodes. It runs the load of test/faults in both directions and injects
+// the faults of soak-faults.mjs. At the end it reports whether memory or open files grew, and whether any message was lost
+// without notice, duplicated or reordered, or any call hung.
 //
 //   node bench/soak.mjs [--minutes 30] [--interval 1000] [--fault-every 60] [--sample-every 30] [--seed 1]
-//
-// Seconds, but for the interval: milliseconds between two steps of each of the 136 clients. Build first. Needs erl, erlc
-// and epmd in PATH; cluster b runs on the Erlang/OTP in ISTHMUS_OTP_27 if that is set. A full disk and a silent name server
-// need root. Status 1 when the verdict is bad.
+// --fault-every and --sample-every are in seconds. --interval is the pause of each of the 136 clients, in milliseconds.
+// Build first. It needs erl, erlc and epmd in PATH. If ISTHMUS_OTP_27 is set, cluster b runs on that installation.
+// The full disk and the DNS outage need root. The exit status is 1 if the test fails.
 import { execFileSync, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -45,7 +44,9 @@ async function soak() {
     const load = `interval => ${Number(values.interval)}, burst => 5, big_every => 400`;
     const { nodes, bridge, first } = await start(folder, load, ended);
     const good = await watch(nodes, bridge, {
-      ...{ duration, first, strike: randomFaults(Number(values.seed), nodes, bridge) },
+      duration,
+      first,
+      strike: randomFaults(Number(values.seed), nodes, bridge),
       sampleMs: Number(values["sample-every"]) * 1000,
       faultMs: Number(values["fault-every"]) * 1000,
     });
@@ -95,7 +96,7 @@ function configurationOf(nodes, clusters) {
     cookie: clusters[id].cookie,
     listen: { host: "127.0.0.1" },
     epmd: { host: "127.0.0.1", port: clusters[id].epmd, embedded: "never" },
-    // the last was removed long ago, and its name, too
+    // The last entry simulates a retired node whose host name no longer resolves.
     discovery: {
       hosts: [...nodes.filter((node) => node.cluster === id).map(({ name }) => name), "old@old.invalid"],
     },
@@ -177,7 +178,7 @@ function lineOf({ at, rss, heap, collected, files, identities, relations, perSec
   return cells.map(([cell, width]) => String(cell).padStart(width)).join(" ");
 }
 
-/** Waits until each client has once more reached what it wanted: nothing can be wrong where nothing is done. */
+/** Waits until every client has made progress. Without this check, a stuck client would pass, because it reports no errors. */
 async function goingOn(nodes) {
   for (const node of nodes) {
     const before = await node.ask("progress");
@@ -185,7 +186,7 @@ async function goingOn(nodes) {
       const now = await node.ask("progress");
       const behind = Object.keys(before).filter((client) => now[client] === before[client]);
       if (behind.length === 0) break;
-      if (Date.now() > limit) throw new Error(`clients of ${node.id} do not continue: ${behind.join(" ")}`);
+      if (Date.now() > limit) throw new Error(`clients of ${node.id} are stuck: ${behind.join(" ")}`);
     }
   }
 }
@@ -231,7 +232,7 @@ async function verdict(nodes, samples, first, last) {
   for (const node of nodes) {
     for (const note of Object.values(await node.ask("wrong"))) console.log(`${node.id}: ${note}`);
   }
-  // of the whole quarters, so that the moment of a garbage collection does not decide
+  // Compare the means of whole quarters, so that the timing of one garbage collection cannot decide the result.
   const part = Math.floor(samples.length / 4);
   const mean = (of) => of.reduce((total, { rss }) => total + rss, 0) / of.length;
   const growth = mean(samples.slice(-part)) / mean(samples.slice(part, 2 * part)) - 1;

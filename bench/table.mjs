@@ -1,7 +1,7 @@
-// Figures and tables in Markdown, and how much other programs disturbed them.
+// Formats results as Markdown tables, and reports how much CPU time other programs used during the measurement.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 
-/** The median, and the lowest and highest; a dash for what was not measured. */
+/** Formats values as "median (lowest–highest)", or as a dash if they were not measured. */
 export function spread(values) {
   if (!values.every(Number.isFinite)) return "–";
   const sorted = values.toSorted((one, other) => one - other);
@@ -11,7 +11,7 @@ export function spread(values) {
   return low === high ? middle : `${middle} (${low}–${high})`;
 }
 
-/** Three digits that count. */
+/** Formats a number with about three significant digits. */
 export function digits(value) {
   if (value >= 99_950) return `${Math.round(value / 1000).toLocaleString("en")}k`;
   if (value >= 9995) return `${(value / 1000).toFixed(1)}k`;
@@ -24,7 +24,7 @@ export function table(head, rows) {
   return [line(head), line(widths.map((width) => "-".repeat(width))), ...rows.map(line)].join("\n");
 }
 
-/** Replaces what is between a comment of a page and the next `<!-- end -->`. */
+/** Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. */
 export function writeTable(page, marker, text) {
   const [before, after] = readFileSync(page, "utf8").split(marker);
   writeFileSync(page, `${before}${marker}\n\n${text}\n\n${after.slice(after.indexOf("<!-- end -->"))}`);
@@ -32,7 +32,7 @@ export function writeTable(page, marker, text) {
 
 const before = usage();
 
-/** How much other programs did since the start of this one. */
+/** Describes how much CPU time other programs have used since this program started. */
 export function disturbance() {
   const now = usage();
   const share = (100 * (now.others - before.others)) / (now.all - before.all);
@@ -44,7 +44,7 @@ export function method(rounds) {
   return `Measured ${Number(rounds) === 1 ? "once" : `in ${rounds} rounds`}; ${disturbance()}`;
 }
 
-/** CPU time in hundredths of a second: what there was, and what others used than this program and those that it started. */
+/** The machine's total CPU time and the part used by other programs (not this process or its children), in hundredths of a second. */
 function usage() {
   const times = /^cpu +(.*)/.exec(readFileSync("/proc/stat", "latin1"))[1].split(" ").slice(0, 8).map(Number);
   const all = times.reduce((sum, time) => sum + time);
@@ -53,7 +53,7 @@ function usage() {
     .flatMap((pid) => {
       try {
         const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1).split(" ").map(Number);
-        // with its children that have stopped
+        // Includes the time of child processes that have exited.
         return [
           { pid: Number(pid), parent: fields[1], used: fields[11] + fields[12] + fields[13] + fields[14] },
         ];

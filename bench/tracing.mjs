@@ -1,5 +1,5 @@
-// What tracing costs: the same calls through bridges without it, with 1 % of them sampled, and with all. A rule lets labels cross, and
-// a collector in this process takes the spans. With --checkout the bridge of that checkout, which has to be built, comes first.
+// Measures the cost of tracing, with bridges that sample no calls, 1 % of the calls and all calls.
+// A collector in this process receives the spans. --checkout adds a column for the bridge of another built checkout.
 //
 //   node bench/tracing.mjs [--checkout DIR] [--only call,callers] [--rounds 3] [--ms 1000]
 import { once } from "node:events";
@@ -20,11 +20,12 @@ const source = await beam("source", "a1", "cookie_a");
 const subjects = await Promise.all([
   ...(options.checkout?.slice(0, 1) ?? []).map((checkout) => isthmus(checkout, "other", undefined, checkout)),
   isthmus("no tracing", "plain"),
-  isthmus("1 %", "some", { otlp, sample: "1%" }),
-  isthmus("100 %", "all", { otlp, sample: "100%" }),
+  isthmus("1 % sampled", "some", { otlp, sample: "1%" }),
+  isthmus("100 % sampled", "all", { otlp, sample: "100%" }),
 ]);
 const table = await compare(source, subjects, [ROWS.messages, ROWS.call, ROWS.callers]);
-print(`${table}\n\n${spans} spans were exported.`);
+console.error(`${spans} spans were exported.`);
+print(table);
 
 async function isthmus(title, name, tracing, checkout) {
   const clusters = { a: cluster("a", name), b: cluster("b", name) };

@@ -1,5 +1,5 @@
-// What a trunk costs: the same messages from one BEAM to another through one bridge, and through two with a trunk between them.
-// With two checkouts it compares their trunks instead, over TLS with --tls.
+// Measures the cost of a trunk, by sending the same messages through one bridge and through two bridges with a trunk.
+// With two checkouts, it compares their trunks instead. Add --tls to compare them over TLS.
 //
 //   node bench/trunk.mjs [--only messages,call] [--rounds 3] [--ms 1000] [--checkout ../before --checkout . [--tls]]
 import { execFileSync } from "node:child_process";
@@ -9,8 +9,13 @@ import { beam, bridge, cluster, compare, folder, HOST, measure, options, print, 
 import { freePort } from "./soak-node.mjs";
 
 const { messages, call, callers } = ROWS;
-const binaries = { ...messages, id: "binaries", title: "one-way, 1 MiB", command: "messages 1048576" };
-/** Each bridge has a core of its own where there are enough. */
+const binaries = {
+  ...messages,
+  id: "binaries",
+  title: "one-way messages of 1 MiB",
+  command: "messages 1048576",
+};
+/** Each bridge gets its own core if the machine has enough cores. */
 const SECOND_CORE = availableParallelism() > 2 ? 2 : 1;
 
 await beam("sink", "b1", "cookie_b");
@@ -55,11 +60,11 @@ async function twoBridges(title, id, secure, checkout) {
 const subjects = await Promise.all(
   options.checkout?.map((checkout, i) => twoBridges(checkout, i, options.tls === true, checkout)) ?? [
     oneBridge(),
-    twoBridges("two and a trunk", 0, false),
-    twoBridges("the same over TLS", 1, true),
+    twoBridges("two bridges and a trunk", 0, false),
+    twoBridges("two bridges and a TLS trunk", 1, true),
   ],
 );
-// V8 optimizes a function by how often it ran: a few seconds of lone calls or long messages would measure cold code
+// Warm up first. V8 optimizes only code that runs often, so a few seconds of single calls or large messages would measure cold code.
 for (const subject of subjects) {
   await source.ask(`up ${subject.way} 0`);
   for (const command of [callers.command, "messages 140000"]) await measure(source, subject, command, 8000);

@@ -31,7 +31,7 @@ const { values } = parseArgs({
 const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
 const PAGE = fileURLToPath(new URL("../docs/what-happens-when.md", import.meta.url));
 const SECONDS = 1000;
-/** After this time a call without an answer has failed. */
+/** The timeout of each call. */
 const TIMEOUT_MS = 5 * SECONDS;
 const BRIDGE = "10.0.0.5";
 const SHOP = "10.0.0.11";
@@ -65,27 +65,27 @@ spawn(fun Again() -> spawn(Call), timer:sleep(10), Again() end).`;
 
 /** Events with two plain Erlang nodes. Each function returns when everything is as it was before. */
 const EVENTS = {
-  "a process stops; another node has it, too": async ({ service }) => {
+  "the server stops on one of two nodes": async ({ service }) => {
     service.tell("stop");
     await sleep(2 * SECONDS);
     await service.tell("start");
   },
-  "a node is stopped; another one has the process": async ({ service }) => {
+  "one of two nodes is stopped": async ({ service }) => {
     await service.end("SIGTERM");
     await service.start();
   },
-  "a node crashes; another one has the process": async ({ service }) => {
+  "one of two nodes crashes": async ({ service }) => {
     await service.end("SIGKILL");
     await service.start();
   },
-  "both nodes crash, and start again after 5 s": async ({ service, other }) => {
+  "both nodes crash, and restart after 5 s": async ({ service, other }) => {
     await Promise.all([service.end("SIGKILL"), other.end("SIGKILL")]);
     await sleep(5 * SECONDS);
     await Promise.all([service.start(), other.start()]);
   },
-  "the network to a node is cut; another one has the process": async ({ cut }) => {
+  "the network to one of two nodes is cut": async ({ cut }) => {
     const restore = cut(HOSTS["billing1.internal"]);
-    // longer than it can take to notice, which is 5/4 of tick_time
+    // The bridge notices the cut within 5/4 of tick_time, so wait longer than that.
     await sleep(80 * SECONDS);
     restore();
   },
@@ -101,18 +101,18 @@ const EVENTS = {
     await sleep(20 * SECONDS);
     names.isSilent = false;
   },
-  "the disk of log and state file is full": async () => {
+  "the disk with the log and the state file is full": async () => {
     const filler = join(disk, "filler");
-    // writes until there is no room
+    // dd writes until the disk is full.
     spawnSync("dd", ["if=/dev/zero", `of=${filler}`, "bs=64k"]);
     await sleep(15 * SECONDS);
     rmSync(filler);
   },
-  "the bridge is stopped, and started again": async ({ bridge }) => {
+  "the bridge is restarted": async ({ bridge }) => {
     await bridge.end("SIGTERM");
     bridge.start();
   },
-  "the bridge crashes, and is started again": async ({ bridge }) => {
+  "the bridge crashes and is restarted": async ({ bridge }) => {
     await bridge.end("SIGKILL");
     bridge.start();
   },
@@ -146,7 +146,7 @@ const RELEASE_EVENTS = {
       restore();
     },
   },
-  "release: one of three servers is overloaded for 30 s, `least_busy`": {
+  "release: one of three servers is overloaded for 30 s, with `least_busy`": {
     routes: [{ ...ORDERS, balance: "least_busy" }],
     async event([first]) {
       await first.tell("GenServer.call(:orders, {:take, 200})");
@@ -154,7 +154,7 @@ const RELEASE_EVENTS = {
       await first.tell("GenServer.call(:orders, {:take, 5}, :infinity)");
     },
   },
-  "release: the preferred cluster's process ends; another cluster has it": {
+  "release: the server stops, and a route to another cluster takes over": {
     clusters: { billing: RELEASES.slice(0, 1), standby: RELEASES.slice(1) },
     routes: [ORDERS, { ...ORDERS, to: "standby", priority: 1 }],
     async event([first]) {
@@ -163,7 +163,7 @@ const RELEASE_EVENTS = {
       await first.tell("Supervisor.restart_child(Billing.Supervisor, :orders)");
     },
   },
-  "release: a `global` server ends and is started on another node": {
+  "release: a `global` server moves to another node": {
     routes: [{ ...ORDERS, name: "{:global, :ledger}", as: "orders" }],
     prepare: ([first]) =>
       first.tell(`for n <- ~w(${RELEASES.join(" ")})a, do: Node.connect(n); :global.sync(); ${START_GLOBAL}`),
@@ -190,7 +190,7 @@ class Program {
     Object.assign(this, { command, args, options });
   }
 
-  /** @returns when it prints that it is ready, if its output is read */
+  /** @returns a promise that resolves when the program prints "ready", or undefined if its output is redirected */
   start() {
     const child = spawn(this.command, this.args, {
       stdio: ["pipe", "pipe", "inherit"],
@@ -241,7 +241,8 @@ class Bridge extends Program {
       !readFileSync(this.log, "utf8").includes(text);
       await sleep(20)
     )
-      if (Date.now() > end) throw new Error(`no "${text}" in ${readFileSync(this.log, "utf8")}`);
+      if (Date.now() > end)
+        throw new Error(`The bridge did not log "${text}". Its log:\n${readFileSync(this.log, "utf8")}`);
   }
 }
 
@@ -263,7 +264,7 @@ class Release extends Program {
 const beam = (name, code) =>
   new Program("erl", ["-noshell", "-name", name, "-setcookie", "biscuit", "-eval", code]);
 
-/** The calls of one BEAM, 100 a second. */
+/** A BEAM that makes 100 calls a second, and the results of those calls. */
 class Calls {
   #calls = [];
   #program;
@@ -279,7 +280,7 @@ class Calls {
   async start() {
     await this.#program.start();
     this.#program.lines.on("line", (line) => {
-      // others are from the logger
+      // Lines that do not match come from the logger.
       const [, result, from, to] = /^(\w+) (\d+) (\d+)$/.exec(line) ?? [];
       if (result !== undefined) this.#calls.push({ result, from: Number(from), to: Number(to) });
     });
@@ -290,12 +291,13 @@ class Calls {
     for (const end = Date.now() + 120 * SECONDS; ; await sleep(50)) {
       const last = this.#calls.filter(({ to }) => to > Date.now() - SECONDS);
       if (last.length > 50 && last.every(({ result }) => result === "ok")) break;
-      if (Date.now() > end) throw new Error(`calls do not work again: ${JSON.stringify(last.slice(-3))}`);
+      if (Date.now() > end)
+        throw new Error(`Calls still fail after two minutes: ${JSON.stringify(last.slice(-3))}`);
     }
     await sleep(TIMEOUT_MS);
   }
 
-  /** What callers have seen since then. */
+  /** Summarizes the calls that have ended since `start`. */
   since(start) {
     const calls = this.#calls.filter(({ to }) => to >= start);
     const failed = calls.filter(({ result }) => result !== "ok").sort((one, other) => one.from - other.from);
@@ -352,7 +354,7 @@ async function measure() {
   await names.start();
   const rows = [...(await plainRows(names)), ...(await releaseRows())];
   if (rows.length === 0) throw new Error(`No row's title contains "${values.only}".`);
-  const head = ["", "failed calls", "callers get", "for s", "slowest answer, s"];
+  const head = ["event", "failed calls", "callers get", "duration, s", "slowest answer, s"];
   return `${table(head, rows)}\n\n${method(values.rounds)}`;
 }
 
@@ -434,7 +436,7 @@ function rowOf(rounds) {
   const of = (name) => rounds.map((round) => round[name]);
   const reasons = [...new Set(of("reasons").flat())].map((reason) => `\`${reason}\``);
   if (reasons.length === 0) return ["none", "", "", spread(of("slowest"))];
-  // no fractions
+  // Show the counts as whole numbers.
   const failed = spread(of("failed")).replaceAll(/\.\d+/g, "");
   return [failed, reasons.join(", "), spread(of("seconds")), spread(of("slowest"))];
 }

@@ -1,6 +1,6 @@
 import com.ericsson.otp.erlang.*;
 
-/** What `serve` of isthmus_bench.erl does, as a node on JInterface: NAME COOKIE. */
+/** The JInterface version of `serve` in isthmus_bench.erl. Arguments: NAME COOKIE. */
 public final class Echo {
     public static void main(String[] args) throws Exception {
         OtpMbox bench = new OtpNode(args[0], args[1]).createMbox("bench");

@@ -1,4 +1,4 @@
-/* What `serve` of isthmus_bench.erl does, as a node on erl_interface. Terms are decoded to C values and encoded again. */
+/* The erl_interface version of `serve` in isthmus_bench.erl. Terms are decoded to C values and encoded again. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 #define TRY(e) do { if ((e) < 0) return -1; } while (0)
 
-static char *room(long size)
+static char *buffer_for(long size)
 {
     static char *at;
     static long had;
@@ -74,11 +74,11 @@ static int recode(const char *in, int *i, ei_x_buff *out)
     case ERL_LIST_EXT:
         TRY(ei_decode_list_header(in, i, &n));
         TRY(ei_x_encode_list_header(out, n));
-        for (k = 0; k <= n; k++) TRY(recode(in, i, out)); /* with its tail */
+        for (k = 0; k <= n; k++) TRY(recode(in, i, out)); /* the last element is the list's tail */
         return 0;
     case ERL_BINARY_EXT: {
         long length;
-        char *bytes = room(size);
+        char *bytes = buffer_for(size);
         TRY(ei_decode_binary(in, i, bytes, &length));
         return ei_x_encode_binary(out, bytes, (int)length);
     }
@@ -112,13 +112,13 @@ static int serve(int fd, const char *in, ei_x_buff *out)
     TRY(ei_decode_atom(in, &i, tag));
     if (!strcmp(tag, "message")) {
         TRY(ei_decode_long(in, &i, &n));
-        TRY(ei_decode_binary(in, &i, room(1 << 16), &length));
+        TRY(ei_decode_binary(in, &i, buffer_for(1 << 16), &length));
         count++;
         return 0;
     }
     TRY(ei_decode_pid(in, &i, &from));
     if (!strcmp(tag, "blast")) {
-        char *bytes = room(1 << 16);
+        char *bytes = buffer_for(1 << 16);
         TRY(ei_decode_long(in, &i, &n));
         TRY(ei_decode_binary(in, &i, bytes, &length));
         for (k = 1; k <= n; k++) {
@@ -138,7 +138,7 @@ static int serve(int fd, const char *in, ei_x_buff *out)
     return ei_send(fd, &from, out->buff, out->index);
 }
 
-/* echo ALIVE NODE COOKIE: one connection, and the end with it */
+/* Usage: echo ALIVE NODE COOKIE. Accepts one connection, and exits when it closes. */
 int main(int argc, char **argv)
 {
     struct in_addr loopback = { htonl(INADDR_LOOPBACK) };

@@ -1,4 +1,5 @@
-// The least that a relay in Node.js costs: a program that connects to the node NAME gets the bytes of the node at PORT.
+// A plain TCP proxy, which shows the minimum cost of any relay in Node.js.
+// It registers with epmd as NAME and forwards every connection to PORT.
 //
 //   node bench/peers/pipe.mjs NAME PORT
 import { connect, createServer } from "node:net";
