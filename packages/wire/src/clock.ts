@@ -1,9 +1,9 @@
 // `performance` is imported because the global is a slow getter.
 import { performance } from "node:perf_hooks";
 
-/** A running timer; `cancel` may be called any number of times. */
+/** A running timer. */
 export interface Timer {
-  /** Prevents the callback from running. */
+  /** Prevents the callback from running. It is safe to call this more than once. */
   cancel(): void;
 }
 
@@ -57,8 +57,8 @@ export interface BackoffOptions {
 }
 
 /**
- * Delay before retry number `attempt` (from 0). The upper bound doubles with each attempt, and the delay is a random
- * value in its upper half, so that many clients do not return at once.
+ * Returns the delay before retry number `attempt`, counted from 0. The upper bound doubles with each attempt, and the delay is a random
+ * value between half the bound and the bound, so that many clients do not retry at the same moment.
  * @param random a number in [0, 1)
  */
 export function backoffDelay(attempt: number, options: BackoffOptions, random: number): number {

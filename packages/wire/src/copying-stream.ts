@@ -6,7 +6,7 @@ export interface CopyingStream extends Duplex {
   readonly copiesWrites: true;
 }
 
-/** Whether the writer may use a buffer again once it is written. Other streams may hand it on to their reader. */
+/** Whether a buffer may be reused once it has been written to `stream`. Some streams pass the same buffer on to their reader. */
 export function copiesWrites(stream: Duplex): boolean {
   return stream instanceof Socket || (stream as Partial<CopyingStream>).copiesWrites === true;
 }

@@ -2,19 +2,19 @@ const BRAND = Symbol.for("@isthmus/error");
 
 /** The details that an {@link IsthmusError} carries besides its code and message. */
 export interface IsthmusErrorOptions {
-  /** What caused it, kept as it was thrown. */
+  /** The underlying error, exactly as it was thrown. */
   readonly cause?: unknown;
-  /** Facts for the log: node names, limits, offsets. Never cookies, tokens or payload. */
+  /** Details for the log, such as node names, limits and offsets. Never put cookies, tokens or message contents here. */
   readonly context?: Readonly<Record<string, unknown>>;
 }
 
 /**
- * The one error class of every Isthmus package. Match on {@link IsthmusError.code}, which is stable;
- * the message is a sentence for people that says what happened and what to do.
+ * The error class of all Isthmus packages. Match on {@link IsthmusError.code}, which is stable. The message is meant for
+ * people, and says what happened and what to do.
  */
 export class IsthmusError extends Error {
   override readonly name = "IsthmusError";
-  /** Stable upper-case code, listed in the package that throws it. */
+  /** A stable upper-case code. Each package lists the codes that it throws. */
   readonly code: string;
   readonly context: Readonly<Record<string, unknown>>;
 
@@ -34,17 +34,17 @@ export class IsthmusError extends Error {
   }
 }
 
-/** True for an {@link IsthmusError}, also one made by another copy of this package. */
+/** Whether `error` is an {@link IsthmusError}, even if another copy of this package created it. */
 export function isIsthmusError(error: unknown): error is IsthmusError {
   return typeof error === "object" && error !== null && BRAND in error;
 }
 
-/** Creates an error with one of the codes of a package. */
+/** A function that creates errors, restricted to one package's codes. */
 export type ErrorOf<Code extends string> = (
   code: Code,
   message: string,
   options?: IsthmusErrorOptions,
 ) => IsthmusError;
 
-/** The {@link ErrorOf} of every package. */
+/** Creates an {@link IsthmusError}. Each package assigns this function to an {@link ErrorOf} with its own codes. */
 export const newError: ErrorOf<string> = (code, message, options) => new IsthmusError(code, message, options);

@@ -1,4 +1,4 @@
-/** What an error code means, and what to do about it: whole sentences, with code in backquotes. */
+/** What an error code means, and what to do about it. Write full sentences, with code in backquotes. */
 export interface ErrorFact {
   readonly meaning: string;
   readonly cure: string;
@@ -10,7 +10,7 @@ export type ErrorFacts = Readonly<Record<string, ErrorFact>>;
 /** A package's log messages, each with its meaning and, where applicable, what to do about it. */
 export type LogFacts = Readonly<Record<string, { readonly meaning: string; readonly cure?: string }>>;
 
-/** The codes alone, in their order. */
+/** Lists a package's error codes in the order of their definition. */
 export function codesOf<Facts extends ErrorFacts>(facts: Facts): readonly [keyof Facts, ...(keyof Facts)[]] {
   return Object.keys(facts) as [keyof Facts];
 }

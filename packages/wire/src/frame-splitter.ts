@@ -3,11 +3,11 @@ import { IsthmusError } from "./errors.ts";
 /** Receives large frames chunk by chunk, for cases where buffering the whole frame would only add a copy. */
 export interface FrameStream {
   /**
-   * The first bytes `[start, end)` of a frame of `length` bytes that is not complete yet.
-   * @returns true to stream this frame; false to gather it for `onFrame`
+   * Called with the first bytes `[start, end)` of an incomplete frame of `length` bytes.
+   * @returns true to receive the rest through `next`, or false to have the whole frame buffered and passed to `onFrame`
    */
   start(bytes: Buffer, start: number, end: number, length: number): boolean;
-  /** The next bytes of a frame that {@link FrameStream.start} accepted; `left` bytes follow. */
+  /** Called with the next bytes of a frame that {@link FrameStream.start} accepted. `left` bytes are still to come. */
   next(bytes: Buffer, start: number, end: number, left: number): void;
 }
 
@@ -27,7 +27,7 @@ export interface FrameSplitterOptions {
    * They may be kept, but then the whole chunk stays in memory.
    */
   readonly onFrame: (bytes: Buffer, start: number, end: number) => void;
-  /** Receives frames that span chunks. @default all frames are gathered */
+  /** Receives frames that span several chunks. @default such frames are buffered until they are complete */
   readonly streamed?: FrameStream | undefined;
 }
 
@@ -44,19 +44,19 @@ const GROWTH = 64;
 const EMPTY = Buffer.alloc(0);
 
 /**
- * Cuts a byte stream into length-prefixed frames. A frame within one received chunk is passed as a view. A frame that
- * spans chunks is gathered, or streamed ({@link FrameSplitterOptions.streamed}). Memory grows with the bytes that have
- * arrived, not with the announced length.
+ * Splits a byte stream into length-prefixed frames. A frame that lies within one received chunk is passed on without copying.
+ * A frame that spans chunks is buffered, or streamed ({@link FrameSplitterOptions.streamed}). Memory use grows with the bytes
+ * that have arrived, not with the announced length.
  */
 export class FrameSplitter {
   /**
-   * You may change this in `onFrame`, and it applies from the next frame on. It is 2 during the handshake and
-   * 4 afterwards.
+   * The size of the length prefix, which is 2 during the handshake and 4 afterwards. If you change it in `onFrame`, the
+   * change applies from the next frame on.
    */
   lengthBytes: 2 | 4;
-  /** May be changed within `onFrame`; applies from the next frame on. */
+  /** The size limit for frames. If you change it in `onFrame`, the change applies from the next frame on. */
   maxFrameBytes: number;
-  /** Whether no frame may be processed now. `push` then returns the bytes that it did not process. */
+  /** Set this in a callback to stop after the current frame. `push` then returns the bytes that it did not process. */
   paused = false;
   readonly #onFrame: FrameSplitterOptions["onFrame"];
   readonly #onOversized: FrameSplitterOptions["onOversized"];
@@ -67,9 +67,9 @@ export class FrameSplitter {
   #frame: Buffer | undefined;
   #wanted = 0;
   #filled = 0;
-  /** Length of the oversized frame whose first bytes are being gathered; otherwise 0. */
+  /** The length of the oversized frame whose first bytes are being buffered, or 0 if there is none. */
   #oversized = 0;
-  /** Bytes left of a frame that is streamed or skipped. */
+  /** The number of bytes still to come in a frame that is being streamed or skipped. */
   #left = 0;
   #skipping = false;
   #stopped = false;
@@ -103,7 +103,7 @@ export class FrameSplitter {
     return true;
   }
 
-  /** Drops incomplete frames and ignores all further bytes; for a connection that is being closed. */
+  /** Drops any incomplete frame and ignores all further bytes. Call it when the connection is closing. */
   stop(): void {
     this.#stopped = true;
     this.#prefix = EMPTY;
@@ -171,7 +171,7 @@ export class FrameSplitter {
     return stop;
   }
 
-  /** Starts to gather `wanted` bytes, of which the first are at `at`. Returns where they end in `chunk`. */
+  /** Starts buffering `wanted` bytes, beginning at offset `at` of `chunk`. Returns the offset after the bytes that it used. */
   #gather(chunk: Buffer, at: number, wanted: number): number {
     // The buffer need not be zeroed, because every byte is written before it is read.
     this.#frame = Buffer.allocUnsafeSlow(Math.min(wanted, FIRST_BYTES));
@@ -187,10 +187,10 @@ export class FrameSplitter {
     const stop = Math.min(chunk.length, at + wanted - this.#filled);
     const filled = this.#filled + stop - at;
     if (filled > frame.length) {
-      const longer = Buffer.allocUnsafeSlow(Math.min(wanted, Math.max(filled, frame.length * GROWTH)));
-      frame.copy(longer, 0, 0, this.#filled);
-      this.#frame = longer;
-      frame = longer;
+      const larger = Buffer.allocUnsafeSlow(Math.min(wanted, Math.max(filled, frame.length * GROWTH)));
+      frame.copy(larger, 0, 0, this.#filled);
+      this.#frame = larger;
+      frame = larger;
     }
     chunk.copy(frame, this.#filled, at, stop);
     this.#filled = filled;

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import type { Clock } from "./clock.ts";
 
-/** One level of a {@link Logger}. */
+/** Logs one line at a particular level. */
 export type LogMethod = (fields: Readonly<Record<string, unknown>>, message: string) => void;
 
 /** The logger interface of all Isthmus packages. You can pass a pino logger as it is. */
@@ -19,14 +19,14 @@ const print: LogMethod = (fields, message) =>
 /** Drops every line. */
 export const silentLogger: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing };
 
-/** Writes warnings and errors to stderr: the default of a node. */
+/** Writes warnings and errors to stderr. This is a node's default logger. */
 export const stderrLogger: Logger = { ...silentLogger, warn: print, error: print };
 
 /** Log lines are counted in periods of this length. */
 const WINDOW_MS = 30_000;
-/** The limit for lines with the same message about one cluster in a period. */
+/** How many lines with the same message and the same cluster may be logged in one period. */
 const MAX_LINES = 200;
-/** The part of that limit that one node or address may use, so that one peer cannot hide the others. */
+/** The part of `MAX_LINES` that one node or address may use, so that a noisy peer cannot crowd out lines about the others. */
 const MAX_SOURCE_LINES = 50;
 
 interface Window {

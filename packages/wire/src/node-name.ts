@@ -1,7 +1,7 @@
 import { IsthmusError } from "./errors.ts";
 import { invisibleCharacter } from "./text-file.ts";
 
-/** A full Erlang node name in its two parts. */
+/** An Erlang node name, split at the `@`. */
 export interface NodeName {
   /** The whole name, `name@host`. */
   readonly full: string;
@@ -10,7 +10,7 @@ export interface NodeName {
   readonly host: string;
 }
 
-/** An atom holds at most 255 characters (erts `MAX_ATOM_CHARACTERS`). */
+/** A node name is an atom, and an atom holds at most 255 characters (`MAX_ATOM_CHARACTERS` in erts). */
 const MAX_CHARACTERS = 255;
 
 /** Text that people copy along with a name, such as the variable or flag before it and the comma after it. */
@@ -64,14 +64,14 @@ export function nodeNameProblem(full: string): string | undefined {
             : hasForbiddenCharacter(full)
               ? "it contains a space, a slash or a control character"
               : /["']|^:/.test(full)
-                ? "it contains quotes, or the colon of an atom"
+                ? "it contains quotes or starts with a colon"
                 : invisibleProblem(full);
   return problem && `is not a node name: ${problem}. Write it as name@host.`;
 }
 
 /**
- * Whether a BEAM started with long names (`-name`) accepts this host: it has a dot or is an IP address
- * (`inet_tcp_dist:splitnode/3`). A BEAM with short names accepts the others.
+ * Whether a BEAM started with long names (`-name`) accepts this host, which must contain a dot or be an IP address
+ * (`inet_tcp_dist:splitnode/3`). All other hosts are for short names (`-sname`).
  */
 export function isLongHost(host: string): boolean {
   return host.includes(".") || host.includes(":");
@@ -90,7 +90,7 @@ function invisibleProblem(full: string): string | undefined {
 function hasForbiddenCharacter(full: string): boolean {
   for (let i = 0; i < full.length; i++) {
     const c = full.charCodeAt(i);
-    // 128 to 159 are control characters, too: terminals act on them
+    // Codes 128 to 159 are control characters too, and terminals interpret them.
     if (c <= 32 || (c >= 127 && c < 160) || c === 47 || c === 92) return true;
   }
   return false;

@@ -2,7 +2,7 @@ import { IsthmusError } from "./errors.ts";
 
 /**
  * Loads an npm package that only some users need.
- * @param user what needs it: "The strategy ec2"
+ * @param user the feature that needs the package, worded as the start of a sentence, such as "The strategy ec2"
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`
  */
 export async function loadOptional<T>(user: string, name: string, load: () => Promise<T>): Promise<T> {

@@ -4,20 +4,20 @@ import { type BackoffOptions, backoffDelay } from "./clock.ts";
 /** How long to wait before the next connection attempt, in milliseconds. */
 export interface RetryDelays {
   /**
-   * @param failures failed attempts since the last connection, from 1
+   * @param failures the number of failed attempts since the last connection, at least 1
    * @param refused whether the node is running and has rejected the handshake
    */
   afterFailure(failures: number, refused?: boolean): number;
-  /** @param quickLosses how many connections in a row were lost soon after they were made, from 0 */
+  /** @param quickLosses how many connections in a row closed within `lastingMs` of being opened */
   afterLoss(quickLosses: number): number;
   /** A connection that is lost sooner than this counts as a quick loss. */
   readonly lastingMs: number;
 }
 
-/** A node logs every handshake that it rejects, so the delay for such a node may grow up to this. */
+/** The delay may grow to this for a node that rejects our handshake, because that node logs every rejection. */
 const REFUSED_MS = 15_000;
 
-/** Exponential backoff with jitter. There is no delay after losing a connection that had lasted. */
+/** Exponential backoff with jitter. When a long-lived connection closes, the first retry is immediate. */
 export function backoffDelays(options: BackoffOptions, random: () => number): RetryDelays {
   return {
     afterFailure(failures, refused = false) {

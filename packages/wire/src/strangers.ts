@@ -8,8 +8,9 @@ import { runInTurns } from "./turns.ts";
 const GRACE_MS = 250;
 
 /**
- * Limits the number of unauthenticated connections. Beyond `max`, the oldest are closed, so that idle ones cannot keep others out.
- * Each gets a quarter of a second first, because otherwise a flood of connections would interrupt every handshake.
+ * Limits the number of unauthenticated connections. Beyond `max`, the oldest are closed, so that idle connections cannot lock
+ * out new ones. Every connection gets at least 250 ms to authenticate, because otherwise a flood of connections would
+ * interrupt every handshake.
  */
 export class Strangers<Connection> {
   readonly #max: number;
@@ -19,7 +20,7 @@ export class Strangers<Connection> {
   readonly #since = new Map<Connection, number>();
   #isWaiting = false;
 
-  /** @param close called with a connection that must be closed to make room */
+  /** @param close closes a connection that is over the limit */
   constructor(max: number, close: (connection: Connection) => void, clock: Clock = systemClock) {
     this.#max = max;
     this.#close = close;
@@ -31,10 +32,10 @@ export class Strangers<Connection> {
     return this.#since.size / this.#max;
   }
 
-  /** Adds a new connection, or gives a known one another grace period. */
+  /** Adds a connection. If it was already added, its grace period starts again. */
   add(connection: Connection): void {
     this.#since.set(connection, this.#clock.now());
-    if (!this.#isWaiting) this.#makeRoom();
+    if (!this.#isWaiting) this.#evictOldest();
   }
 
   /** Removes a connection that has authenticated or closed. */
@@ -42,19 +43,19 @@ export class Strangers<Connection> {
     this.#since.delete(connection);
   }
 
-  /** The oldest first. */
+  /** Iterates over the connections, oldest first. */
   [Symbol.iterator](): Iterator<Connection> {
     return this.#since.keys();
   }
 
-  #makeRoom(): void {
+  #evictOldest(): void {
     this.#isWaiting = false;
     for (const [connection, since] of this.#since) {
       if (this.#since.size <= this.#max) return;
       const left = since + GRACE_MS - this.#clock.now();
       if (left > 0) {
         this.#isWaiting = true;
-        this.#clock.after(left, () => this.#makeRoom());
+        this.#clock.after(left, () => this.#evictOldest());
         return;
       }
       this.#since.delete(connection);
@@ -64,8 +65,8 @@ export class Strangers<Connection> {
 }
 
 /**
- * Limits the connections of a server to `max`, as {@link Strangers}.
- * @returns a function that exempts a connection, given its socket or the TLS socket over it
+ * Limits a server to `max` connections by closing the oldest, as {@link Strangers} does.
+ * @returns a function that exempts a connection from the limit, given its socket or the TLS socket on top of it
  */
 export function closeOldestFirst(server: Server, max: number): (socket: Socket) => void {
   const strangers = new Strangers<Socket>(max, (socket) => socket.destroy());
@@ -96,8 +97,8 @@ export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMes
   return OnlyRequest;
 }
 
-/** All unauthenticated connections together get one turn of the event loop at a time. */
-const runAsStranger = (run: () => void): void =>
+/** Queues work for an unauthenticated connection. All such work has one owner in the scheduler, so it shares one time slice. */
+const runUnauthenticated = (run: () => void): void =>
   runInTurns(Strangers, {
     step: () => {
       run();
@@ -106,11 +107,11 @@ const runAsStranger = (run: () => void): void =>
   });
 
 /**
- * Calls `start` when a connection has sent something, to begin its TLS handshake. Signing is expensive, and anyone
- * can make us do it.
+ * Delays a TLS handshake until the client has sent something and the scheduler has time for it, then calls `start`. The
+ * handshake's signature is expensive, and any client can make us compute one.
  */
 export function takeTurn(socket: Duplex, start: () => void): void {
-  socket.once("readable", () => runAsStranger(start));
+  socket.once("readable", () => runUnauthenticated(start));
 }
 
 /** How many bytes are read from an unauthenticated connection in one turn. */
@@ -122,11 +123,11 @@ const PIECE_BYTES = 1024;
  * listeners once the peer has authenticated.
  */
 export function readInTurns(socket: Duplex): void {
-  const isStranger = (): boolean => socket.listenerCount("readable") > 0;
+  const isUnauthenticated = (): boolean => socket.listenerCount("readable") > 0;
   let left = 16 * PIECE_BYTES;
   let isWaiting = false;
   const wait = (): void => {
-    if (!isWaiting) runAsStranger(read);
+    if (!isWaiting) runUnauthenticated(read);
     isWaiting = true;
   };
   const read = (): void => {
@@ -134,8 +135,8 @@ export function readInTurns(socket: Duplex): void {
     const size = Math.min(socket.readableLength, PIECE_BYTES);
     left -= size;
     if (left < 0) socket.destroy();
-    else if (socket.read(size) !== null && isStranger()) wait();
+    else if (socket.read(size) !== null && isUnauthenticated()) wait();
   };
   // Drain the socket when it closes, because `ws` would otherwise parse all the remaining data at once.
-  socket.on("readable", wait).once("close", () => isStranger() && socket.read());
+  socket.on("readable", wait).once("close", () => isUnauthenticated() && socket.read());
 }

@@ -6,14 +6,15 @@ import type { Logger } from "./logger.ts";
 /** The system errors that mean a resource limit was reached, with advice for each. */
 const LIMITS: Readonly<Record<string, string>> = {
   EMFILE:
-    "This process has as many open files and connections as it may have. Raise its limit: `LimitNOFILE=` of systemd, `--ulimit nofile=` of Docker, `ulimit -n` of a shell.",
+    "This process has reached its limit of open files and connections. Raise the limit with `LimitNOFILE=` in systemd, `--ulimit nofile=` in Docker, or `ulimit -n` in a shell.",
   ENFILE:
-    "This machine has as many open files and connections as it may have. Find the program that opens them, or raise `fs.file-max`.",
-  ENOBUFS: "The system has no memory for more connections. Find what uses it, or raise `net.ipv4.tcp_mem`.",
-  ENOMEM: "The system has no memory for more connections. Find what uses it, or give the machine more.",
+    "This machine has reached its limit of open files and connections. Find the program that opens them, or raise `fs.file-max`.",
+  ENOBUFS:
+    "The system has no memory for more connections. Find out what is using the memory, or raise `net.ipv4.tcp_mem`.",
+  ENOMEM: "The system has no memory for more connections. Find out what is using the memory, or add more.",
 };
 /** How often to check whether files can be opened, and the minimum time between two warnings. */
-const LOOK_MS = 1000;
+const CHECK_MS = 1000;
 const QUIET_MS = 60_000;
 
 /**
@@ -43,10 +44,10 @@ export function warnOfLimits(server: Server, logger: Logger): void {
     clearInterval(timer);
     timer = undefined;
   });
-  timer ??= setInterval(look, LOOK_MS).unref();
+  timer ??= setInterval(check, CHECK_MS).unref();
 }
 
-function look(): void {
+function check(): void {
   try {
     closeSync(openSync(devNull, "r"));
   } catch (error) {

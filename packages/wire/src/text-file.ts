@@ -1,4 +1,4 @@
-/** Why a file's bytes are not valid text. `problem` is the rest of a sentence that starts with the file. */
+/** Why a file's bytes are not valid text. `problem` is the rest of a sentence that starts with the file name. */
 export interface EncodingProblem {
   readonly problem: string;
   /** The line of the problem, counting from 1. */
@@ -7,7 +7,7 @@ export interface EncodingProblem {
 
 const UTF8_MARK = "\ufeff";
 
-/** The text of a file that a user wrote: UTF-8, with or without a byte order mark. Nothing is guessed. */
+/** Decodes a file that a user wrote. It must be UTF-8, with or without a byte order mark. Other encodings are reported. */
 export function decodeText(bytes: Uint8Array): string | EncodingProblem {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
   // Look for a NUL next to a letter, because UTF-16 without a byte order mark is also valid UTF-8.

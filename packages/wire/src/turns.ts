@@ -20,7 +20,7 @@
 
 import { performance } from "node:perf_hooks";
 
-/** The time that one job gets in a turn. Work on arrival gets the same in total. */
+/** The time that one job gets in a turn. All work done directly in socket callbacks shares one budget of the same size. */
 export const TURN_MS = 2;
 /** The time that all jobs together get in a turn. */
 const ALL_MS = 2 * TURN_MS;
@@ -37,7 +37,7 @@ export interface Job {
 
 /** The jobs of each owner. Both owners and jobs are in the order in which they will run. */
 const owners = new Map<unknown, Job[]>();
-/** Time that work on arrival has taken since jobs last ran. */
+/** The time spent on work in socket callbacks since jobs last ran. */
 let spentMs = 0;
 let isScheduled = false;
 let timer: NodeJS.Timeout | undefined;
@@ -50,7 +50,7 @@ export function runInTurns(owner: unknown, job: Job): void {
   schedule();
 }
 
-/** Runs a job at once for one turn's time. @returns whether it is done; if not, run the rest in turns */
+/** Runs a job immediately, for up to `TURN_MS`. @returns whether it is done. If not, pass it to {@link runInTurns}. */
 export function runNow({ waits, step }: Job): boolean {
   const end = performance.now() + TURN_MS;
   do if (step()) return true;
@@ -58,17 +58,17 @@ export function runNow({ waits, step }: Job): boolean {
   return false;
 }
 
-/** Whether work on arrival has used up its budget. Further work should run as a job, unless it is trivial. */
+/** Whether work in socket callbacks has used up this turn's budget. Further work should run as a job, unless it is trivial. */
 export function isTurnOver(): boolean {
   return spentMs > TURN_MS;
 }
 
-/** Must be called before work on arrival. @returns what {@link endWork} needs */
+/** Starts timing work that runs directly in a socket callback. @returns the value to pass to {@link endWork} */
 export function startWork(): number {
   return performance.now() - spentMs;
 }
 
-/** Must be called after such work. Nested work is counted only once. */
+/** Charges the time since {@link startWork} to this turn's budget. Nested work is counted only once. */
 export function endWork(start: number): void {
   spentMs = performance.now() - start;
   if (isTurnOver()) schedule();

@@ -21,7 +21,7 @@ describe("parseNodeName", () => {
     ["a@c\n", "control character"],
     ["a\u009b2J@c", "control character"],
     ["'a@c'", "quotes"],
-    [":a@c", "the colon of an atom"],
+    [":a@c", "starts with a colon"],
     ["a@c\u00a0", "a no-break space (U+00A0)"],
     ["a\u200b@c", "an invisible character (U+200B)"],
   ])("refuses %j with a reason", (name, why) => {
