@@ -163,7 +163,8 @@ describe("a function", () => {
     for (const wrong of ["abc", undefined])
       await expect(shop.call(":lists", "max", wrong as never)).rejects.toMatchObject({
         code: "OPTION_INVALID",
-        message: "The arguments of lists:max are not an array. Write [argument], or [] for none.",
+        message:
+          "The arguments of lists:max must be an array. Pass [value] for one argument, or [] for none.",
       });
   });
 

@@ -4,30 +4,31 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 /** The codes that this package throws. */
 export const CORE_ERRORS = {
   CONTROL_MALFORMED: {
-    meaning: "A peer sent an invalid control message; its connection is closed.",
+    meaning: "A peer sent an invalid control message, so its connection was closed.",
     cure: "Check the peer's distribution library.",
   },
   CONTROL_NOT_OWN: {
-    meaning: "A peer sent a signal from a process of another node; its connection is closed.",
+    meaning: "A peer sent a signal on behalf of a process on another node, so its connection was closed.",
     cure: "Check the peer's distribution library.",
   },
   FRAME_MALFORMED: {
-    meaning: "A peer sent an invalid frame; its connection is closed.",
+    meaning: "A peer sent an invalid frame, so its connection was closed.",
     cure: "Check the peer's distribution library.",
   },
   FRAGMENT_LIMIT: {
     meaning:
-      "Too many large messages are arriving at once. Messages from the address that sends the most are refused, or one of its connections is closed.",
-    cure: "Send fewer at once, or raise the limit that the message names.",
+      "Partly received large messages are using too much memory. To free some, messages from the address that uses the most are dropped, or one of its connections is closed.",
+    cure: "Send fewer large messages at the same time. If the error names a limit, you can also raise that limit.",
   },
   TICK_TIMEOUT: {
-    meaning: "A peer has been silent for the whole tick time. The connection is closed.",
+    meaning:
+      "A peer sent nothing, not even a keep-alive tick, within `net_ticktime`. Its connection was closed.",
     cure: "Check that node and the network, and use the same `net_ticktime` on both nodes.",
   },
   BACKLOG_EXCEEDED: {
     meaning:
-      "The data waiting to be sent to a peer exceeds `maxBacklogBytes`, which a bridge calls `backlog`. The connection is closed.",
-    cure: "Await `writable` or send less, and check that node's load and network.",
+      "The data waiting to be sent to a peer exceeded `maxBacklogBytes` (`backlog` in a bridge's configuration), so the connection was closed.",
+    cure: "Send less, or await `writable` for backpressure. Also check the peer's load and the network.",
   },
   PEER_STALLED: {
     meaning:
@@ -39,12 +40,12 @@ export const CORE_ERRORS = {
     cure: "Look for the reason in the peer's log, and connect again.",
   },
   CONNECTION_REPLACED: {
-    meaning: "The node connected again.",
+    meaning: "The peer opened a new connection, which replaced this one.",
     cure: "Use the new connection.",
   },
   INTERNAL_ERROR: {
     meaning: "A bug in Isthmus has closed the connection.",
-    cure: "Report it with its `cause`.",
+    cure: "Please report the bug, and include the error's `cause`.",
   },
   NODE_CLOSED: {
     meaning: "This node was closed.",
@@ -52,26 +53,27 @@ export const CORE_ERRORS = {
   },
   NODE_NAME_TAKEN: {
     meaning: "The peer is already connected to another node with the same name as this one.",
-    cure: "Stop the other node, or give one of them another name.",
+    cure: "Stop the other node, or give one of them a different name.",
   },
   NODE_IS_SELF: {
     meaning: "The node tried to connect to its own name.",
-    cure: "Connect to another node.",
+    cure: "Connect to a different node.",
   },
   LISTEN_FAILED: {
-    meaning: "The node cannot listen on the address.",
+    meaning: "The node cannot listen on the given address and port.",
     cure: "Choose another address or port.",
   },
   NAME_TAKEN: {
-    meaning: "The name belongs to another process, or the function is already exposed.",
-    cure: "Unregister the name first, or choose another.",
+    meaning:
+      "Another process is already registered under this name, or a function with this name is already exposed.",
+    cure: "Unregister the name first, or choose a different name.",
   },
   NO_PROCESS: {
-    meaning: "No such process (`noproc`).",
-    cure: "Check the name, and that the process is started.",
+    meaning: "The process does not exist (`noproc`).",
+    cure: "Check that the name is correct and that the process is running.",
   },
   NO_CONNECTION: {
-    meaning: "The connection failed or was lost (`noconnection`); `cause` has the reason.",
+    meaning: "The connection failed or was lost (`noconnection`). The error's `cause` has the reason.",
     cure: "Check that the node is running and reachable.",
   },
   CALL_TIMEOUT: {
@@ -79,8 +81,8 @@ export const CORE_ERRORS = {
     cure: "Check the called process, or raise `timeoutMs`.",
   },
   CALL_EXIT: {
-    meaning: "The called process exited; `context.reason` is its exit reason.",
-    cure: "Look for the cause in that node's log.",
+    meaning: "The called process exited. `context.reason` holds its exit reason.",
+    cure: "Look for the cause in the log of the node where the process ran.",
   },
   PROCESS_DEAD: {
     meaning: "The process has exited.",
@@ -91,7 +93,7 @@ export const CORE_ERRORS = {
     cure: "Check the sender, or raise `timeoutMs`.",
   },
   MAILBOX_FULL: {
-    meaning: "Messages or events were lost, because they were not read fast enough.",
+    meaning: "Messages or events were dropped because they were not read fast enough.",
     cure: 'Read faster, raise `mailboxLimit` or `maxQueuedEvents`, or set `mailboxOverflow: "pause"`.',
   },
   OPTION_INVALID: {
@@ -99,40 +101,41 @@ export const CORE_ERRORS = {
     cure: "Correct the option or argument that the message names.",
   },
   RPC_FAILED: {
-    meaning: "The remote function raised an error; `context.reason` is its reason.",
-    cure: "Correct the call or the function.",
+    meaning: "The remote function raised an error. `context.reason` holds the error's reason.",
+    cure: "Check the arguments of the call, or fix the remote function.",
   },
   SPAWN_REFUSED: {
     meaning: "The node did not spawn the process. `context.reason` is `notsup`, `badopt` or `system_limit`.",
     cure: "For `notsup`, use `rpc`. For `badopt`, correct the options. For `system_limit`, raise that node's process limit.",
   },
   SYS_REFUSED: {
-    meaning: "A process answered a `sys` request with an error; `context.reason` is the answer.",
+    meaning: "A process answered a `sys` request with an error. `context.reason` holds its answer.",
     cure: "Check the callbacks of that process.",
   },
   PROCESS_LIMIT: {
     meaning: "This node has reached its limit of `maxProcesses` processes.",
-    cure: "Raise the limit, or find the code that spawns so many.",
+    cure: "Raise `maxProcesses`, or find the code that spawns so many processes.",
   },
   RELATION_LIMIT: {
-    meaning: "A node has more than `maxRelationsPerNode` links and monitors; its connection is closed.",
-    cure: "Raise the limit, or find the process that makes so many.",
+    meaning:
+      "A peer created more than `maxRelationsPerNode` links and monitors, so its connection was closed.",
+    cure: "Raise `maxRelationsPerNode`, or find the process that creates so many links or monitors.",
   },
   RAISED: {
     meaning: "`raise` was called outside of a handler or an exposed function.",
-    cure: "Call it in a handler or an exposed function only.",
+    cure: "Call `raise` only inside a handler or an exposed function.",
   },
   REPLY_MALFORMED: {
     meaning: "A process sent an invalid reply, or a handler returned nothing.",
-    cure: "Check that the called process is of the right kind.",
+    cure: "Check that the called process supports this kind of request, and that your handler returns a value.",
   },
 } satisfies ErrorFacts;
 
-/** The codes of {@link CORE_ERRORS}. */
+/** All error codes that this package throws. */
 export const CORE_ERROR_CODES = codesOf(CORE_ERRORS);
 
 /** One of {@link CORE_ERROR_CODES}. */
 export type CoreErrorCode = keyof typeof CORE_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an `IsthmusError` with one of this package's codes. */
 export const coreError: ErrorOf<CoreErrorCode> = newError;

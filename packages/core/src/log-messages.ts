@@ -7,11 +7,11 @@ export const CORE_LOG = {
     cure: "Fix the listener. The logged error includes its stack trace.",
   },
   "PubSub message ignored": {
-    meaning: "A message to the PubSub server has an unknown format.",
+    meaning: "The PubSub server received a message in an unknown format, and ignored it.",
   },
   "connection not allowed": {
     meaning: "`peer` accepts only certain nodes, and `node` (which may be a mirror) is not one of them.",
-    cure: "Allow the name `node` there with `net_kernel:allow/1`.",
+    cure: "On `peer`, call `net_kernel:allow/1` with the name in `node`.",
   },
   "event loop blocked": {
     meaning:
@@ -24,10 +24,10 @@ export const CORE_LOG = {
   },
   "incoming connection refused": {
     meaning: "Another node could not connect to this one. `code` says why.",
-    cure: "Compare the cookies and OTP releases. If `peer` is missing or unknown to you, check who can reach the port.",
+    cure: "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If `peer` is missing or unknown to you, check who can reach the port.",
   },
   "local signal failed": {
-    meaning: "A signal between two processes of this node failed.",
+    meaning: "An error occurred while delivering a signal between two processes on this node.",
     cure: "Report this as a bug, and include the error.",
   },
   "mailbox full": {
@@ -42,7 +42,7 @@ export const CORE_LOG = {
   },
   "peer cannot connect back": {
     meaning:
-      "`peer` refuses our connection because it is trying to connect to `node` itself, and a firewall or NAT drops those attempts. The name that sorts last has priority.",
+      "`peer` refuses our connection because it is trying to connect to `node` itself, and a firewall or NAT drops those attempts. When two nodes connect to each other at the same time, the node whose name sorts last wins.",
     cure: "Give `node` a name that sorts after `peer`, or make the firewall reject connections instead of dropping them.",
   },
   "pg listener failed": {
@@ -54,8 +54,8 @@ export const CORE_LOG = {
     cure: "Look for the node that joins groups in a loop, or raise the limit.",
   },
   "pg message ignored": {
-    meaning: "A message to the scope is not valid, or has a group name that cannot be read.",
-    cure: "Check which program runs on that node.",
+    meaning: "The `pg` scope received a message that is invalid, or whose group name cannot be decoded.",
+    cure: "Check which program runs on the node that sent it.",
   },
   "process crashed": {
     meaning: "A handler threw an error, so its process ended.",
@@ -74,11 +74,13 @@ export const CORE_LOG = {
     cure: "Raise `maxProcesses`, or find the node that sends so many requests.",
   },
   "suspended server dropped message": {
-    meaning: "A server is suspended by `sys`, and its queue of waiting messages is full.",
-    cure: "Resume the server.",
+    meaning:
+      "A message was dropped because its server is suspended (`sys:suspend`) and the server's queue is full.",
+    cure: "Resume the server with `sys:resume`.",
   },
   "message refused": {
-    meaning: "A message from `node` exceeds a limit, or cannot be read. Only this message is lost.",
+    meaning:
+      "A message from `node` exceeds a limit or cannot be decoded. The message was dropped, and the connection stays up.",
     cure: "Send smaller messages, or raise the limit that `reason` names.",
   },
   "message ignored": {

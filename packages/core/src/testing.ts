@@ -7,12 +7,12 @@ import { type HiddenNode, startNode } from "./node/node.ts";
 import type { NodeOptions } from "./node/options.ts";
 
 /**
- * A cluster in this process: its nodes listen on free ports of 127.0.0.1.
+ * A cluster that runs inside the test process. Its nodes listen on free ports of 127.0.0.1.
  *
  * @example
  * ```ts
  * await using cluster = new TestCluster();
- * const shop = await cluster.start("shop1"); // plays the BEAM: shop1@127.0.0.1
+ * const shop = await cluster.start("shop1"); // stands in for the BEAM node shop1@127.0.0.1
  * shop.serve("MyApp.Orders", { call: () => 42 });
  * const node = await startNode({ name: "js@127.0.0.1", ...cluster.options }); // the program under test
  * await node.call({ name: "MyApp.Orders", node: shop.name }, 1); // 42

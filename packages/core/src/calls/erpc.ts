@@ -48,7 +48,7 @@ export class RemoteCalls {
   }
 
   /**
-   * `erpc:call/5`. A foreign node without SPAWN_REQUEST rejects with reason `{erpc, notsup}`.
+   * Calls a function, like `erpc:call/5`. If the node does not support spawn requests, the reason is `{erpc, notsup}`.
    * @example `await table.erpc.call("b@host", "lists", "sum", [[1, 2, 3]])`
    */
   call(
@@ -217,17 +217,17 @@ function resultOf(settings: ErrorSettings, what: string, result: Reference, reas
   if (kind === ERROR && parts.length <= 4) throw failed(settings, what, "error", value, stack);
   throw coreError(
     "REPLY_MALFORMED",
-    `${what} returned an invalid result. Check the erpc module of that node.`,
+    `${what} returned an invalid result. Check that the node implements erpc correctly.`,
     { context: contextWith({ reason }) },
   );
 }
 
-/** Checks at run time, for callers that do not use TypeScript. */
+/** Checks that `args` is an array, for callers that do not use TypeScript. */
 function checkArguments(module: Atom, name: Atom, args: unknown): void {
   if (!Array.isArray(args))
     throw coreError(
       "OPTION_INVALID",
-      `The arguments of ${functionText(module, name, 0).slice(0, -2)} are not an array. Write [argument], or [] for none.`,
+      `The arguments of ${functionText(module, name, 0).slice(0, -2)} must be an array. Pass [value] for one argument, or [] for none.`,
     );
 }
 
@@ -240,7 +240,7 @@ function failed(
 ): Error {
   return coreError(
     "RPC_FAILED",
-    `${what} failed with ${raiseClass}: ${describeSafely(reason, settings, stack)}. Correct the call or the function.`,
+    `${what} failed with ${raiseClass}: ${describeSafely(reason, settings, stack)}. Check the arguments, or fix the remote function.`,
     { context: contextWith({ reason, stack }, { class: raiseClass }) },
   );
 }

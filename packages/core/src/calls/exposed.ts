@@ -28,8 +28,9 @@ export class Exposed {
   readonly #functions = new Map<string, ExposedFunction>();
 
   /**
-   * @returns a function that removes them
-   * @throws IsthmusError `OPTION_INVALID` for a key that is not `module:function/arity`, `NAME_TAKEN`
+   * Exposes `functions` to other nodes.
+   * @returns a function that removes them again
+   * @throws IsthmusError `OPTION_INVALID` if a key is not `module:function/arity`, or `NAME_TAKEN` if it is already exposed
    */
   add(functions: Readonly<Record<string, ExposedFunction>>): () => void {
     const entries = Object.entries(functions).map(([key, run]) => [functionName(key), run] as const);
@@ -44,7 +45,7 @@ export class Exposed {
       if (this.#functions.has(key))
         throw coreError(
           "NAME_TAKEN",
-          `${key} is exposed already. Remove the first one, or choose another name.`,
+          `${key} is already exposed. Remove the existing function first, or choose a different name.`,
         );
     }
     for (const [key, run] of entries) this.#functions.set(key, run);

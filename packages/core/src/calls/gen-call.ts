@@ -11,16 +11,16 @@ import { GEN_CALL, GEN_CAST } from "./gen-messages.ts";
 
 /** How long to wait for an answer, and how to abort. */
 export interface CallOptions {
-  /** Time limit in milliseconds; `Infinity` for none. @default 5000 */
+  /** The timeout in milliseconds, or `Infinity` for none. @default 5000 */
   readonly timeoutMs?: number;
-  /** Aborts the call; the promise is rejected with the signal's reason. */
+  /** Aborts the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
-/** Default of {@link CallOptions.timeoutMs}, as in `gen_server:call/2`. */
+/** The default for {@link CallOptions.timeoutMs}, which is the same as in `gen_server:call/2`. */
 export const DEFAULT_CALL_TIMEOUT_MS = 5000;
 
-/** How often a call that has timed out checks whether a message that is still being decoded is its answer. */
+/** How often a timed-out call checks whether the large messages that might be its answer have been decoded. */
 const DECODING_MS = 10;
 
 /**
@@ -33,7 +33,11 @@ export class PendingCall {
   #stopExit: (() => void) | undefined;
   #settled = false;
 
-  /** @param failed called with the error @throws the signal's reason when it is aborted already */
+  /**
+   * @param what describes the call, as the start of an error message
+   * @param failed called with the error if the call times out or is aborted, or if its process exits
+   * @throws the signal's reason if it is already aborted
+   */
   constructor(
     process: LocalProcess,
     host: ProcessHost,
@@ -70,11 +74,11 @@ export class PendingCall {
         reason === SHUTDOWN
           ? coreError(
               "NODE_CLOSED",
-              `${what} failed: this node was closed before the answer came. Close it later.`,
+              `${what} failed: this node was closed before the answer arrived. Await pending calls before you close the node.`,
             )
           : coreError(
               "PROCESS_DEAD",
-              `${what} failed: the calling process exited. Call from a living process.`,
+              `${what} failed: the calling process exited before the answer arrived. Keep it alive until the call completes.`,
               { context: contextWith({ reason }) },
             ),
       ),
@@ -133,7 +137,12 @@ export function genCall(
           return;
         }
         end();
-        reject(coreError("REPLY_MALFORMED", `${what} got an invalid reply. Check that it is a gen_server.`));
+        reject(
+          coreError(
+            "REPLY_MALFORMED",
+            `${what} got an invalid reply. Check that the called process is a gen_server.`,
+          ),
+        );
       },
       onDown: ({ reason, error }) => {
         end();
@@ -142,7 +151,7 @@ export function genCall(
         );
       },
     });
-    // A foreign node that does not support aliases replies to the pid.
+    // A node that does not support aliases replies to the pid.
     process.expectReply(ref, {
       arrived: answered,
       refused: (error) => {
@@ -171,7 +180,7 @@ export function downError(what: string, reason: Term, settings: ErrorSettings): 
   if (reason === NOPROC) {
     return coreError(
       "NO_PROCESS",
-      `${what} failed: no such process. Check the name, and that the process is started.`,
+      `${what} failed: no such process. Check that the name is correct and that the process is running.`,
       { context: { reason } },
     );
   }

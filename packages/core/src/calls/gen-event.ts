@@ -13,14 +13,15 @@ const SYNC_NOTIFY = atom("sync_notify");
 const CALL = atom("call");
 const WHICH_HANDLERS = atom("which_handlers");
 
-/** A handler of an event manager: its module, such as `Elixir.MyApp.Alarms`, or `{Module, Id}`. */
+/** Identifies an event handler, either by its module (such as `Elixir.MyApp.Alarms`) or as `{Module, Id}`. */
 export type EventHandler = string | Atom | Tuple;
 
 /**
- * OTP's `gen_event`: sends events and requests to event managers of any node. Connects if necessary.
+ * Sends events and requests to `gen_event` managers on any node, and connects first if necessary. Events to one manager
+ * arrive in order.
  *
- * Requests reject with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (`context.reason`: the exit reason),
- * `NODE_CLOSED`, a code of `@isthmus/etf`, or the signal's reason. Events to one manager arrive in order.
+ * Requests reject with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in `context.reason`),
+ * `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
  */
 export class EventManagers {
   readonly #table: Pick<ProcessTable, "spawn" | "send" | "outbound">;
@@ -38,7 +39,10 @@ export class EventManagers {
     this.#table = table;
   }
 
-  /** `gen_event:notify/2`: an event for all handlers. @throws IsthmusError `NODE_CLOSED`, a code of `@isthmus/etf` */
+  /**
+   * Sends an event to all handlers, like `gen_event:notify/2`.
+   * @throws IsthmusError `NODE_CLOSED`, or a code of `@isthmus/etf`
+   */
   notify(manager: ProcessAddress, event: Term): void {
     this.#table.send(manager, tuple(NOTIFY, event));
   }
@@ -57,13 +61,13 @@ export class EventManagers {
     return this.#request(manager, tuple(CALL, name, query), options);
   }
 
-  /** `gen_event:which_handlers/1`: modules, and `{Module, Id}`. */
+  /** Lists the manager's handlers, like `gen_event:which_handlers/1`. Each is a module or `{Module, Id}`. */
   async whichHandlers(manager: ProcessAddress, options?: CallOptions): Promise<readonly Term[]> {
     const handlers = await this.#request(manager, WHICH_HANDLERS, options);
     if (Array.isArray(handlers)) return handlers;
     throw coreError(
       "REPLY_MALFORMED",
-      "The reply to which_handlers is not a list. Check that it is a gen_event.",
+      "The reply to which_handlers is not a list. Check that the process is a gen_event manager.",
     );
   }
 
@@ -101,7 +105,7 @@ export class EventManagers {
   }
 }
 
-/** `{Ref, Answer}`. */
+/** Whether `message` is `{Ref, Answer}` for this reference. */
 function isAnswer(message: Term, ref: Reference): boolean {
   return message instanceof Tuple && message.size === 2 && equals(message.elements[0] as Term, ref);
 }
@@ -118,7 +122,7 @@ function failure(error: unknown, what: string, caller: Process, timeoutMs: numbe
   if (error.code === "PROCESS_DEAD" && caller.exitReason === SHUTDOWN) {
     return coreError(
       "NODE_CLOSED",
-      `${what} failed: this node was closed before the answer came. Close it later.`,
+      `${what} failed: this node was closed before the answer arrived. Await pending calls before you close the node.`,
     );
   }
   return error;

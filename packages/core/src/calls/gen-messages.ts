@@ -7,13 +7,13 @@ import { tagAlias } from "../process/reply-tag.ts";
 export const GEN_CALL: Atom = atom("$gen_call");
 export const GEN_CAST: Atom = atom("$gen_cast");
 
-/** The caller in a `gen:call` message: its pid, and the tag that the answer must have. */
+/** Identifies the caller of a `gen:call` by its pid, and by the tag that the reply must carry. */
 export interface CallFrom {
   readonly pid: Pid;
   readonly tag: Term;
 }
 
-/** The caller of `{'$gen_call', {Pid, Tag}, Request}`; undefined for any other message. */
+/** Returns the caller if `message` is `{'$gen_call', {Pid, Tag}, Request}`, and otherwise undefined. */
 export function callerOf(message: Term): CallFrom | undefined {
   if (!(message instanceof Tuple) || message.size !== 3 || message.elements[0] !== GEN_CALL) return undefined;
   const from = message.elements[1];

@@ -98,7 +98,7 @@ export class IncomingSpawn {
   }
 }
 
-/** The exit reason of `erpc:execute_call/4`. */
+/** Builds the exit reason through which `erpc:execute_call/4` returns its result to the caller. */
 function callResult(result: Reference, outcome: Outcome): Term {
   switch (outcome.class) {
     case "return":
@@ -114,7 +114,7 @@ function then(outcome: Outcome | Promise<Outcome>, map: (outcome: Outcome) => Te
   return outcome instanceof Promise ? outcome.then(map) : map(outcome);
 }
 
-/** The flags for the spawn reply; undefined for an unknown option. */
+/** Converts spawn options to the flags for the spawn reply. Returns undefined if an option is unknown. */
 function spawnFlags(options: Term): number | undefined {
   if (!Array.isArray(options)) return undefined;
   let flags = 0;

@@ -16,19 +16,19 @@ const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([
  * @throws Error when the arguments do not fit the format (`badarg`)
  */
 export function formatText(format: Term, args: Term): string {
-  if (!Array.isArray(args)) throw misfit("the arguments are not a list");
+  if (!Array.isArray(args)) throw formatError("the arguments are not a list");
   const pending = args as readonly Term[];
   let used = 0;
   const next = (): Term => {
     const value = pending[used++];
-    if (value === undefined) throw misfit("too few arguments");
+    if (value === undefined) throw formatError("too few arguments");
     return value;
   };
   const number = (text: string | undefined): number | undefined => {
     if (text === undefined || text === "") return undefined;
     const value = text === "*" ? next() : Number(text);
     if (typeof value !== "number" || Math.abs(value) > MAX_FIELD)
-      throw misfit("a width or precision is too large");
+      throw formatError("a width or precision is too large");
     return value;
   };
   const source = format instanceof Atom ? format.text : charsText(format, false);
@@ -49,7 +49,7 @@ export function formatText(format: Term, args: Term): string {
     text += /[pP]/.test(control) ? pretty(control, field, next, text) : directive(control, field, next);
   }
   text += source.slice(at);
-  if (used < pending.length) throw misfit("too many arguments");
+  if (used < pending.length) throw formatError("too many arguments");
   return text;
 }
 
@@ -57,17 +57,17 @@ interface Field {
   readonly width: number | undefined;
   readonly precision: number | undefined;
   readonly pad: string;
-  /** Modifier `t`. */
+  /** Whether the `t` modifier is set, which allows Unicode. */
   readonly unicode: boolean;
-  /** Without modifier `l`. */
+  /** Whether printable lists are shown as strings. The `l` modifier turns this off. */
   readonly strings: boolean;
-  /** Modifiers `k` and `K`: see `PrintOptions.order`. */
+  /** The order of map keys, from the `k` and `K` modifiers. See `PrintOptions.order`. */
   readonly order: number;
 }
 
 /**
- * The key order for the `K` modifier. We cannot run an ordering function, so one is treated like the `k`
- * modifier.
+ * Converts the argument of the `K` modifier to a key order. We cannot run an Erlang ordering function, so we sort in
+ * ascending order instead, as `k` does.
  */
 function orderOf(value: Term): number {
   return value === atom("reversed") ? -1 : Number(value !== atom("undefined"));
@@ -79,7 +79,7 @@ function orderOf(value: Term): number {
  */
 function pretty(control: string, field: Field, next: () => Term, before: string): string {
   const { width = 80, precision = columnAfter(before) + 1, unicode, strings, order } = field;
-  if (width < 0) throw misfit("a line has a negative length");
+  if (width < 0) throw formatError("the line length is negative");
   const term = next();
   return prettyText(
     term,
@@ -89,7 +89,7 @@ function pretty(control: string, field: Field, next: () => Term, before: string)
   );
 }
 
-/** The number of characters in the last line of a text. */
+/** The column at which `text` ends, with tab stops every 8 columns. */
 function columnAfter(text: string): number {
   let column = 0;
   for (const char of text.slice(text.lastIndexOf("\n") + 1))
@@ -98,7 +98,7 @@ function columnAfter(text: string): number {
 }
 
 function depthOf(value: Term): number {
-  if (typeof value !== "number" || !Number.isInteger(value)) throw misfit("a depth is not an integer");
+  if (typeof value !== "number" || !Number.isInteger(value)) throw formatError("a depth is not an integer");
   return value;
 }
 
@@ -120,7 +120,7 @@ function directive(control: string, field: Field, next: () => Term): string {
       const value = next();
       const text =
         value instanceof Atom || typeof value === "boolean" ? textOf(value) : charsText(value, !unicode);
-      if (!unicode && /[^\0-\u00ff]/.test(text)) throw misfit("text for ~s is not Latin-1");
+      if (!unicode && /[^\0-\u00ff]/.test(text)) throw formatError("text for ~s is not Latin-1");
       return string(text, field);
     }
     case "w":
@@ -152,7 +152,7 @@ function directive(control: string, field: Field, next: () => Term): string {
     case "g":
       return adjusted(general(real(next()), digits(field, 1)), field.width, field.pad);
     default:
-      throw misfit(`~${control} does not exist`);
+      throw formatError(`~${control} is not a known control sequence`);
   }
 }
 
@@ -161,9 +161,9 @@ function textOf(value: Atom | boolean): string {
 }
 
 /**
- * The text of character data: nested lists of code points and binaries.
+ * Converts Erlang chardata (nested lists of code points and binaries) to a string.
  * @param latin1 whether binaries are Latin-1 instead of UTF-8
- * @throws Error when it is not character data
+ * @throws Error if the term is not chardata
  */
 export function charsText(chars: Term, latin1: boolean): string {
   const parts: string[] = [];
@@ -177,21 +177,21 @@ export function charsText(chars: Term, latin1: boolean): string {
     else if (Array.isArray(item) || item instanceof ImproperList) {
       const items = item instanceof ImproperList ? [...item.elements, item.tail] : (item as readonly Term[]);
       for (let i = items.length - 1; i >= 0; i--) pending.push(items[i] as Term);
-    } else throw misfit(item instanceof BitString ? "a bit string is not text" : "a term is not text");
+    } else throw formatError(item instanceof BitString ? "a bit string is not text" : "a term is not text");
   }
   return parts.join("");
 }
 
 function codePoint(value: Term): string {
   if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 0x10ffff)
-    throw misfit("a number is not a character");
+    throw formatError("a number is not a character");
   return String.fromCodePoint(value);
 }
 
 function integer(value: Term, base: number, control: string): string {
-  if (typeof value !== "number" && typeof value !== "bigint") throw misfit("expected an integer");
-  if (typeof value === "number" && !Number.isInteger(value)) throw misfit("expected an integer");
-  if (base < 2 || base > 36) throw misfit("the base is not from 2 to 36");
+  if (typeof value !== "number" && typeof value !== "bigint") throw formatError("expected an integer");
+  if (typeof value === "number" && !Number.isInteger(value)) throw formatError("expected an integer");
+  if (base < 2 || base > 36) throw formatError("the base is not from 2 to 36");
   const text = value.toString(base);
   const upper = control === "B" || control === "#" ? text.toUpperCase() : text;
   if (control !== "#" && control !== "+") return upper;
@@ -201,7 +201,7 @@ function integer(value: Term, base: number, control: string): string {
 function real(value: Term): number {
   if (value instanceof Float) return value.value;
   if (typeof value === "number" && !Number.isInteger(value)) return value;
-  throw misfit("expected a float");
+  throw formatError("expected a float");
 }
 
 /** OTP starts from this many significant digits when it rounds, and pads with zeros after them. */
@@ -241,7 +241,7 @@ function general(value: number, count: number): string {
 }
 
 function digits({ precision = 6 }: Field, least: number): number {
-  if (precision < least) throw misfit(`a float has at least ${least} digits`);
+  if (precision < least) throw formatError(`the precision of a float must be at least ${least}`);
   return precision;
 }
 
@@ -251,7 +251,7 @@ function digits({ precision = 6 }: Field, least: number): number {
  */
 function character(char: string, { width, precision, pad }: Field): string {
   const count = precision ?? Math.abs(width ?? 1);
-  if (Math.abs(width ?? count) < count) throw misfit("a precision is larger than its width");
+  if (Math.abs(width ?? count) < count) throw formatError("a precision is larger than its width");
   return adjusted(char.repeat(count), width, pad);
 }
 
@@ -283,12 +283,12 @@ function adjusted(text: string, width: number | undefined, pad: string): string 
 function string(text: string, { width, precision, pad }: Field): string {
   if (width === undefined && precision === undefined) return text;
   const size = Math.abs(width ?? (precision as number));
-  if (precision !== undefined && size < precision) throw misfit("a precision is larger than its width");
+  if (precision !== undefined && size < precision) throw formatError("a precision is larger than its width");
   const kept = [...text].slice(0, precision ?? size).join("");
   const isFilled = precision !== undefined && (width === undefined || size > precision);
   return adjusted(isFilled ? adjusted(kept, -precision, pad) : kept, width, pad);
 }
 
-function misfit(why: string): Error {
-  return new Error(`The format does not fit: ${why}.`);
+function formatError(why: string): Error {
+  return new Error(`Invalid format string or arguments: ${why}.`);
 }

@@ -22,7 +22,7 @@ export interface IoSink {
   write(text: string): void;
 }
 
-/** Options of an io server. */
+/** Lets you register an I/O server under a name. */
 export type IoServerOptions = Pick<SpawnOptions, "name">;
 
 /**
@@ -66,7 +66,7 @@ function handleRequest(request: Term, sink: IoSink): Term {
   }
 }
 
-/** `{put_chars, Encoding, Chars}`, `{put_chars, Encoding, M, F, A}`, and the old forms without encoding. */
+/** Handles `{put_chars, Encoding, Chars}`, `{put_chars, Encoding, M, F, A}`, and their older forms without an encoding. */
 function putChars(request: Tuple, parts: readonly Term[], sink: IoSink): Term {
   try {
     const encoded = parts.length === 2 || parts.length === 4;
@@ -94,7 +94,7 @@ function handleRequests(requests: Term | undefined, sink: IoSink): Term {
   return answer;
 }
 
-/** The result of `M:F(A...)` for the functions of `io_lib` that the io module uses. */
+/** Evaluates `M:F(A...)` for the `io_lib` functions that the `io` module uses. Returns undefined for any other function. */
 function applyIoLib(module: Term, name: Term, args: Term | undefined): string | undefined {
   if (
     !(module instanceof Atom) ||

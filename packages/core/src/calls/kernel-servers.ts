@@ -11,7 +11,7 @@ const YES = atom("yes");
 const AUTH = atom("auth");
 const PRINT = atom("print");
 
-/** `net_kernel`: answers `net_adm:ping` only. */
+/** Starts a minimal `net_kernel`, which only answers `net_adm:ping`. */
 export function startNetKernel(runtime: Runtime): void {
   const server = runtime.spawn({
     name: "net_kernel",

@@ -59,7 +59,7 @@ const DOTS = text("...");
 
 class TooFar extends Error {}
 
-/** The term on one line. */
+/** Prints a term on one line. */
 export function flatText(term: Term, options: PrintOptions): string {
   return prettyText(term, options, 0, 1);
 }
@@ -93,7 +93,7 @@ function layOut(printed: Printed, lineLength: number, column: number): string {
   return new Lines(lineLength, printed.length, 1, false).text(printed, start, start - 1, 0, 0);
 }
 
-/** Breaks a printed term into lines. Columns start at 1; `indent` is the number of spaces of the next line. */
+/** Breaks a printed term into lines. Columns count from 1, and `indent` is the number of spaces before the next line. */
 class Lines {
   readonly #length: number;
   /** The maximum number of characters in a line, not counting its indentation. */
@@ -158,7 +158,7 @@ class Lines {
       : `${tag.flat},${this.#items(parts, 1, next, indent + more, closing, used + tag.length + 1)}`;
   }
 
-  /** The elements from index `from` on. */
+  /** Prints the elements from index `from` on. */
   #items(parts: Parts, from: number, column: number, indent: number, closing: number, used: number): string {
     const first = parts.items[from];
     if (first === undefined) return "...";
@@ -174,7 +174,7 @@ class Lines {
     return [this.text(item, column, indent, closing, used), this.#length];
   }
 
-  /** The elements from index `from` on, each with a comma before it. */
+  /** Prints the elements from index `from` on, each with a comma before it. */
   #tail(
     { kind, items, rest }: Parts,
     from: number,
@@ -256,9 +256,7 @@ function container(parts: Parts, open: string, close: string): Printed {
   return { flat: flat + close, length: length + close.length, parts };
 }
 
-/**
- * @param depth the remaining depth, 1 or more. A negative value means no limit, and counts the levels so far.
- */
+/** @param depth the remaining depth, at least 1. If there is no depth limit, this is negative and counts the levels so far. */
 function print(term: Term, depth: number, options: PrintOptions): Printed {
   if (depth < -MAX_LEVELS) throw new RangeError("The term is too deep.");
   if (Array.isArray(term)) return printList(term as readonly Term[], undefined, depth, options);

@@ -86,7 +86,7 @@ export class ProcessTable {
     return this.#user().pid;
   }
 
-  /** Number of living processes, including internal ones. */
+  /** The number of live processes, including internal ones. */
   get size(): number {
     return this.#runtime.registry.size;
   }
@@ -125,8 +125,8 @@ export class ProcessTable {
   }
 
   /**
-   * Starts a process. With {@link SpawnOptions.onMessage} it handles each message as it arrives; otherwise it has a
-   * mailbox, see {@link Process.receive}.
+   * Starts a process. With {@link SpawnOptions.onMessage}, it handles each message as it arrives. Otherwise it has a mailbox,
+   * which you read with {@link Process.receive}.
    * @throws IsthmusError `NODE_CLOSED`, `PROCESS_LIMIT`, `NAME_TAKEN`, `OPTION_INVALID`
    */
   spawn(options: SpawnOptions = {}): Process {
@@ -134,12 +134,13 @@ export class ProcessTable {
   }
 
   /**
-   * Spawns a process on another node, as `erlang:spawn_request/5`. `options.as` is its parent.
-   * @example `const { pid } = await table.spawnOn("b@host", "timer", "sleep", [1000], { monitor: true, as: process })`
+   * Spawns a process on another node, like `erlang:spawn_request/5`. `options.as` is its parent. If the function does not
+   * exist, the spawn still succeeds, and the new process exits with `undef`.
    *
-   * Rejects with `SPAWN_REFUSED` (`context.reason`: `notsup` for foreign nodes without support, `badopt`,
-   * `system_limit`), `CALL_TIMEOUT`, `NO_CONNECTION`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the
-   * signal's reason. A function that does not exist is not an error here: the new process exits with `undef`.
+   * Rejects with `SPAWN_REFUSED`, `CALL_TIMEOUT`, `NO_CONNECTION`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`,
+   * or the abort signal's reason. For `SPAWN_REFUSED`, `context.reason` is `badopt`, `system_limit`, or `notsup` if the node
+   * does not support spawn requests.
+   * @example `const { pid } = await table.spawnOn("b@host", "timer", "sleep", [1000], { monitor: true, as: process })`
    */
   async spawnOn(
     node: string | Atom,
@@ -180,22 +181,22 @@ export class ProcessTable {
   }
 
   /**
-   * `gen_server:call`: calls a gen_server, a gen_statem or a server of {@link ProcessTable.serve}, and resolves with
-   * its answer. Write a name on another node as `{ name: "orders", node: "a@host" }`.
+   * Calls a gen_server, a gen_statem or a server started with {@link ProcessTable.serve}, like `gen_server:call`, and
+   * resolves with its reply. To call a name on another node, pass `{ name: "orders", node: "a@host" }`.
    *
-   * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (`context.reason`: the exit reason),
+   * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `NO_CONNECTION`, `CALL_EXIT` (with the exit reason in `context.reason`),
    * `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
    */
   async call(to: ProcessAddress, request: Term, options: TableCallOptions = {}): Promise<Term> {
     return genCall(this.#as(options.as), this.#runtime, to, request, options);
   }
 
-  /** `gen_server:cast`. @throws IsthmusError `NODE_CLOSED`, a code of `@isthmus/etf` */
+  /** Sends a cast, like `gen_server:cast`. @throws IsthmusError `NODE_CLOSED`, or a code of `@isthmus/etf` */
   cast(to: ProcessAddress, message: Term, options: Pick<TableCallOptions, "as"> = {}): void {
     genCast(this.#as(options.as), to, message);
   }
 
-  /** `rpc:call/5`; see {@link RemoteCalls.rpc}. */
+  /** Calls a function on another node, like `rpc:call/5`. See {@link RemoteCalls.rpc}. */
   async rpc(
     node: string | Atom,
     module: string | Atom,
@@ -207,9 +208,9 @@ export class ProcessTable {
   }
 
   /**
-   * Starts a server that others use with `gen_server:call` and `cast`.
-   * @param name registered name; undefined for none
-   * @throws IsthmusError as {@link ProcessTable.spawn}
+   * Starts a server that other processes can use with `gen_server:call` and `gen_server:cast`.
+   * @param name the name to register, or undefined for none
+   * @throws IsthmusError with the same codes as {@link ProcessTable.spawn}
    */
   serve(name: string | Atom | undefined, handlers: ServerHandlers, options: ServerOptions = {}): Process {
     return serve(this.#runtime, name, handlers, options);
@@ -258,5 +259,8 @@ export class ProcessTable {
 
 function own(process: Process): LocalProcess {
   if (process instanceof LocalProcess) return process;
-  throw coreError("OPTION_INVALID", "The process is not of this node. Pass the result of spawn or serve.");
+  throw coreError(
+    "OPTION_INVALID",
+    "This is not a local process. Pass a process that spawn() or serve() returned.",
+  );
 }

@@ -28,8 +28,8 @@ export function learnRelease(connection: Connection, calls: RemoteCalls): void {
         .call(peer, "erlang", "system_info", [atom("version")])
         .then((version) => {
           const text = String.fromCharCode(...(version as number[]));
-          signals.fragmentsAliases ||= isMended(text);
-          signals.fragmentsPriorities = isMended(text, PRIORITIES);
+          signals.fragmentsAliases ||= hasFix(text);
+          signals.fragmentsPriorities = hasFix(text, PRIORITIES);
         })
         // The peer may answer anything. Without a version, messages stay unfragmented, which is safe with
         // every release.
@@ -38,8 +38,8 @@ export function learnRelease(connection: Connection, calls: RemoteCalls): void {
   };
 }
 
-/** Whether this version of `erts` has a fix. */
-export function isMended(version: string, fix = ALIASES): boolean {
+/** Whether this version of `erts` includes `fix`. */
+export function hasFix(version: string, fix = ALIASES): boolean {
   const parts = version.split(".").map(Number);
   const first = fix.find(([major]) => major === parts[0]);
   if (first === undefined) return (parts[0] as number) > (fix.at(-1)?.[0] as number);

@@ -33,7 +33,7 @@ export function logRemoteEvent(logger: Logger, node: string, message: Term): boo
   return true;
 }
 
-/** Logs an error that another node prints here. */
+/** Logs an error message that another node sent to our `auth` server. */
 export function logRemoteError(logger: Logger, node: string, format: Term, args: Term): void {
   write(logger.error, node, formatted(format, args), []);
 }

@@ -31,12 +31,10 @@ export interface RemoteProcess {
 }
 
 /**
- * `erlang:spawn_request/5`: spawns `module:name(args)` on `node` for `process`. The new process inherits its group
- * leader.
+ * Spawns `module:name(args)` on `node` on behalf of `process`, like `erlang:spawn_request/5`. The new process inherits the
+ * group leader of `process`. If the reply arrives after a timeout, the new process keeps running, without a link or monitor.
  *
- * Rejects with `SPAWN_REFUSED` (`context.reason`: `notsup`, `badopt`, `system_limit` ...), `CALL_TIMEOUT`,
- * `NO_CONNECTION`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the signal's reason. A process that is
- * spawned after a timeout keeps running, without link and monitor.
+ * See `ProcessTable.spawnOn` for the errors.
  */
 export function spawnOn(
   process: LocalProcess,
@@ -87,7 +85,7 @@ export function spawnOn(
 }
 
 function refused(what: string, reason: Atom): Error {
-  const advice = "Check the options, and the process limit of that node.";
+  const advice = "Check the options, and that node's process limit.";
   return coreError("SPAWN_REFUSED", `${what} was refused: ${describe(reason)}. ${advice}`, {
     context: { reason },
   });

@@ -24,7 +24,7 @@ interface RexRequest {
   readonly args: readonly Term[];
 }
 
-/** `rex`, the server of `rpc`: runs exposed functions for callers that do not use `erpc`. */
+/** Starts `rex`, the server behind OTP's `rpc` module. It runs exposed functions for callers that do not use `erpc`. */
 export function startRex(runtime: Runtime, exposed: Exposed): void {
   const { context, outbound, registry } = runtime;
   const run = (job: RexRequest, answer: (value: Term) => void): void => {
@@ -80,7 +80,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
   };
 }
 
-/** `{Kind, Module, Function, Args, GroupLeader}`. */
+/** Parses `{Kind, Module, Function, Args, GroupLeader}`, where `Kind` must be `kind` or `other`. */
 function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
   if (!(request instanceof Tuple) || request.size !== 5) return undefined;
   const [found, module, name, args] = request.elements;
@@ -90,7 +90,7 @@ function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
     : undefined;
 }
 
-/** The result of `rpc`: `case catch apply(M, F, A) of {'EXIT', _} = E -> {badrpc, E}; R -> R end`. */
+/** Builds the reply that `rpc` expects, which is `case catch apply(M, F, A) of {'EXIT', _} = E -> {badrpc, E}; R -> R end`. */
 function replyOf(outcome: Outcome): Term {
   switch (outcome.class) {
     case "return":
@@ -104,7 +104,7 @@ function replyOf(outcome: Outcome): Term {
   }
 }
 
-/** A result that cannot be encoded must not stop the server. */
+/** Sends a result, or `badrpc` if the result cannot be encoded, so that a bad result does not crash the server. */
 function answerSafely(value: Term, send: (value: Term) => void): void {
   try {
     send(value);

@@ -10,9 +10,9 @@ import type { Runtime } from "../process/runtime.ts";
 import { type CallFrom, callerOf, isCast, reply } from "./gen-messages.ts";
 import { handleSystem, systemRequest } from "./sys.ts";
 
-/** What handlers of a server can use. */
+/** The context that is passed to each of a server's handlers. */
 export interface ServerContext {
-  /** The server's process; `process.exit(reason)` ends the server. */
+  /** The server's process. Call `process.exit(reason)` to stop the server. */
   readonly process: Process;
 }
 
@@ -29,11 +29,11 @@ export interface ServerHandlers {
    * Handles `gen_server:call`. Return the reply, or a promise to reply later. Returning nothing is an error.
    */
   call?(request: Term, from: CallFrom, context: ServerContext): Term | PromiseLike<Term>;
-  /** `gen_server:cast`. */
+  /** Handles `gen_server:cast`. */
   cast?(message: Term, context: ServerContext): unknown;
-  /** Any other message. */
+  /** Handles any other message, like `handle_info`. */
   info?(message: Term, context: ServerContext): unknown;
-  /** The state in `sys:get_state` and `sys:get_status`, for instance in Observer. @default the atom `undefined` */
+  /** Returns the state that `sys:get_state`, `sys:get_status` and Observer show. @default the atom `undefined` */
   state?(context: ServerContext): Term;
   /** Called when the server has exited. */
   terminate?(reason: Term, context: ServerContext): void;
@@ -76,7 +76,7 @@ export function serve(
     server.traceToken = token;
     answer(from, value);
   };
-  /** Ends the call as a crash of the server would. */
+  /** Logs a handler's error. If it was handling a call, the caller sees the same DOWN as if the server had crashed. */
   const failed = (from: CallFrom | undefined, error: unknown): void => {
     if (!server.alive) return;
     const reason = crashReason(error);
@@ -104,7 +104,7 @@ export function serve(
       failed(from, error);
     }
   };
-  /** Messages that arrived since `sys:suspend`; undefined while the server is not suspended. */
+  /** The messages that have arrived since `sys:suspend`, or undefined if the server is not suspended. */
   let held: (readonly [message: Term, token: Tuple | undefined])[] | undefined;
   const supervised = {
     get pid() {

@@ -51,7 +51,7 @@ export class SystemCalls {
     return answer;
   }
 
-  /** `sys:get_status/2`: `{status, Pid, {module, Module}, Items}`. */
+  /** Returns `{status, Pid, {module, Module}, Items}`, like `sys:get_status/2`. */
   async getStatus(of: ProcessAddress, options?: CallOptions): Promise<Term> {
     const answer = await this.#request(of, GET_STATUS, options);
     if (answer instanceof Tuple && answer.elements[0] === STATUS) return answer;
@@ -63,12 +63,12 @@ export class SystemCalls {
     await this.#expectOk(of, SUSPEND, options);
   }
 
-  /** `sys:resume/2`. */
+  /** Resumes a suspended process, like `sys:resume/2`. */
   async resume(of: ProcessAddress, options?: CallOptions): Promise<void> {
     await this.#expectOk(of, RESUME, options);
   }
 
-  /** `sys:terminate/3`. */
+  /** Tells the process to terminate with `reason`, like `sys:terminate/3`. */
   async terminate(of: ProcessAddress, reason: Term, options?: CallOptions): Promise<void> {
     await this.#expectOk(of, tuple(TERMINATE, reason), options);
   }
@@ -90,7 +90,7 @@ export interface SystemRequest {
   readonly request: Term;
 }
 
-/** The request in a message `{system, {Pid, Tag}, Request}`; undefined for any other message. */
+/** Parses `{system, {Pid, Tag}, Request}`. Returns undefined for any other message. */
 export function systemRequest(message: Term): SystemRequest | undefined {
   if (!(message instanceof Tuple) || message.size !== 3 || message.elements[0] !== SYSTEM) return undefined;
   const [, from, request] = message.elements;

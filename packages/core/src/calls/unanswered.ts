@@ -39,7 +39,7 @@ function requestOf(message: Term): { readonly pid: Pid; readonly ref: Reference 
   return pid instanceof Pid && ref !== undefined ? { pid, ref } : undefined;
 }
 
-/** The monitor in `Ref`, `[alias | Ref]` or `[[alias | Alias] | Ref]`. */
+/** Extracts the monitor's reference from a tag, which is `Ref`, `[alias | Ref]` or `[[alias | Alias] | Ref]`. */
 function referenceIn(tag: Term | undefined): Reference | undefined {
   if (tag instanceof ImproperList) return referenceIn(tag.tail);
   return tag instanceof Reference ? tag : undefined;

@@ -10,7 +10,7 @@ import type { BodySource } from "./frame-writer.ts";
 export class TermBody implements BodySource {
   #term: Term = false;
 
-  /** Sets the term. */
+  /** Sets the term that the next `writeTo` encodes. */
   of(term: Term): this {
     this.#term = term;
     return this;
@@ -24,7 +24,7 @@ export class TermBody implements BodySource {
 /** The node that receives a body. In practice this is a `Connection`. */
 export interface Recipient {
   readonly peer: Atom;
-  /** The flags that both sides announced. */
+  /** The capability flags that both nodes announced in the handshake. */
   readonly flags: bigint;
   /** Cached result of {@link targetOf}, which is called for each message. */
   target?: TermTarget | undefined;

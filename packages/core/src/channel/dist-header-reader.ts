@@ -3,18 +3,18 @@ import { atomFromUtf8 } from "@isthmus/etf/raw";
 import { coreError } from "../errors.ts";
 import { atomBytes } from "./fragments.ts";
 
-/** Slots of the atom cache of one direction (erts `external.h`: ERTS_ATOM_CACHE_SIZE). */
+/** The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). Each direction has its own cache. */
 const SLOTS = 2048;
 const NO_ATOMS: readonly Atom[] = [];
 /** Atom lists are reused only for headers with fewer atoms than this. */
 const SHORT = 16;
 
-/** Reads distribution headers and keeps the atom cache of incoming messages. One object per connection. */
+/** Reads distribution headers and keeps the atom cache of incoming messages. Each connection has its own reader. */
 export class DistHeaderReader {
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #hold: (bytes: number) => void;
   #refs: readonly Atom[] = NO_ATOMS;
-  /** The most recent atom list for each small number of atoms. Signals of the same kind tend to repeat the same list. */
+  /** The most recent atom list of each length, for reuse. Signals of the same kind tend to repeat the same list. */
   readonly #lists: (readonly Atom[])[] = new Array(SHORT).fill(NO_ATOMS);
 
   /** @param hold called with the change in bytes whenever the atom cache grows or shrinks */
@@ -23,8 +23,8 @@ export class DistHeaderReader {
   }
 
   /**
-   * The atoms of the current header, by the index that cache references use. The list is never modified. A header
-   * with different atoms gets a new list.
+   * The atoms of the current header. An atom cache reference in the message is an index into this list. The list is never
+   * modified, so callers may keep it.
    */
   get atomRefs(): readonly Atom[] {
     return this.#refs;
@@ -78,7 +78,7 @@ export class DistHeaderReader {
   }
 }
 
-/** Four flag bits. Entries with an even index use the low half of a byte. */
+/** Returns the four flag bits of header entry `index`. Entries with an even index use the low half of a byte. */
 function nibble(bytes: Buffer, flags: number, index: number): number {
   const byte = bytes[flags + (index >> 1)]!;
   return (index & 1) === 0 ? byte & 15 : byte >> 4;
@@ -87,6 +87,6 @@ function nibble(bytes: Buffer, flags: number, index: number): number {
 function malformed(what: string): Error {
   return coreError(
     "FRAME_MALFORMED",
-    `A distribution header ${what}. Check the peer's distribution library.`,
+    `The peer sent a distribution header that ${what}. Check the peer's distribution library.`,
   );
 }

@@ -1,7 +1,7 @@
 import type { Atom } from "@isthmus/etf";
 import { atomWire } from "@isthmus/etf/raw";
 
-/** Slots of the atom cache of one direction, a power of two (erts `external.h`: ERTS_ATOM_CACHE_SIZE). */
+/** The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). It must be a power of two. */
 const SLOTS = 2048;
 /** The flag for an atom that the peer does not have in that slot yet. */
 const NEW = SLOTS;
@@ -30,8 +30,8 @@ export class DistHeaderWriter {
   #long = false;
 
   /**
-   * Enters the first `count` atoms into the cache. The last of them must be defined. Earlier entries may be
-   * undefined, as long as no term refers to them.
+   * Adds the first `count` atoms to the cache, and prepares the header that `write` will write. `atoms` may have gaps that no
+   * term refers to, but `atoms[count - 1]` must be defined.
    * @returns the length of the header in bytes
    */
   enter(atoms: readonly (Atom | undefined)[], count: number): number {
@@ -64,7 +64,7 @@ export class DistHeaderWriter {
     return 2 + (count >> 1) + count + textBytes + added * (this.#long ? 2 : 1);
   }
 
-  /** Writes the header. */
+  /** Writes the header that the last call to `enter` prepared. */
   write(bytes: Buffer, at: number): void {
     const count = this.#count;
     const places = this.#places;

@@ -1,6 +1,5 @@
-// Reassembly of fragmented messages, and the memory limits that go with it. `Fragments` enforces the limits
-// of one connection. `FragmentRoom`, called the room in the code, is a memory budget that several connections
-// share.
+// Reassembles fragmented messages, and limits the memory that they use. `Fragments` enforces the limits of one connection.
+// `FragmentRoom` (`room` in options and fields) is a memory budget that several connections share.
 
 import type { Atom } from "@isthmus/etf";
 import { OVERSIZED_HEAD_BYTES } from "@isthmus/wire";
@@ -22,9 +21,9 @@ export interface FragmentLimits {
 }
 
 /**
- * Asks an incomplete message or an atom cache to release memory. It may close the connection to do so only if
- * `mayClose` is true.
- * @returns false if it released nothing
+ * Asks the owner of an incomplete message or an atom cache to release its memory. The owner may close its connection to do
+ * so, but only if `mayClose` is true.
+ * @returns false if no memory was released
  */
 type Refuse = (message: object, mayClose: boolean) => boolean;
 
@@ -121,14 +120,14 @@ export const DEFAULT_FRAGMENT_LIMITS: FragmentLimits = {
  * The minimum charge for a fragment, and the fixed charge for an incomplete message. A BEAM sends fragments
  * of 64 KiB, so these matter only with abusive peers.
  */
-const LEAST_CHARGE = 256;
+const MIN_CHARGE = 256;
 const MESSAGE_CHARGE = 4096;
 
 /**
  * An atom cache is charged to the shared budget only for what it uses beyond this size, which is enough for
  * 2048 atoms of 64 characters.
  */
-const OWN_ATOM_BYTES = 512 * 1024;
+const FREE_ATOM_BYTES = 512 * 1024;
 
 /**
  * Estimates the memory used by a peer's atom as two bytes per character, plus the same again for its entry in
@@ -148,7 +147,7 @@ const FEW = 16;
  * A complete message that fills less than this fraction of its buffer is moved to a smaller one, because it
  * may have to wait for a slow receiver.
  */
-const LEAST_USED = 0.75;
+const MIN_USED = 0.75;
 const EMPTY = Buffer.alloc(0);
 
 /** A reassembled message. */
@@ -165,17 +164,17 @@ export interface WholeMessage {
 
 interface Sequence {
   readonly key: string;
-  /** Number of missing fragments. */
+  /** The number of fragments that have not arrived yet. */
   left: bigint;
-  /** Memory for the message; the first `size` bytes have arrived. */
+  /** The buffer for the message. Its first `size` bytes have arrived. */
   bytes: Buffer;
   size: number;
-  /** Expected length. */
+  /** The expected size of the message, estimated as the number of fragments times the size of the first. */
   readonly announced: number;
   readonly atomRefs: readonly Atom[];
   /** The memory used by `atomRefs`, which is kept even if the message is skipped. */
   readonly atomBytes: number;
-  /** Skipped bytes; -1 when nothing is skipped. */
+  /** The number of bytes skipped so far, or -1 if the message is not being skipped. */
   skipped: number;
   /** The number of bytes charged against the limits. */
   charge: number;
@@ -189,7 +188,7 @@ interface Sequence {
  */
 export class Fragments {
   readonly #limits: FragmentLimits;
-  /** Undefined when the connection is closed. */
+  /** The shared memory budget. Undefined if there is none, or after the connection has closed. */
   #room: FragmentRoom | undefined;
   readonly #maxMessageBytes: number | undefined;
   /** The incomplete messages, keyed by {@link keyOf}. */
@@ -197,19 +196,19 @@ export class Fragments {
   #held = 0;
   /** The memory used by the atom cache, and how much of it is charged to the shared budget. */
   #cached = 0;
-  #cachedInRoom = 0;
+  #cachedInBudget = 0;
   /** The message whose fragment is being streamed. */
   #current: Sequence | undefined;
   readonly #address: unknown;
   readonly #refuse: Refuse;
 
   /**
-   * @param maxMessageBytes only the first bytes are kept of a message that is larger than this, or that
-   *   exceeds `maxFragmentBytes`. If it is undefined, only `maxFragmentBytes` applies.
-   * @param giveWay closes the connection. It is called when the connection uses too much of the
-   *   {@link FragmentRoom} and refusing messages does not free enough.
-   * @param address the address that the memory is charged to. By default the connection is accounted for on
-   *   its own.
+   * @param maxMessageBytes the size above which a message is skipped, and only its first bytes are kept. Messages that exceed
+   *   `maxFragmentBytes` are skipped too.
+   * @param giveWay closes the connection. It is called when the connection uses too much of the {@link FragmentRoom} and
+   *   refusing messages does not free enough.
+   * @param address the address that the memory is charged to. By default, the connection is charged separately from all
+   *   others.
    */
   constructor(
     limits: Partial<FragmentLimits> = {},
@@ -230,7 +229,7 @@ export class Fragments {
     };
   }
 
-  /** Bytes of incomplete messages. */
+  /** The memory that this connection's incomplete messages use, in bytes. */
   get held(): number {
     return this.#held;
   }
@@ -246,9 +245,9 @@ export class Fragments {
   /** Records that the connection's atom cache has grown by `bytes`, or shrunk if `bytes` is negative. */
   cache(bytes: number): void {
     this.#cached += bytes;
-    const more = Math.max(0, this.#cached - OWN_ATOM_BYTES) - this.#cachedInRoom;
+    const more = Math.max(0, this.#cached - FREE_ATOM_BYTES) - this.#cachedInBudget;
     if (more === 0) return;
-    this.#cachedInRoom += more;
+    this.#cachedInBudget += more;
     this.#room?.take(this.#address, this, more, this.#refuse);
   }
 
@@ -260,7 +259,7 @@ export class Fragments {
   startFirst(id: bigint, count: bigint, size: number, atomRefs: readonly Atom[]): void {
     const key = keyOf(id);
     if (id === 0n || count === 0n || this.#open.has(key))
-      throw malformed("starts a message that is open already, or has no sequence number");
+      throw malformed("has a sequence ID that is 0 or already in use, or a fragment count of 0");
     if (this.#open.size >= this.#limits.maxOpenSequences)
       throw exceeded("maxOpenSequences", this.#limits.maxOpenSequences);
     const sequence: Sequence = {
@@ -289,7 +288,7 @@ export class Fragments {
 
   /**
    * Adds bytes to the fragment that `startFirst` or `startNext` announced.
-   * @param left missing bytes of the fragment
+   * @param left the number of bytes of this fragment that are still to come
    */
   append(part: Buffer, left: number): WholeMessage | undefined {
     const sequence = this.#current as Sequence;
@@ -311,15 +310,15 @@ export class Fragments {
     return { bytes: fitted(sequence.bytes, size), atomRefs, missingBytes };
   }
 
-  /** Copies received bytes to their place. */
+  /** Appends received bytes to the message's buffer, and grows the buffer if necessary. */
   #add(sequence: Sequence, part: Buffer): void {
     const size = sequence.size + part.length;
     if (size > sequence.bytes.length) {
       const room = size * GROWTH[this.#open.size > FEW ? "many" : "few"];
       const likely = size <= sequence.announced ? Math.min(sequence.announced, room) : size * 2;
-      const longer = Buffer.allocUnsafeSlow(Math.max(size, Math.min(likely, this.#limits.maxFragmentBytes)));
-      sequence.bytes.copy(longer, 0, 0, sequence.size);
-      sequence.bytes = longer;
+      const larger = Buffer.allocUnsafeSlow(Math.max(size, Math.min(likely, this.#limits.maxFragmentBytes)));
+      sequence.bytes.copy(larger, 0, 0, sequence.size);
+      sequence.bytes = larger;
     }
     part.copy(sequence.bytes, sequence.size);
     sequence.size = size;
@@ -331,11 +330,11 @@ export class Fragments {
       this.#charge(sequence, 0);
       return;
     }
-    const charge = Math.max(size, LEAST_CHARGE) + atoms;
+    const charge = Math.max(size, MIN_CHARGE) + atoms;
     const { maxFragmentBytes } = this.#limits;
     const most = this.#maxMessageBytes;
     // If this is the only incomplete message, its payload may use the whole limit without counting overhead.
-    const held = this.#open.size === 1 && size >= LEAST_CHARGE ? sequence.size + size : this.#held + charge;
+    const held = this.#open.size === 1 && size >= MIN_CHARGE ? sequence.size + size : this.#held + charge;
     if (held <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
       this.#charge(sequence, charge);
       return;
@@ -353,7 +352,7 @@ export class Fragments {
     return bytes > this.#held / 2;
   }
 
-  /** Keeps only the first bytes of a message. */
+  /** Gives up on a message. Only its first bytes are kept, so that the sender can still be answered. */
   #skip(sequence: Sequence): void {
     const head = Buffer.from(sequence.bytes.subarray(0, Math.min(sequence.size, OVERSIZED_HEAD_BYTES)));
     sequence.skipped = sequence.size - head.length;
@@ -390,7 +389,7 @@ function keyOf(id: bigint): string {
 
 /** Returns the first `size` bytes, and moves them to a smaller buffer if much of this one would be wasted. */
 function fitted(bytes: Buffer, size: number): Buffer {
-  if (size > bytes.length * LEAST_USED) return bytes.subarray(0, size);
+  if (size > bytes.length * MIN_USED) return bytes.subarray(0, size);
   const copy = Buffer.allocUnsafeSlow(size);
   bytes.copy(copy);
   free(bytes);
@@ -403,13 +402,16 @@ function refusedBytes(sequence: Sequence): number {
 }
 
 function malformed(what: string): Error {
-  return coreError("FRAME_MALFORMED", `A fragment ${what}. Check the peer's distribution library.`);
+  return coreError(
+    "FRAME_MALFORMED",
+    `The peer sent a fragment that ${what}. Check the peer's distribution library.`,
+  );
 }
 
 function exceeded(limit: keyof FragmentLimits, value: number): Error {
   return coreError(
     "FRAGMENT_LIMIT",
-    `Incomplete messages exceed ${limit} (${value}). Raise the limit if you expect such messages.`,
+    `The peer's partly received messages exceed ${limit} (${value}). Raise the limit if you expect such messages.`,
     { context: { limit } },
   );
 }

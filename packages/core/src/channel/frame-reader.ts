@@ -10,12 +10,12 @@ const VERSION = 131;
 const HEADER = 68;
 const FIRST_FRAGMENT = 69;
 const NEXT_FRAGMENT = 70;
-/** Length of version, tag, sequence id and fragment number. */
+/** The size of a fragment's fixed fields: the version, tag, sequence ID and fragment number. */
 const FRAGMENT_START = 18;
-/** Longest atom in a distribution header: slot, length, and 255 characters in UTF-8. */
+/** The maximum size of one atom in a distribution header, which is its slot, its length and 255 characters of UTF-8. */
 const HEADER_ATOM_BYTES = 1 + 2 + 255 * 4;
 
-/** Whether frames have distribution headers with these flags; otherwise framing is pass-through. */
+/** Whether a connection with these flags uses distribution headers. If not, it uses the older pass-through framing. */
 export function usesDistHeader(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS)) !== 0n;
 }
@@ -26,7 +26,10 @@ export class FrameReader {
   readonly #header: DistHeaderReader | undefined;
   readonly #fragments: Fragments;
 
-  /** @param peer name of the node at the other end @param flags the flags that both sides announced */
+  /**
+   * @param peer the name of the node at the other end
+   * @param flags the capability flags that both nodes announced
+   */
   constructor(
     peer: Atom,
     flags: bigint,
@@ -37,7 +40,7 @@ export class FrameReader {
        * {@link Signal.missingBytes}).
        */
       readonly maxMessageBytes?: number | undefined;
-      /** See {@link FragmentRoom}. */
+      /** Closes the connection when it uses too much of the shared memory budget ({@link FragmentRoom}). */
       readonly giveWay?: () => void;
       readonly address?: unknown;
     } = {},
@@ -52,10 +55,10 @@ export class FrameReader {
   }
 
   /**
-   * Reads a frame without its length prefix. Ticks are not allowed.
-   * @returns the signal, valid until the next call; undefined when fragments of the message are missing
+   * Reads one frame, given without its length prefix. The caller must filter out ticks, which are empty frames.
+   * @returns the signal, which is valid until the next call, or undefined if more fragments must arrive first
    * @throws IsthmusError `FRAME_MALFORMED`, `FRAGMENT_LIMIT`, `CONTROL_MALFORMED`, `CONTROL_NOT_OWN`, or a code of
-   * `@isthmus/etf`
+   *   `@isthmus/etf`
    */
   read(bytes: Buffer, start: number, end: number): Signal | undefined {
     const header = this.#header;
@@ -78,7 +81,7 @@ export class FrameReader {
   /**
    * Reads the first bytes of an oversized frame of `length` bytes. They must include the control message.
    * @returns a signal with {@link Signal.missingBytes}
-   * @throws IsthmusError the codes of `read`
+   * @throws IsthmusError with the same codes as `read`
    */
   readHead(head: Buffer, length: number): Signal {
     // An oversized fragment is a protocol error, because a BEAM sends fragments of 64 KiB.
@@ -109,9 +112,9 @@ export class FrameReader {
   }
 
   /**
-   * Reads the next bytes of a frame that `startStreamed` accepted; `left` bytes follow.
-   * @returns as `read`
-   * @throws IsthmusError the codes of `read`
+   * Reads the next bytes of a frame that `startStreamed` accepted. `left` is the number of bytes still to come.
+   * @returns the signal if its message is now complete
+   * @throws IsthmusError with the same codes as `read`
    */
   readStreamed(bytes: Buffer, start: number, end: number, left: number): Signal | undefined {
     const message = this.#fragments.append(bytes.subarray(start, end), left);
@@ -123,7 +126,7 @@ export class FrameReader {
     return signal;
   }
 
-  /** Bytes of incomplete fragmented messages. */
+  /** The memory that incomplete fragmented messages use, in bytes. */
   get held(): number {
     return this.#fragments.held;
   }
@@ -152,7 +155,7 @@ export class FrameReader {
 function malformed(bytes: Buffer, start: number): Error {
   return coreError(
     "FRAME_MALFORMED",
-    "The peer sent a frame without the negotiated framing. Check the peer's distribution library.",
+    "The peer sent a frame that is not in the format agreed in the handshake. Check the peer's distribution library.",
     { context: { first: bytes[start], second: bytes[start + 1] } },
   );
 }

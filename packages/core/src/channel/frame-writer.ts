@@ -11,7 +11,7 @@ import { SIZES } from "./sizes.ts";
  * not allocate.
  */
 export interface BodySource {
-  /** Writes exactly one term, without a version byte. When it throws, the output is restored. */
+  /** Writes exactly one term, without a version byte. If it throws, the partly written frame is discarded. */
   writeTo(out: TermWriter): void;
   /** The atoms that the encoded body already refers to. Used only for a peer with an atom cache. */
   readonly atomReferences?: AtomReferences | undefined;
@@ -24,19 +24,22 @@ const HEADER = 68;
 const FIRST_FRAGMENT = 69;
 const NEXT_FRAGMENT = 70;
 const PASS_THROUGH = 112;
-/** Length prefix, version and tag of a frame with a distribution header. */
+/** The size of the length prefix, version and tag that start a frame with a distribution header. */
 const FRAME_START = 6;
 
 /**
- * The sender of a signal, which determines the signals that it must not overtake. A number stands for an
- * unknown process on the node with that creation, 0 for no process at all, and undefined for any process on
- * any node.
+ * The sender of a signal. A signal must not overtake earlier signals from the same sender.
+ *
+ * - A pid is that process.
+ * - A number is an unknown process on the node with that creation.
+ * - 0 means that no process sent the signal.
+ * - Undefined means that the sender could be any process on any node.
  */
 export type Sender = Pid | number | undefined;
 
 /** A frame that is queued for sending. */
 interface Frame {
-  /** The atoms of its header. */
+  /** The atoms for the frame's distribution header. */
   readonly atoms: readonly (Atom | undefined)[];
   /** The bytes that have not been sent yet, and their total length. */
   readonly terms: Buffer[];
@@ -61,7 +64,7 @@ interface Frame {
 export class FrameWriter {
   readonly out: TermWriter;
   readonly #written: (bytes: number) => void;
-  /** Whether frames have a distribution header, and its atom cache. */
+  /** Whether frames have a distribution header. `#cache` is undefined if the peer has no atom cache. */
   readonly #hasHeader: boolean;
   readonly #cache: DistHeaderWriter | undefined;
   /** Collects the atoms of a frame whose body has no list of its own. */
@@ -77,12 +80,12 @@ export class FrameWriter {
   #pendingBytes = 0;
   #mark = 0;
   /**
-   * How much space to reserve for the header, by operation. The size of the last header for the same
-   * operation is usually right.
+   * How many bytes to reserve for the distribution header, by opcode. This is the size of the last header with that opcode,
+   * which is usually right for the next one too.
    */
-  readonly #rooms = new Uint32Array(64).fill(1);
+  readonly #headerSizes = new Uint32Array(64).fill(1);
   #op = 0;
-  #room = 1;
+  #headerBytes = 1;
   /**
    * Where the body starts in the current frame, or -1 if it has none. A frame without a body is never
    * fragmented.
@@ -93,7 +96,10 @@ export class FrameWriter {
   #isLast = false;
   #isWhole = false;
 
-  /** @param flags the flags that both sides announced @param written called with the length of each frame */
+  /**
+   * @param flags the capability flags that both nodes announced
+   * @param written called with the length of each frame
+   */
   constructor(out: TermWriter, flags: bigint, written: (bytes: number) => void) {
     this.out = out;
     this.#written = written;
@@ -102,7 +108,7 @@ export class FrameWriter {
     this.#fragments = (flags & FLAG.FRAGMENTS) !== 0n;
   }
 
-  /** Whether frames are waiting. */
+  /** Whether any large message, or a frame behind one, is still queued. */
   get pending(): boolean {
     return !this.#queues.isEmpty;
   }
@@ -122,12 +128,12 @@ export class FrameWriter {
     return this.out.length + this.#readyBytes;
   }
 
-  /** Whether {@link TermWriter.take} of `out` returns all bytes. */
+  /** Whether all unsent bytes are in the buffer of `out`, so that {@link TermWriter.take} returns them in one piece. */
   get isPlain(): boolean {
     return this.#readyBytes === 0 && this.#queues.isEmpty && !this.out.attached;
   }
 
-  /** Moves all bytes that can be sent now to `parts`; waiting frames stay. @returns the number of bytes */
+  /** Moves all bytes that can be sent now to `parts`. Queued frames stay queued. @returns the number of bytes */
   take(parts: Buffer[]): number {
     const bytes = this.#readyBytes + this.out.length;
     for (const part of this.#ready) parts.push(part);
@@ -146,21 +152,21 @@ export class FrameWriter {
     const out = this.out;
     this.#bodyAt = -1;
     this.#op = op;
-    this.#room = this.#rooms[op] as number;
+    this.#headerBytes = this.#headerSizes[op] as number;
     this.#from = from;
     this.#isLast = last;
     this.#isWhole = false;
     if (from === undefined && !last) this.flush();
     const mark = out.mark();
     this.#mark = mark;
-    out.ensure(FRAME_START + 4 + this.#room);
+    out.ensure(FRAME_START + 4 + this.#headerBytes);
     const bytes = out.bytes;
     let at = out.position + 4;
     if (this.#hasHeader) {
       bytes[at++] = VERSION;
       bytes[at++] = HEADER;
       bytes[at] = 0;
-      at += this.#room;
+      at += this.#headerBytes;
       if (this.#cache !== undefined) {
         out.atomReferences = body?.atomReferences;
         if (out.atomReferences === undefined) {
@@ -206,15 +212,15 @@ export class FrameWriter {
     const references = out.atomReferences;
     out.atomReferences = undefined;
     const length = out.mark() - this.#mark;
-    const terms = length - FRAME_START - this.#room;
-    const isTooLong = terms > SIZES.fragmentBytes && this.#isFragmented;
-    const isLong = isTooLong && !this.#isWhole;
-    if (!(isLong || this.pending) || !this.#enqueue(references, isLong)) {
+    const terms = length - FRAME_START - this.#headerBytes;
+    const needsFragments = terms > SIZES.fragmentBytes && this.#isFragmented;
+    const isLarge = needsFragments && !this.#isWhole;
+    if (!(isLarge || this.pending) || !this.#enqueue(references, isLarge)) {
       if (references !== undefined) this.#fitHeader(references);
       out.patchU32(this.#mark, out.mark() - this.#mark - 4);
     }
     this.#written(length);
-    return isTooLong && this.#isWhole;
+    return needsFragments && this.#isWhole;
   }
 
   /**
@@ -223,8 +229,8 @@ export class FrameWriter {
    */
   nextFragment(): void {
     let frame = this.#queues.next();
-    for (let room = SIZES.fragmentBytes; room > 0 && frame !== undefined; ) {
-      room -= this.#send(frame) + FRAME_CHARGE;
+    for (let budget = SIZES.fragmentBytes; budget > 0 && frame !== undefined; ) {
+      budget -= this.#send(frame) + FRAME_CHARGE;
       if (frame.bytes === 0) frame = this.#queues.shift();
     }
   }
@@ -243,18 +249,19 @@ export class FrameWriter {
   }
 
   /**
-   * Frames without a body are not fragmented. Nor are those of an unknown sender, because all other frames would have to wait for them.
+   * Whether the current frame may be fragmented. It must have a body, and its sender must be known or have exited, because
+   * all other frames would have to wait for a frame from an unknown sender.
    */
   get #isFragmented(): boolean {
     return this.#fragments && this.#bodyAt >= 0 && (this.#from !== undefined || this.#isLast);
   }
 
   /** Queues the current frame if it is large or must follow a queued one. @returns whether it was queued */
-  #enqueue(references: AtomReferences | undefined, isLong: boolean): boolean {
+  #enqueue(references: AtomReferences | undefined, isLarge: boolean): boolean {
     const from = this.#from;
     const node = from instanceof Pid ? from.creation : from;
-    const process = from instanceof Pid ? laneOf(from) : this.#isLast ? "exited" : "any";
-    if (!isLong && !this.#queues.delays(node, process)) return false;
+    const process = from instanceof Pid ? queueKeyOf(from) : this.#isLast ? "exited" : "any";
+    if (!isLarge && !this.#queues.delays(node, process)) return false;
     const frame = this.#detach(references);
     this.#queues.add(frame, node, process);
     this.#newest = frame;
@@ -312,11 +319,11 @@ export class FrameWriter {
     const out = this.out;
     const cache = this.#cache as DistHeaderWriter;
     const size = cache.enter(atoms, length);
-    const terms = this.#mark + FRAME_START + this.#room;
-    if (size !== this.#room) {
-      if (size > this.#room) out.insert(terms, size - this.#room);
-      else out.remove(terms - this.#room + size, this.#room - size);
-      this.#rooms[this.#op] = size;
+    const terms = this.#mark + FRAME_START + this.#headerBytes;
+    if (size !== this.#headerBytes) {
+      if (size > this.#headerBytes) out.insert(terms, size - this.#headerBytes);
+      else out.remove(terms - this.#headerBytes + size, this.#headerBytes - size);
+      this.#headerSizes[this.#op] = size;
     }
     cache.write(out.bytes, out.indexOf(this.#mark + FRAME_START));
   }
@@ -326,7 +333,7 @@ export class FrameWriter {
    * send.
    */
   #detach(references: AtomReferences | undefined): Frame {
-    const start = this.#mark + FRAME_START + this.#room;
+    const start = this.#mark + FRAME_START + this.#headerBytes;
     const bytes = this.out.mark() - start;
     const terms: Buffer[] = [];
     this.out.takeParts(terms);
@@ -339,8 +346,8 @@ export class FrameWriter {
   }
 }
 
-/** The node name is left out, because a bridge may send for one process under two names. */
-function laneOf({ id, serial, creation }: Pid): string {
+/** The key of a process's send queue. It omits the node name, because a bridge may send for one process under two names. */
+function queueKeyOf({ id, serial, creation }: Pid): string {
   return `${id}.${serial}.${creation}`;
 }
 

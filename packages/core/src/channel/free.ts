@@ -5,8 +5,8 @@ const { port1: closed } = new MessageChannel();
 closed.close();
 
 /**
- * Frees a buffer's memory at once, which leaves all its views empty. V8 counts that memory towards a full garbage collection, and
- * one of those every few megabytes would cost more than forwarding the data.
+ * Frees a buffer's memory immediately, which leaves all its views empty. Otherwise, large buffers would make V8 run a full
+ * garbage collection every few megabytes, which costs more than forwarding the data.
  */
 export function free({ buffer }: Buffer): void {
   try {
@@ -16,6 +16,7 @@ export function free({ buffer }: Buffer): void {
   }
 }
 
-// glibc returns large freed blocks to the system, and faulting in new pages costs more than copying a message. Its threshold adapts to
-// the largest block freed so far, up to 32 MiB. Freeing one such block now makes it keep up to 64 MiB for reuse.
+// Make glibc keep freed memory for reuse. By default it returns large blocks to the operating system, and faulting in new
+// pages costs more than copying a message. glibc raises its threshold to the size of the largest block freed so far (at most
+// 32 MiB), so freeing one such block at startup makes it keep up to 64 MiB.
 free(Buffer.allocUnsafeSlow(32 * 1024 * 1024 - 64 * 1024));

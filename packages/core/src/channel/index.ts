@@ -1,6 +1,6 @@
 /**
- * The distribution channel without I/O: decodes and encodes control messages. For programs that route signals, such as
- * a bridge; a node needs only `@isthmus/core`.
+ * Decodes and encodes the distribution protocol's control messages, without any I/O. Use this entry point to write a program
+ * that routes signals, such as a bridge. To run an ordinary node, you need only `@isthmus/core`.
  * @packageDocumentation
  */
 

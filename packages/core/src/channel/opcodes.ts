@@ -37,27 +37,23 @@ export const ALTACT = { PRIO: 1, TOKEN: 2, ALIAS: 4, NAME: 8, EXIT: 16 } as cons
 
 /** Kinds of signals, independent of the control message that carries them. */
 export const SIGNAL = {
-  /** A message to a pid, a registered name (atom) or an alias (reference). Body: the message. */
+  /** A message to a pid, a registered name (an atom) or an alias (a reference). The body is the message. */
   SEND: 1,
   LINK: 2,
-  /**
-   * Removes a link. If the signal has an ID, it must be acknowledged. Foreign nodes may send it without one.
-   */
+  /** Removes a link. If the signal has an ID, it must be acknowledged. Nodes that are not BEAMs may omit the ID. */
   UNLINK: 3,
   UNLINK_ACK: 4,
-  /** The exit of a linked process. Body: the reason. */
+  /** A linked process has exited. The body is the exit reason. */
   EXIT: 5,
-  /**
-   * An exit signal from `exit/2`. It goes to a pid or, since OTP 28, to a name or an alias. Body: the reason.
-   */
+  /** An exit signal from `exit/2`, sent to a pid or (since OTP 28) to a name or an alias. The body is the exit reason. */
   EXIT2: 6,
   GROUP_LEADER: 7,
   /** `monitor/2` of a pid or a registered name. */
   MONITOR: 8,
   DEMONITOR: 9,
-  /** A monitored process ended. Body: the reason. */
+  /** A monitored process has exited. The body is the exit reason. */
   DOWN: 10,
-  /** `spawn_request`. Body: the argument list. */
+  /** A `spawn_request`. The body is the argument list. */
   SPAWN_REQUEST: 11,
   SPAWN_REPLY: 12,
 } as const;

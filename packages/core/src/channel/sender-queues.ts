@@ -14,8 +14,8 @@ interface Waiting<T> {
 }
 
 /**
- * Signals that must be sent in order. They are either the signals of one process, or all of a node's signals
- * that are queued behind one from "any" process.
+ * Signals that must be sent in order. A queue normally holds the signals of one process. A signal from "any" process starts a
+ * queue for its whole node, which also takes that node's later signals.
  */
 interface Queue<T> {
   first: Waiting<T>;
@@ -56,7 +56,7 @@ export class SenderQueues<T> {
 
   /**
    * Whether a new signal has to wait for a queued one.
-   * @param node the sender's node, or undefined for all nodes, which is allowed only with "exited"
+   * @param node the creation of the sender's node. If `process` is "exited", undefined means any node.
    */
   delays(node: number | undefined, process: string): boolean {
     return this.#queues.has(this.#keyOf(node, process)) || this.#endOf(node, process) < Infinity;

@@ -21,8 +21,8 @@ const ATOM_CACHE_REF = 82;
  */
 const MAX_ELEMENTS = 2 ** 16;
 /**
- * If a label is too large but has at most this many elements, we still find the body after it, so that the
- * caller can be answered.
+ * When a trace label exceeds `MAX_ELEMENTS`, we still scan up to this many elements to find the body behind it, so that the
+ * sender can be told that its signal was refused.
  */
 const MAX_REFUSED_ELEMENTS = 2 ** 20;
 
@@ -36,9 +36,9 @@ export class SignalReader {
   readonly signal = new Signal();
   readonly #reader = new TermReader({ maxElements: MAX_ELEMENTS });
   readonly #peer: Atom;
-  /** The start of the term whose end `#skipped` could not find, or 0 if there is none. */
+  /** The offset of a term that was too large even to skip, or 0 if the current signal has none. */
   #cutAt = 0;
-  /** Bytes of the terms that `#skipped` has refused. */
+  /** The total size of the current signal's terms that had too many elements, and were skipped. */
   #refusedBytes = 0;
 
   /** @param peer the node at the other end. Only its own pids may send links, monitors and exit signals. */
@@ -211,7 +211,7 @@ export class SignalReader {
     return signal;
   }
 
-  /** The rest of the frame: the payload, or an exit reason as the last element of the control message. */
+  /** Records the rest of the frame as the signal's body. This is the payload, or an exit reason that ends the control message. */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
     if (this.#cutAt > 0) {
       // We gave up on an oversized term before the body, so report the rest of the frame as missing.
@@ -226,7 +226,7 @@ export class SignalReader {
     if (at >= end) {
       throw coreError(
         "CONTROL_MALFORMED",
-        "The peer sent a control message without its payload. Check its library.",
+        "The peer sent a control message without its payload. Check its distribution library.",
         { context: { op: this.signal.op } },
       );
     }
@@ -273,9 +273,9 @@ export class SignalReader {
   }
 
   /**
-   * Skips a term that the application chose. If the term has too many elements, the signal is refused but the
-   * connection stays open.
-   * @returns false if the end of the term was not found
+   * Skips a term whose size is up to the sending application, such as a trace label. If the term has too many elements, the
+   * signal is refused but the connection stays open.
+   * @returns false if the term is so large that we gave up looking for its end
    */
   #skipped(what: string): boolean {
     const reader = this.#reader;
@@ -285,7 +285,7 @@ export class SignalReader {
       return true;
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "ETF_ELEMENTS_LIMIT") throw error;
-      const text = `${what} has more than ${MAX_ELEMENTS} elements. Use a shorter one.`;
+      const text = `${what} has more than ${MAX_ELEMENTS} elements, so the signal was dropped. Make it smaller in the sending process.`;
       this.signal.refusal = new IsthmusError(error.code, text);
     }
     try {
@@ -309,7 +309,7 @@ export class SignalReader {
     if (pid.node !== this.#peer) {
       throw coreError(
         "CONTROL_NOT_OWN",
-        `${this.#peer.text} sent a signal from a process of ${pid.node.text}. Check its distribution library.`,
+        `${this.#peer.text} sent a signal on behalf of a process on another node, ${pid.node.text}. Check the sender's distribution library.`,
         { context: { op } },
       );
     }
@@ -337,12 +337,12 @@ export class SignalReader {
     if (typeof arity !== "number" || arity < 0 || arity > 255) throw malformed(op, 3);
     signal.arity = arity;
     signal.optionsStart = reader.offset;
-    if (!this.#skipped("The list of options of a spawn request")) return;
+    if (!this.#skipped("A spawn request's option list")) return;
     if (signal.refusal === undefined) signal.optionsEnd = reader.offset;
     if (op === OP.SPAWN_REQUEST_TT) this.#token();
   }
 
-  /** OTP 28+: `{37, Flags, From, To, [Token], ...}`; further elements are ignored. */
+  /** Reads `ALTACT_SIG_SEND` (OTP 28+), which is `{37, Flags, From, To, [Token], ...}`. Any further elements are ignored. */
   #alternate(arity: number): void {
     const reader = this.#reader;
     const signal = this.signal;
@@ -376,8 +376,8 @@ export class SignalReader {
   }
 
   /**
-   * Skips the field that used to hold the cookie and may now be any term. A cache reference is still
-   * resolved, because one that is missing from the header shows that the peer's atom cache is broken.
+   * Skips the unused field that held the cookie in early OTP releases, and may now be any term. If it is an atom cache
+   * reference, we still resolve it, because an invalid reference shows that the peer's atom cache is broken.
    */
   #unused(): void {
     const reader = this.#reader;

@@ -3,7 +3,7 @@ import { type Atom, atom, Pid, type Reference, type TermWriter } from "@isthmus/
 import { type BodySource, FrameWriter, type Sender } from "./frame-writer.ts";
 import { ALTACT, OP } from "./opcodes.ts";
 
-/** The seq_trace token of a signal; undefined for none. */
+/** The `seq_trace` token of a signal, or undefined if it has none. */
 export type TokenSource = BodySource | undefined;
 
 const EMPTY_ATOM = /* @__PURE__ */ atom("");
@@ -25,7 +25,7 @@ const EXIT2 = {
  * frame, or throws and writes nothing.
  */
 export class SignalWriter {
-  /** The frames that are not sent yet. */
+  /** The buffer of frames that have not been sent yet. */
   readonly frames: FrameWriter;
   /**
    * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and
@@ -33,11 +33,11 @@ export class SignalWriter {
    * connection. A monitor then fires only when the node disconnects.
    */
   readonly monitors: boolean;
-  /** Whether the peer supports any label in trace tokens; otherwise only small integers ({@link Signal.smallLabel}). */
+  /** Whether the peer accepts any term as a trace label. If not, it accepts only small integers ({@link Signal.smallLabel}). */
   readonly traceLabels: boolean;
   /** Whether the peer supports {@link SignalWriter.sendPriority} (OTP 28+). */
   readonly priorities: boolean;
-  /** Whether the peer can receive messages sent to an alias. Some foreign nodes do not support aliases. */
+  /** Whether the peer can receive messages sent to an alias. Some nodes that are not BEAMs cannot. */
   readonly aliases: boolean;
   /**
    * Whether large messages to aliases are fragmented, so that other signals need not wait for them. This is
@@ -51,8 +51,8 @@ export class SignalWriter {
    */
   fragmentsPriorities = false;
   /**
-   * Called once, for the first large message that is sent unfragmented as a precaution. The peer may run a
-   * later release that does not need the precaution.
+   * Called the first time that a large message is sent unfragmented because of the OTP bugs above. The callback can then
+   * check the peer's exact release, and enable fragments if it has the fixes.
    */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
@@ -73,20 +73,17 @@ export class SignalWriter {
     this.#sendSender = (flags & FLAG.SEND_SENDER) !== 0n;
     this.#unlinkId = (flags & FLAG.UNLINK_ID) !== 0n;
     this.priorities = (flags & FLAG.ALTACT_SIG) !== 0n;
-    // OTP 30 has aliases, but no longer the older flag
+    // OTP 30 supports aliases without announcing the `ALIAS` flag.
     this.aliases = this.priorities || (flags & FLAG.ALIAS) !== 0n;
     this.fragmentsAliases = this.priorities;
   }
 
-  /**
-   * Whether the peer acknowledges UNLINK. Some foreign nodes do not, so links to them are removed
-   * immediately.
-   */
+  /** Whether the peer acknowledges UNLINK. Some nodes that are not BEAMs do not, so links to them are removed immediately. */
   get acknowledgesUnlink(): boolean {
     return this.#unlinkId;
   }
 
-  /** A message to a pid. The peer receives the sender only when `from` is a pid. */
+  /** Sends a message to a pid. The frame names the sender only if `from` is a pid. */
   send(from: Sender, to: Pid, body: BodySource, token?: TokenSource): void {
     const { out } = this.frames;
     try {
@@ -107,7 +104,7 @@ export class SignalWriter {
     this.frames.end();
   }
 
-  /** A message to a registered name. */
+  /** Sends a message to a registered name. */
   sendName(from: Pid, name: Atom, body: BodySource, token?: TokenSource): void {
     const { out } = this.frames;
     try {
@@ -124,14 +121,12 @@ export class SignalWriter {
     this.frames.end();
   }
 
-  /** A message to an alias. */
+  /** Sends a message to an alias. */
   sendAlias(from: Pid, alias: Reference, body: BodySource, token?: TokenSource): void {
     this.#sendAlias(this.priorities ? ALTACT.ALIAS : -1, from, alias, body, token);
   }
 
-  /**
-   * A message to a priority alias, or an exit signal to its process. It is received before ordinary signals (OTP 28+).
-   */
+  /** Sends a message or an exit signal to a priority alias (OTP 28+). The process receives it before ordinary signals. */
   sendPriority(from: Pid, alias: Reference, body: BodySource, isExit: boolean): void {
     this.#sendAlias(ALTACT.ALIAS | ALTACT.PRIO | (isExit ? ALTACT.EXIT : 0), from, alias, body, undefined);
   }
@@ -142,7 +137,7 @@ export class SignalWriter {
   }
 
   /**
-   * Removes a link. A foreign node without UNLINK_ID gets the old UNLINK, which has no ID.
+   * Removes a link. A peer that does not support UNLINK_ID gets the old UNLINK, which has no ID.
    * @param id a nonzero integer below 2^64
    */
   unlink(id: number | bigint, from: Pid, to: Pid): void {
@@ -150,7 +145,7 @@ export class SignalWriter {
     else this.#pairWithId(OP.UNLINK_ID, id, from, to);
   }
 
-  /** Acknowledges an UNLINK_ID of `to`. Only for peers with {@link SignalWriter.acknowledgesUnlink}. */
+  /** Acknowledges an UNLINK_ID that `to` has sent. Call it only if {@link SignalWriter.acknowledgesUnlink} is true. */
   unlinkAck(id: number | bigint, from: Pid, to: Pid): void {
     this.#pairWithId(OP.UNLINK_ID_ACK, id, from, to);
   }
@@ -196,11 +191,9 @@ export class SignalWriter {
 
   /**
    * Reports that a monitored process has exited. If it was monitored by name, `from` is that name.
-   * @param sender the process, as far as it is known, so that its earlier messages are sent first. With
-   *   undefined, the signal waits for the messages of all processes. With 0, which is for a name that has no
-   *   process, it waits for none.
-   * @param hasExited false if the process may still be alive, in which case its later signals wait for this
-   *   one
+   * @param sender the monitored process, so that its earlier messages are sent before the DOWN. Pass undefined to wait for
+   *   the messages of all processes, or 0 to wait for none because the name was not registered.
+   * @param hasExited false if the process may still be alive, in which case its later signals wait for the DOWN
    */
   down(
     from: Pid | Atom,
@@ -212,7 +205,7 @@ export class SignalWriter {
   ): void {
     const { out } = this.frames;
     try {
-      // a process that has exited sends nothing later
+      // A process that has exited sends nothing more, so no later signal has to wait for this one.
       this.frames.begin(
         this.#exitPayload ? OP.PAYLOAD_MONITOR_P_EXIT : OP.MONITOR_P_EXIT,
         this.#exitPayload ? 4 : 5,
@@ -262,7 +255,10 @@ export class SignalWriter {
     this.frames.end();
   }
 
-  /** @param flags 1 = linked, 2 = monitored; 0 with an error atom as result */
+  /**
+   * Answers a spawn request with the new pid, or with an error atom.
+   * @param flags 1 if a link was set up, plus 2 if a monitor was set up. Pass 0 with an error.
+   */
   spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom, token?: TokenSource): void {
     const { out } = this.frames;
     // The new process has not sent anything yet, so the reply has no signals to wait for.
@@ -275,7 +271,7 @@ export class SignalWriter {
     this.frames.end();
   }
 
-  /** @param flags of `ALTACT_SIG_SEND`; -1 for ALIAS_SEND */
+  /** @param flags the flags for `ALTACT_SIG_SEND`, or -1 to use the older `ALIAS_SEND` */
   #sendAlias(flags: number, from: Pid, alias: Reference, body: BodySource, token: TokenSource): void {
     const { out } = this.frames;
     try {

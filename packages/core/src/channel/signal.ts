@@ -3,34 +3,34 @@ import type { IsthmusError } from "@isthmus/wire";
 import { SIGNAL, type SignalKind } from "./opcodes.ts";
 
 /**
- * A signal from a peer. **Each connection reuses one object**: it is valid during the callback only. Use {@link Signal.detach} to
- * keep it.
+ * A signal from a peer. **Each connection reuses one object**, so it is valid only during the callback. Use {@link
+ * Signal.detach} to keep it.
  *
- * {@link Signal.kind} determines which fields are set. The others have old values.
+ * {@link Signal.kind} determines which fields are set. The other fields hold stale values from earlier signals.
  */
 export class Signal {
   kind: SignalKind = SIGNAL.SEND;
-  /** Number of the control message, for logs. */
+  /** The opcode of the control message, for logs. */
   op = 0;
-  /** The sending process. Undefined for a SEND without sender; an atom in the DOWN of a monitored name. */
+  /** The sending process. It is undefined if a SEND does not name its sender, and an atom in the DOWN for a monitored name. */
   from: Pid | Atom | undefined = undefined;
   /** The receiving process: a pid, a registered name, or an alias. */
   to: Pid | Atom | Reference | undefined = undefined;
-  /** MONITOR, DEMONITOR, DOWN: the monitor. SPAWN_REQUEST, SPAWN_REPLY: the request. */
+  /** The monitor's reference in MONITOR, DEMONITOR and DOWN, or the request's reference in SPAWN_REQUEST and SPAWN_REPLY. */
   ref: Reference | undefined = undefined;
-  /** UNLINK, UNLINK_ACK: the id; undefined for the old UNLINK of foreign nodes, which is not acknowledged. */
+  /** The ID of an UNLINK or UNLINK_ACK. It is undefined in the old form of UNLINK, which is not acknowledged. */
   unlinkId: number | bigint | undefined = undefined;
-  /** GROUP_LEADER, SPAWN_REQUEST: the group leader. */
+  /** The group leader in a GROUP_LEADER or SPAWN_REQUEST. */
   groupLeader: Pid | undefined = undefined;
-  /** SPAWN_REQUEST: the function. */
+  /** The function that a SPAWN_REQUEST asks to run. */
   module: Atom | undefined = undefined;
   function: Atom | undefined = undefined;
   arity = 0;
-  /** SEND, EXIT2: received before ordinary signals, when the alias allows it (OTP 28+). */
+  /** Whether a SEND or EXIT2 is received before ordinary signals, provided that its alias allows this (OTP 28+). */
   priority = false;
-  /** SPAWN_REPLY: 1 = linked, 2 = monitored. */
+  /** The flags of a SPAWN_REPLY. Bit value 1 means that a link was set up, and 2 that a monitor was. */
   flags = 0;
-  /** SPAWN_REPLY: the new pid, or an error atom. */
+  /** The result of a SPAWN_REPLY, which is the new pid or an error atom. */
   result: Pid | Atom | undefined = undefined;
 
   /**
@@ -38,13 +38,13 @@ export class Signal {
    * has an incomplete body, so it can be answered but not delivered.
    */
   missingBytes = 0;
-  /** Set when the skipped bytes are those of a trace label or of spawn options with too many elements. */
+  /** The error to report if the signal was refused because its trace label or spawn options have too many elements. */
   refusal: IsthmusError | undefined = undefined;
   /** Whether `bytes` is a buffer that was assembled for this message alone, and holds nothing else. */
   isGathered = false;
   /** The buffer that contains the body, the token and the options. */
   bytes: Buffer = Buffer.alloc(0);
-  /** The body (message, reason or arguments) without a version byte; `bodyEnd` is 0 when there is none. */
+  /** Where the body (the message, exit reason or arguments) is in `bytes`. `bodyEnd` is 0 if there is no body. */
   bodyStart = 0;
   bodyEnd = 0;
   /**
@@ -53,23 +53,24 @@ export class Signal {
    */
   body: (() => Term) | undefined = undefined;
   /**
-   * The seq_trace token, `{Flags, Label, Serial, From, PreviousSerial}`; `tokenEnd` is 0 when there is none.
+   * Where the `seq_trace` token `{Flags, Label, Serial, From, PreviousSerial}` is in `bytes`. `tokenEnd` is 0 if there is no
+   * token.
    */
   tokenStart = 0;
   tokenEnd = 0;
-  /** SPAWN_REQUEST: the options. `optionsEnd` is 0 for other signals. */
+  /** Where the options of a SPAWN_REQUEST are in `bytes`. `optionsEnd` is 0 for other signals. */
   optionsStart = 0;
   optionsEnd = 0;
-  /** Whether every node can read the token's label; see `SignalWriter.traceLabels`. */
+  /** Whether the token's label is a small integer, which every node can read (see `SignalWriter.traceLabels`). */
   smallLabel = false;
-  /** The atoms that cache references in body and token stand for; undefined without a distribution header. */
+  /** The atoms that cache references in the body and token refer to. Undefined if the frame has no distribution header. */
   atomRefs: readonly Atom[] | undefined = undefined;
 
-  /** Returns a copy, which may be kept. */
+  /** Returns a copy that stays valid after the callback. */
   detach(): Signal {
     const copy = Object.assign(new Signal(), this);
     copy.isGathered = false;
-    // keep the bytes without copying, unless that would pin a much larger buffer
+    // Share the buffer instead of copying, unless that would keep a much larger buffer in memory.
     if (this.size * 2 > this.bytes.buffer.byteLength) return copy;
     const token = this.bytes.subarray(this.tokenStart, Math.max(this.tokenStart, this.tokenEnd));
     const options = this.bytes.subarray(this.optionsStart, Math.max(this.optionsStart, this.optionsEnd));
@@ -84,7 +85,7 @@ export class Signal {
     return copy;
   }
 
-  /** Bytes of body, token and options. */
+  /** The total size of the body, token and options, in bytes. */
   get size(): number {
     const { bodyStart, bodyEnd, tokenStart, tokenEnd, optionsStart, optionsEnd } = this;
     return (

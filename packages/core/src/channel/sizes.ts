@@ -1,10 +1,10 @@
 /** The sizes at which a message is handled in pieces. */
 export interface Sizes {
-  /** Larger terms are copied in slices. */
+  /** Terms larger than this are copied in slices, over several turns of the event loop. */
   largeTermBytes: number;
-  /** The work that a slice does between two clock checks. */
+  /** How many units of work a slice does before it checks the clock. */
   stepUnits: number;
-  /** Larger messages are sent in fragments, as a BEAM sends them. */
+  /** Messages larger than this are sent in fragments of this size, as a BEAM does. */
   fragmentBytes: number;
   /**
    * The maximum number of bytes written to a stream at once. Small writes let us see that a slow peer is
@@ -13,7 +13,7 @@ export interface Sizes {
   writeBytes: number;
 }
 
-/** Only the bridge's simulator changes these, so that a message of a few hundred bytes takes the paths of a large one. */
+/** Only the bridge's simulator changes these sizes, so that messages of a few hundred bytes exercise the code for large ones. */
 export const SIZES: Sizes = {
   largeTermBytes: 64 * 1024,
   stepUnits: 16 * 1024,

@@ -9,18 +9,18 @@ import { runInTurns, runNow } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "./fragments.ts";
 import { SIZES } from "./sizes.ts";
 
-/** Larger terms are copied in slices. */
+/** Terms larger than this are copied in slices, over several turns of the event loop. */
 export const LONG_TERM_BYTES = 64 * 1024;
 
 /** Work that takes several turns of the event loop. */
 export interface SlicedWork {
-  /** Length of the message. */
+  /** The size of the message in bytes. */
   readonly bytes: number;
   /** The memory budget of the sending cluster. It also identifies the job's owner for the scheduler. */
   readonly room?: FragmentRoom | undefined;
   /** Whether the job is blocked at the moment. */
   waits?(): boolean;
-  /** Does about this many units of work. It must not throw. @returns whether it is done */
+  /** Does about `units` units of work, and must not throw. @returns whether all the work is done */
   readonly step: (units: number) => boolean;
 }
 
@@ -32,7 +32,7 @@ export function runSlice(step: SlicedWork["step"]): boolean {
   return runNow({ step: () => step(SIZES.stepUnits) });
 }
 
-/** Runs a job in slices, so that other signals are not delayed. Clusters take turns, however many messages each has. */
+/** Runs a job in slices, so that other signals are not delayed. Each cluster gets equal time, however many jobs it has. */
 export function addJob(job: SlicedWork): void {
   const { bytes, room } = job;
   room?.countBusy(bytes);

@@ -16,15 +16,15 @@ export function closedByPeer(node: string): IsthmusError {
 export function silent(node: string): IsthmusError {
   return coreError(
     "TICK_TIMEOUT",
-    `${node} sent nothing for the whole tick time. Check that node and the network, and set the same net_ticktime on both.`,
+    `${node} sent nothing, not even a tick, within net_ticktime. Check that node and the network, and use the same net_ticktime on both nodes.`,
     { context: { node } },
   );
 }
 
-export function gaveWay(node: string): IsthmusError {
+export function outOfMemory(node: string): IsthmusError {
   return coreError(
     "FRAGMENT_LIMIT",
-    `Incomplete messages or long atoms of ${node} hold memory that others need. Check what that node sends.`,
+    `The connection to ${node} was closed to free memory, because its partly received messages or cached atoms were using too much. Check what that node is sending.`,
     { context: { node } },
   );
 }
@@ -32,7 +32,7 @@ export function gaveWay(node: string): IsthmusError {
 export function backlogExceeded(node: string, waiting: number, limit: number): IsthmusError {
   return coreError(
     "BACKLOG_EXCEEDED",
-    `${node} reads too slowly: ${waiting} bytes wait to be sent, and the limit is ${limit}. Send less, or wait for \`writable\`.`,
+    `${node} reads too slowly: ${waiting} bytes are waiting to be sent to it, and the limit is ${limit}. Send less, or await \`writable\` for backpressure.`,
     { context: { node, waiting } },
   );
 }
@@ -40,12 +40,12 @@ export function backlogExceeded(node: string, waiting: number, limit: number): I
 export function stalled(node: string, waiting: number, stallMs: number): IsthmusError {
   return coreError(
     "PEER_STALLED",
-    `${node} read nothing for ${stallMs / 1000} s while ${waiting} bytes wait to be sent. Check that node and the network, then connect again.`,
+    `${node} read nothing for ${stallMs / 1000} s while ${waiting} bytes were waiting to be sent to it. Check that node and the network, then connect again.`,
     { context: { node, waiting } },
   );
 }
 
 export function internalError(node: string, cause: unknown): IsthmusError {
-  const text = `A bug of Isthmus has closed the connection to ${node}. Report it with the cause.`;
+  const text = `A bug in Isthmus closed the connection to ${node}. Please report it, and include this error's cause.`;
   return coreError("INTERNAL_ERROR", text, { cause, context: { node } });
 }

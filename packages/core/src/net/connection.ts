@@ -17,15 +17,15 @@ import { Ticks } from "./ticks.ts";
 export interface ConnectionSink {
   /** Called for each incoming signal. `signal` is valid only during the call. */
   signal(connection: Connection, signal: Signal): void;
-  /** The peer is reading again, after {@link Connection.blocked} was true. */
+  /** Called when the peer is reading again after {@link Connection.blocked} was true. */
   writable(connection: Connection): void;
-  /** The connection is closed. Called once, as the last call. */
+  /** Called once when the connection has closed. No other call follows. */
   closed(connection: Connection, reason: IsthmusError): void;
 }
 
-/** Limits of one connection. */
+/** Limits on the memory that one connection may use, and on how slow its peer may be. */
 export interface ConnectionLimits {
-  /** Largest accepted frame. @default 128 MiB */
+  /** The size of the largest frame that is accepted. @default 128 MiB */
   readonly maxFrameBytes: number;
   /**
    * What to do with a frame over `maxFrameBytes`. "close" closes the connection. "skip" skips the frame and
@@ -34,7 +34,7 @@ export interface ConnectionLimits {
    * @default "close"
    */
   readonly oversized?: "close" | "skip";
-  /** The connection is `blocked` while more than this waits to be sent. @default 1 MiB */
+  /** The connection is `blocked` while more than this many bytes are waiting to be sent. @default 1 MiB */
   readonly highWaterBytes: number;
   /**
    * The connection is closed (`BACKLOG_EXCEEDED`) if the backlog exceeds this when a new message is written. The new message and the
@@ -72,7 +72,7 @@ export const DEFAULT_CONNECTION_LIMITS: ConnectionLimits = {
   gatherMs: 1,
 };
 
-/** What {@link Incoming} and {@link Outgoing} share. */
+/** The objects that both sides of a connection, {@link Incoming} and {@link Outgoing}, need. */
 export interface ConnectionParts {
   readonly connection: Connection;
   readonly stream: Duplex;
@@ -94,15 +94,15 @@ export class Connection {
   readonly peer: Atom;
   /** The peer's creation. A pid with the peer's name but another creation belongs to a dead process. */
   readonly peerCreation: number;
-  /** The flags that both sides announced. */
+  /** The capability flags that both nodes announced in the handshake. */
   readonly flags: bigint;
-  /** Cached by `targetOf` of `@isthmus/core/channel`. */
+  /** Which terms the peer can decode. `targetOf` in `@isthmus/core/channel` caches its result here. */
   target: TermTarget | undefined;
   /** Whether the peer is a hidden node. */
   readonly hidden: boolean;
   /** Whether the peer is a bridge. The pids of a bridge have many different creations. */
   readonly peerIsBridge: boolean;
-  /** The address of the peer; undefined if the stream is not a socket. */
+  /** The peer's IP address, or undefined if the stream is not a socket. */
   readonly remoteAddress: string | undefined;
   /** Whether the peer is a BEAM. Other nodes do not answer monitors of missing names, and cannot run functions. */
   readonly isBeam: boolean;
@@ -125,10 +125,10 @@ export class Connection {
   readonly #ticks: Ticks;
   readonly #incoming: Incoming;
   readonly #outgoing: Outgoing;
-  /** Whether the peer may have pids of creation 0, as some foreign nodes do. */
+  /** Whether the peer's pids may have creation 0, as on some nodes that are not BEAMs. */
   readonly #anyCreation: boolean;
 
-  /** Uses `stream` after a handshake. Call {@link Connection.start} when the sink is ready. */
+  /** Takes over `stream` after its handshake. Call {@link Connection.start} when the sink is ready. */
   constructor(
     stream: Duplex,
     outcome: HandshakeOutcome,
@@ -169,7 +169,7 @@ export class Connection {
   }
 
   /**
-   * Processes bytes that are valid only during the call.
+   * Processes received bytes. The caller may reuse their buffer as soon as this returns.
    * @returns whether the socket may keep reading
    */
   receive(bytes: Buffer): boolean {
@@ -235,8 +235,8 @@ export class Connection {
   }
 
   /**
-   * Called `intensity` times per tick time. Sends a tick when nothing else was sent, and closes the connection when the
-   * peer was silent for that many calls.
+   * Call this `intensity` times per `net_ticktime`. It sends a keep-alive tick if nothing else was sent since the last call,
+   * and closes the connection if the peer has been silent for `intensity` calls.
    */
   tick(intensity: number): void {
     this.#outgoing.free();

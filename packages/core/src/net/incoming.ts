@@ -4,7 +4,7 @@ import { FrameReader } from "../channel/frame-reader.ts";
 import { SIGNAL } from "../channel/opcodes.ts";
 import type { Signal } from "../channel/signal.ts";
 import type { ConnectionParts } from "./connection.ts";
-import { gaveWay } from "./connection-errors.ts";
+import { outOfMemory } from "./connection-errors.ts";
 import { polls, stayAwake } from "./polling.ts";
 import { Turns } from "./turns.ts";
 
@@ -36,7 +36,7 @@ export class Incoming {
     const reader = new FrameReader(connection.peer, flags, {
       ...limits,
       maxMessageBytes: skips ? limits.maxFrameBytes : undefined,
-      giveWay: () => this.#giveWay(),
+      giveWay: () => this.#closeForMemory(),
       address: connection.remoteAddress ?? connection,
     });
     this.#reader = reader;
@@ -56,7 +56,7 @@ export class Incoming {
     return this.#pauses === 0 && this.#parts.connection.closeReason === undefined;
   }
 
-  /** `rest` are the bytes that arrived after the last handshake message. */
+  /** Starts reading. `rest` holds the bytes that arrived after the last handshake message. */
   start(rest: Buffer): void {
     const { stream } = this.#parts;
     stream.on("data", (chunk: Buffer) => this.#receive(chunk));
@@ -69,12 +69,12 @@ export class Incoming {
   }
 
   /**
-   * Processes bytes that are valid only during the call.
+   * Processes bytes from the read buffer that all sockets share, which is reused as soon as this returns.
    * @returns whether the socket may keep reading
    */
   receiveShared(bytes: Buffer): boolean {
     const { stream } = this.#parts;
-    // these bytes must queue behind the ones that are already waiting
+    // These bytes must queue behind the bytes that are already waiting.
     if (this.#pauses > 0 || stream.readableLength > 0) return stream.push(Buffer.from(bytes));
     this.#shared = bytes;
     this.#receive(bytes);
@@ -85,7 +85,7 @@ export class Incoming {
 
   /** @param atOnce whether to also hold back signals that have already arrived */
   pause(atOnce = true): void {
-    // an earlier pause may have let buffered signals through, so this applies even if we are already paused
+    // Set this even if we are already paused, because the earlier call may have had `atOnce` false.
     if (atOnce) this.#splitter.paused = true;
     if (this.#pauses++ === 0) this.#parts.stream.pause();
   }
@@ -97,7 +97,7 @@ export class Incoming {
   }
 
   /** Like {@link Incoming.resume}, but also processes the buffered data immediately. */
-  readOn(): void {
+  resumeAndRead(): void {
     this.resume();
     if (this.isReading) this.#parts.stream.read();
   }
@@ -132,7 +132,7 @@ export class Incoming {
     this.#turns.end(length);
     if (this.#polls) stayAwake();
     const { gatherMs = 0 } = limits;
-    // a chunk without a complete signal is part of a large message
+    // A chunk without a complete signal is part of a large message, which gains nothing from a pause.
     if (gatherMs === 0 || this.#signals === 0 || !oneWay.received(length)) return;
     if (connection.closeReason !== undefined) return;
     this.pause();
@@ -148,7 +148,7 @@ export class Incoming {
     const signal = this.#reader.read(bytes, start, end);
     if (signal === undefined) return;
     this.#signals++;
-    // a call starts with a monitor, and its reply goes to an alias
+    // A call starts with a monitor and its reply goes to an alias, so either one shows that the traffic is not one-way.
     if (signal.kind !== SIGNAL.SEND || signal.to instanceof Reference) this.#parts.oneWay.answered = true;
     if (signal.bytes === this.#shared) signal.bytes = this.#copy ??= Buffer.from(bytes);
     this.#emit(signal);
@@ -156,13 +156,13 @@ export class Incoming {
 
   #emit(signal: Signal | undefined): void {
     const { connection, sink } = this.#parts;
-    // reading the signal's atoms may have exceeded a limit and closed the connection
+    // Reading the signal's atoms may have exceeded a limit and closed the connection.
     if (signal !== undefined && connection.closeReason === undefined) sink.signal(connection, signal);
   }
 
   /**
-   * Charges a large incomplete frame to the shared memory budget (`FragmentRoom`), and pauses reading while
-   * the budget is busy.
+   * Charges a large incomplete frame to the shared memory budget (`FragmentRoom`). Pauses reading a large message while too
+   * many earlier ones are still being processed.
    */
   #hold(): void {
     const { connection } = this.#parts;
@@ -184,7 +184,7 @@ export class Incoming {
   readonly #refuse = (_: object, mayClose: boolean): boolean => {
     try {
       if (this.#splitter.skipFrame()) this.#hold();
-      else if (mayClose) this.#giveWay();
+      else if (mayClose) this.#closeForMemory();
       else return false;
     } catch (error) {
       this.#parts.connection.fail(error);
@@ -192,7 +192,7 @@ export class Incoming {
     return true;
   };
 
-  #giveWay(): void {
-    this.#parts.giveUp(gaveWay(this.#parts.connection.peer.text));
+  #closeForMemory(): void {
+    this.#parts.giveUp(outOfMemory(this.#parts.connection.peer.text));
   }
 }

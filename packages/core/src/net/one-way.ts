@@ -3,7 +3,7 @@
  * request or a reply.
  */
 const ONE_WAY_CHUNKS = 16;
-/** A chunk of this size is large enough without a pause. */
+/** Chunks of this size are already efficient to read, so we do not pause after them. */
 const FULL_BYTES = 16 * 1024;
 /** If fewer bytes than this arrive during a pause, the traffic no longer counts as a stream. */
 const TRICKLE_BYTES = 512;
@@ -19,8 +19,8 @@ export class OneWay {
    * @returns whether the connection should pause
    */
   received(bytes: number): boolean {
-    const rested = this.#chunks >= ONE_WAY_CHUNKS;
-    this.#chunks = this.answered || (rested && bytes < TRICKLE_BYTES) ? 0 : this.#chunks + 1;
+    const hasPaused = this.#chunks >= ONE_WAY_CHUNKS;
+    this.#chunks = this.answered || (hasPaused && bytes < TRICKLE_BYTES) ? 0 : this.#chunks + 1;
     this.answered = false;
     return this.#chunks >= ONE_WAY_CHUNKS && bytes < FULL_BYTES;
   }

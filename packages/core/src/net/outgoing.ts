@@ -70,13 +70,13 @@ export class Outgoing {
   #next = 0;
   #queuedBytes = 0;
   /** The total number of bytes written to the stream. */
-  #handed = 0;
+  #written = 0;
   /** The size of the largest message since the backlog was last below `highWaterBytes`. */
-  #longest = 0;
+  #largest = 0;
   #isFull = false;
   /** The part of the backlog that is counted against the limit that connections share. */
   #waiting = 0;
-  /** Large messages, to be freed when they are sent. */
+  /** The buffers of large messages, which are freed once they have been sent. */
   #spent: Buffer[] = [];
   #spentBytes = 0;
   #receipts: Receipt[] = [];
@@ -88,8 +88,8 @@ export class Outgoing {
     const { stallMs } = limits;
     this.#isCopied = copiesWrites(stream);
     if (stallMs !== undefined) {
-      const give = (): void => parts.giveUp(stalled(connection.peer.text, this.backlog, stallMs));
-      this.#watch = new StallWatch(this, stallMs, clock, give);
+      const onStall = (): void => parts.giveUp(stalled(connection.peer.text, this.backlog, stallMs));
+      this.#watch = new StallWatch(this, stallMs, clock, onStall);
     }
     // A node without the V4_NC flag can decode only ports with short IDs.
     this.#out = new TermWriter({
@@ -101,15 +101,14 @@ export class Outgoing {
     this.signals = new SignalWriter(this.#out, flags, (bytes) => {
       if (!this.#flushing) {
         this.#flushing = true;
-        // Messages of the same turn have had no chance to leave yet, so the limit is checked only for the
-        // first one.
+        // Check the limit only for the first message of a turn, because the others have had no chance to be sent yet.
         const waiting = this.backlog - bytes;
-        if (waiting <= limits.highWaterBytes) this.#longest = 0;
-        else if (waiting > limits.maxBacklogBytes + this.#longest) this.#isFull = true;
+        if (waiting <= limits.highWaterBytes) this.#largest = 0;
+        else if (waiting > limits.maxBacklogBytes + this.#largest) this.#isFull = true;
         // Write once per turn, so that everything caused by one chunk of input is sent together.
         process.nextTick(flush);
       }
-      if (bytes > this.#longest) this.#longest = bytes;
+      if (bytes > this.#largest) this.#largest = bytes;
     });
     const proceed = (): void => {
       if (connection.closeReason === undefined) this.#send();
@@ -138,7 +137,7 @@ export class Outgoing {
 
   /** The number of bytes sent so far. */
   get sent(): number {
-    return this.#handed - this.unsent;
+    return this.#written - this.unsent;
   }
 
   /** See {@link Connection.whenWritten}. */
@@ -200,21 +199,21 @@ export class Outgoing {
     else this.#send();
   }
 
-  /** Writes as much encoded data to the stream as it may be given at one time. */
+  /** Writes the next part of the backlog to the stream, about `SIZES.writeBytes` at a time. */
   #send(): void {
     const { connection, stream, limits, oneWay } = this.#parts;
     const { frames } = this.signals;
     oneWay.answered = true;
     // Write at least up to the stream's high-water mark, or it would not emit "drain".
-    const room = Math.max(SIZES.writeBytes, stream.writableHighWaterMark) - stream.writableLength;
-    if (this.#queuedBytes === 0 && frames.isPlain && this.#out.length <= room) {
+    const capacity = Math.max(SIZES.writeBytes, stream.writableHighWaterMark) - stream.writableLength;
+    if (this.#queuedBytes === 0 && frames.isPlain && this.#out.length <= capacity) {
       const bytes = this.#out.take();
       if (bytes.length > 0) this.#write(bytes);
       if (this.#isCopied && stream.writableLength === 0) this.#out.reuse();
     } else {
       this.#queuedBytes += frames.take(this.#queue);
-      this.#step(room);
-      for (let i = 1; i < TURN_STEPS && stream.writableLength === 0 && this.#step(room); i++);
+      this.#step(capacity);
+      for (let i = 1; i < TURN_STEPS && stream.writableLength === 0 && this.#step(capacity); i++);
     }
     this.free();
     if (stream.writableNeedDrain && this.backlog > limits.highWaterBytes) connection.blocked = true;
@@ -229,33 +228,33 @@ export class Outgoing {
    */
   #confirm(): void {
     const { connection, stream } = this.#parts;
-    const end = this.#handed + this.#queuedBytes + this.signals.frames.readyBytes;
+    const end = this.#written + this.#queuedBytes + this.signals.frames.readyBytes;
     const due: Receipt[] = [];
     this.#receipts = this.#receipts.filter((receipt) => {
       if ((receipt.frame?.bytes ?? 0) === 0) receipt.end ??= end;
-      if (receipt.end === undefined || receipt.end > this.#handed) return true;
+      if (receipt.end === undefined || receipt.end > this.#written) return true;
       due.push(receipt);
       return false;
     });
     if (due.length === 0) return;
     const answer = (error?: Error | null): void => {
-      // Node.js also reports success for a write that was cancelled because the socket was destroyed
+      // Node.js also reports success for a write that was cancelled because the socket was destroyed.
       const failed = Boolean(error) || stream.destroyed;
       for (const { done } of due)
         done(failed ? (connection.closeReason ?? closedByPeer(connection.peer.text)) : undefined);
     };
-    // a stream calls back in order, so an empty write waits for all earlier ones
+    // A stream runs its write callbacks in order, so the callback of an empty write runs after all earlier writes.
     if (stream.writableLength === 0) answer(stream.errored);
     else stream.write(NOTHING, answer);
   }
 
   /**
-   * Writes about `room` bytes of the backlog to the stream.
+   * Writes about `capacity` bytes of the backlog to the stream.
    * @returns whether that many bytes were available
    */
-  #step(room: number): boolean {
+  #step(capacity: number): boolean {
     const { stream } = this.#parts;
-    let left = room;
+    let left = capacity;
     stream.cork();
     while (left > 0) {
       const part = this.#nextPart();
@@ -294,14 +293,14 @@ export class Outgoing {
 
   #write(bytes: Buffer): void {
     this.#parts.ticks.wrote = true;
-    this.#handed += bytes.length;
+    this.#written += bytes.length;
     this.#parts.stream.write(bytes);
   }
 
   /** Charges this connection's backlog to the memory budget that connections share. */
   #countWaiting(): void {
     const { connection, limits } = this.#parts;
-    const waiting = connection.blocked ? this.backlog - this.#longest : 0;
+    const waiting = connection.blocked ? this.backlog - this.#largest : 0;
     const more = Math.max(0, waiting) - this.#waiting;
     this.#waiting += more;
     if (more !== 0)

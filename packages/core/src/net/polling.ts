@@ -13,7 +13,7 @@ export function polls(): boolean {
   return process.env["ISTHMUS_BUSY_WAIT"] === "on";
 }
 
-/** Keeps the event loop awake for a moment. To be called after each received chunk. */
+/** Keeps the event loop polling for `POLL_MS`. Call it after each received chunk. */
 export function stayAwake(): void {
   last = performance.now();
   if (isPolling) return;

@@ -29,7 +29,7 @@ export function openSocket(target: DialTarget): Promise<Socket> {
         resolve(socket);
         return;
       }
-      // further errors of this socket are ignored
+      // Ignore further errors from this socket.
       socket.on("error", () => undefined);
       socket.destroy();
       reject(
@@ -57,13 +57,13 @@ export function openSocket(target: DialTarget): Promise<Socket> {
 
 /** Where to listen. */
 export interface ListenTarget {
-  /** IP address to listen on; undefined for all. */
+  /** The IP address to listen on, or undefined for all addresses. */
   readonly host?: string | undefined;
-  /** 0 for any free port. */
+  /** The port, or 0 for any free port. */
   readonly port: number;
 }
 
-/** An open listener. */
+/** A server that is accepting distribution connections. */
 export interface Listener {
   readonly port: number;
   /** Stops listening. Existing connections stay open. */
@@ -81,7 +81,7 @@ export function listen(
   logger: Logger,
 ): Promise<Listener> {
   const accept = (socket: Socket): void => {
-    socket.on("error", () => undefined); // until the socket has an owner
+    socket.on("error", () => undefined); // Ignore errors until the handshake adds its own listener.
     onSocket(socket);
   };
   const server = createServer({ noDelay: true, keepAlive: true, pauseOnConnect: true }, accept);
@@ -108,14 +108,16 @@ export function listen(
   });
 }
 
-/** A larger buffer is no faster, and does not fit in the CPU cache. */
+/** The read buffer that all sockets share. A larger one is no faster, because it does not fit in the CPU cache. */
 const received = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
- * Makes a connected socket read into one buffer that all sockets share. By default Node.js allocates 64 KiB for every read, which costs
- * a large message more than copying it. `onread` can only be set when a socket is created, so the handle moves to a new `Socket`.
- * @param receive gets bytes that are valid during the call only
- * @returns the stream to use; this is `stream` itself if it is not plain TCP, has buffered data, or the runtime is not Node.js
+ * Makes a connected socket read into one buffer that all sockets share. By default Node.js allocates 64 KiB for every read,
+ * and for large messages those allocations cost more than copying the data. `onread` can only be set when a socket is
+ * created, so we move the handle to a new `Socket`.
+ * @param receive gets bytes that are valid only during the call
+ * @returns the stream to use from now on. This is `stream` itself if it is not plain TCP, if it has buffered data, or if the
+ *   runtime is not Node.js.
  */
 export function readShared(stream: Duplex, receive: (bytes: Buffer) => boolean): Duplex {
   const old = stream as Duplex & { _handle?: object | null; connecting?: boolean };

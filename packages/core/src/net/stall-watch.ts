@@ -32,7 +32,7 @@ export class StallWatch {
     this.#stalled = stalled;
   }
 
-  /** Checks regularly while data waits. Must be called after each write. */
+  /** Starts checking for progress if data is waiting to be sent. Call it after each write. */
   start(): void {
     if (this.#timer !== undefined || this.#output.unsent === 0) return;
     this.#idle = 0;

@@ -1,6 +1,6 @@
 /** Sends keep-alive ticks on an idle connection, and notices when the peer goes silent. */
 export class Ticks {
-  /** Whether something was sent, or received, since the last round. */
+  /** Whether we have written anything, and read anything, since the last call to `next`. */
   wrote = false;
   read = false;
   #silentRounds = 0;
@@ -26,7 +26,7 @@ export class Ticks {
 
   /** Answers a tick. Otherwise a peer with a shorter tick time than ours would conclude that we are down. */
   answer(): void {
-    // only one of two consecutive ticks is answered, or two nodes would answer each other forever
+    // Answer only every other tick, or two nodes would keep answering each other forever.
     if (this.wrote) this.wrote = false;
     else this.#send();
   }

@@ -14,8 +14,8 @@ const LENGTH = 400;
 /** Larger bodies are not decoded. */
 const MAX_BODY_BYTES = 64 * 1024;
 /**
- * Extra characters to format beyond `LENGTH`. A cookie that starts in the printed part can be redacted only
- * if it is complete, and it may be 255 bytes written as comma-separated numbers.
+ * How many characters to format beyond `LENGTH`, so that a cookie that is cut off at the end of the line can still be
+ * recognized and redacted. A cookie can be 255 bytes, printed as comma-separated numbers.
  */
 const COOKIE_LENGTH = 255 * 5;
 

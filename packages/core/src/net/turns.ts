@@ -19,12 +19,12 @@
 import { endWork, isTurnOver, runInTurns, startWork, TURN_MS } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "../channel/fragments.ts";
 
-/** Smaller chunks never wait, because they hold only a few messages. */
+/** Chunks smaller than this are processed without waiting, because they hold only a few messages. */
 const TURN_BYTES = 1024;
-/** The clock is read after this many bytes. Each frame counts as at least `LEAST_FRAME_BYTES`. */
-const LOOK_BYTES = 16 * 1024;
-const LEAST_FRAME_BYTES = 1024;
-/** More data probably follows a chunk of this size. Pausing before it arrives saves copying it. */
+/** We check the clock each time that this many bytes have been processed. A frame counts as at least `MIN_FRAME_BYTES`. */
+const CLOCK_CHECK_BYTES = 16 * 1024;
+const MIN_FRAME_BYTES = 1024;
+/** A chunk of this size is probably followed by more data. Pausing before that data is read saves copying it. */
 const FULL_BYTES = 16 * 1024;
 
 /** The receiving side of a connection. */
@@ -32,7 +32,7 @@ interface Reader {
   readonly isReading: boolean;
   pause(): void;
   /** Resumes, and immediately processes what has already arrived. */
-  readOn(): void;
+  resumeAndRead(): void;
 }
 
 /** The paused connections, ordered by `due`. */
@@ -56,7 +56,7 @@ export class Turns {
   /** Whether the scheduler has just given this connection its turn. */
   #isNext = false;
   /** The number of bytes processed since we last read the clock. */
-  #unlooked = 0;
+  #bytesSinceCheck = 0;
 
   constructor(reader: Reader, room: FragmentRoom | undefined) {
     this.#reader = reader;
@@ -68,12 +68,12 @@ export class Turns {
    * @returns false if the chunk must wait, in which case the reader has been paused
    */
   start(bytes: number): boolean {
-    const isShort = bytes < TURN_BYTES;
-    if (!isShort && !this.#isNext && isTurnOver()) {
+    const isSmall = bytes < TURN_BYTES;
+    if (!isSmall && !this.#isNext && isTurnOver()) {
       this.#wait(bytes);
       return false;
     }
-    this.#start = isShort ? undefined : startWork();
+    this.#start = isSmall ? undefined : startWork();
     return true;
   }
 
@@ -83,23 +83,23 @@ export class Turns {
    * delivering it.
    */
   count(bytes: number): void {
-    this.#unlooked += Math.max(bytes, LEAST_FRAME_BYTES);
-    if (this.#unlooked < LOOK_BYTES) return;
-    this.#unlooked = 0;
+    this.#bytesSinceCheck += Math.max(bytes, MIN_FRAME_BYTES);
+    if (this.#bytesSinceCheck < CLOCK_CHECK_BYTES) return;
+    this.#bytesSinceCheck = 0;
     if (this.#start !== undefined && performance.now() - this.#start > 2 * TURN_MS) this.#wait(FULL_BYTES);
   }
 
-  /** Must be called after the chunk. */
+  /** Must be called after a chunk has been processed. */
   end(bytes: number): void {
     if (this.#start === undefined) return;
     endWork(this.#start);
     if (isTurnOver() && bytes >= FULL_BYTES) this.#wait(bytes);
   }
 
-  /** Gives this connection its turn. */
+  /** Lets this connection read. Called when it reaches the front of the queue. */
   next(): void {
     this.#isNext = true;
-    this.#reader.readOn();
+    this.#reader.resumeAndRead();
     this.#isNext = false;
   }
 

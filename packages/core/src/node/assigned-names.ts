@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { parseNodeName } from "@isthmus/wire";
 
-/** A name for a node that asks for one. */
+/** A name and creation that we assign to a node with a dynamic name. */
 export interface AssignedName {
   readonly named: string;
   readonly creation: number;
@@ -39,7 +39,10 @@ export class AssignedNames {
     this.#connected.set(name.named, name);
   }
 
-  /** The handshake has failed. An unused name is forgotten, because unauthenticated peers can ask for any number of names. */
+  /**
+   * Call this when the handshake has failed. A name that no node has ever had is discarded rather than kept for reuse,
+   * because unauthenticated peers can ask for any number of names.
+   */
   refused(name: AssignedName): void {
     if (name.isUsed) this.#release(name);
   }

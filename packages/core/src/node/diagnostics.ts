@@ -3,13 +3,13 @@ import { channel } from "node:diagnostics_channel";
 // Connection events that are published on `node:diagnostics_channel`. They cost nothing without subscribers.
 // In each message, `node` is our name and `peer` is the other node's.
 
-/** `{ node, peer, hidden, creation }`: a node is connected. */
+/** Published when a node connects, with `{ node, peer, hidden, creation }`. */
 export const nodeUp = channel("isthmus.node.up");
-/** `{ node, peer, hidden, reason }`: a connection is lost or closed; `reason` is an IsthmusError. */
+/** Published when a connection closes, with `{ node, peer, hidden, reason }`. `reason` is an `IsthmusError`. */
 export const nodeDown = channel("isthmus.node.down");
-/** `{ node, peer, error }`: an outgoing connection failed. */
+/** Published when an outgoing connection fails, with `{ node, peer, error }`. */
 export const connectFailed = channel("isthmus.node.connect_failed");
-/** `{ node, peer, address, error }`: an incoming connection was refused; `peer` may be undefined. */
+/** Published when an incoming connection is refused, with `{ node, peer, address, error }`. `peer` may be undefined. */
 export const acceptFailed = channel("isthmus.node.accept_failed");
-/** `{ node, lateMs }`: the event loop was blocked, so that ticks were late. */
+/** Published when a blocked event loop has delayed our ticks, with `{ node, lateMs }`. */
 export const loopLate = channel("isthmus.node.loop_late");

@@ -18,7 +18,7 @@ export interface DialOptions {
 
 /** Overrides the host or port that a node's name and epmd would give. */
 export interface DialEndpoint {
-  /** @default the host in its name */
+  /** @default the host in the node's name */
   readonly host?: string | undefined;
   /** @default the resolver's answer for that host */
   readonly port?: number | undefined;
@@ -55,7 +55,7 @@ export interface Attempt {
 
 /**
  * Connects to `node` and runs the handshake as initiator.
- * @throws IsthmusError `NODE_NAME_INVALID`, `NO_CONNECTION`, and the codes of epmd and handshake
+ * @throws IsthmusError `NODE_NAME_INVALID`, `NO_CONNECTION`, or an error from epmd or the handshake
  */
 export async function dialNode(
   node: string,

@@ -4,7 +4,7 @@ import { coreError } from "../errors.ts";
 import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
 import type { DynamicName } from "./options.ts";
 
-/** Our node's name, and how {@link Dialler} makes sure that no other node is using it. */
+/** Our node's name, and the callbacks that {@link Dialler} uses to get a name and to detect a duplicate. */
 export interface DiallerOptions extends DialOptions {
   /** Our current name. */
   readonly name: string;
@@ -44,14 +44,14 @@ export class Dialler {
     this.#local = local;
   }
 
-  /** @throws IsthmusError `NODE_NAME_TAKEN`, and as {@link dialNode} */
+  /** @throws IsthmusError `NODE_NAME_TAKEN`, or any error of {@link dialNode} */
   async dial(peer: string, attempt: Attempt): Promise<Dialled> {
     const { dynamicName } = this.#options();
     if (dynamicName === undefined) return await this.#dialNamed(peer, attempt);
     // Only one node may assign our name, even if we connect to several at once.
     while (this.#naming !== undefined) await this.#naming.catch(() => undefined);
     if (this.#namer !== undefined) return await this.#dialNamed(peer, attempt);
-    const named = this.#dialNameless(peer, dynamicName, attempt);
+    const named = this.#dialForName(peer, dynamicName, attempt);
     this.#naming = named;
     return await named.finally(() => {
       this.#naming = undefined;
@@ -68,7 +68,7 @@ export class Dialler {
     return true;
   }
 
-  async #dialNameless(
+  async #dialForName(
     peer: string,
     { from, host = parseNodeName(from).host }: DynamicName,
     attempt: Attempt,
@@ -81,7 +81,10 @@ export class Dialler {
     return dialled;
   }
 
-  /** The peer may already have a connection under our name. We replace it if it is a stale one of ours, but not if it is in use. */
+  /**
+   * Connects under our current name. If the peer still has a connection under that name, we replace it only if it is stale,
+   * and not if another running node is using it.
+   */
   async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
     const dial = (replaces: () => boolean): Promise<Dialled> =>
@@ -99,7 +102,7 @@ export class Dialler {
       if (warns) this.#warnedAt = now;
       throw coreError(
         "NODE_NAME_TAKEN",
-        `${peer} is connected with another node that has the name ${options.name}. Stop that node, or give one of them another name.`,
+        `${peer} is already connected to another node named ${options.name}. Stop that node, or give one of the two a different name.`,
         { context: { node: peer, name: options.name } },
       );
     }

@@ -60,7 +60,7 @@ export async function startNode(options: NodeOptions): Promise<HiddenNode> {
   if (((options.flags ?? 0n) & FLAG.PUBLISHED) !== 0n && options.router === undefined)
     throw coreError(
       "OPTION_INVALID",
-      "flags has PUBLISHED, so `global` on other nodes would wait for an answer of this one, for ever. Leave it out: a hidden node can do all else.",
+      "`flags` must not include PUBLISHED, because `global` on other nodes would wait forever for this node to answer. Remove the flag to run as a hidden node.",
     );
   if (typeof options.name !== "string") return startDynamicNode(options, options.name, ticks);
   const name = parseNodeName(options.name);
@@ -93,7 +93,7 @@ function withEpmdAdvice(error: unknown): unknown {
   if (!isIsthmusError(error) || error.code !== "EPMD_UNREACHABLE") return error;
   const { code, context } = error;
   const advice =
-    "A node that only calls others needs none: set `listen: false`. To start one in this program, call ensureEpmdServer() of @isthmus/epmd-client first.";
+    "If this node only calls other nodes, set `listen: false`, which needs no local epmd. To run epmd inside this program, first call ensureEpmdServer() from @isthmus/epmd-client.";
   return new IsthmusError(code, `${error.message} ${advice}`, { cause: error, context });
 }
 
@@ -121,14 +121,11 @@ interface Ticks {
 
 function tickOptions({ tickTimeSeconds = 60, tickIntensity = 4 }: NodeOptions): Ticks {
   if (!(tickTimeSeconds >= 1 && tickTimeSeconds <= 86_400))
-    throw coreError(
-      "OPTION_INVALID",
-      `tickTimeSeconds is ${tickTimeSeconds}, but must be from 1 to 86400. Correct the option.`,
-    );
+    throw coreError("OPTION_INVALID", `tickTimeSeconds is ${tickTimeSeconds}, but must be from 1 to 86400.`);
   if (!(Number.isInteger(tickIntensity) && tickIntensity >= 4 && tickIntensity <= 1000))
     throw coreError(
       "OPTION_INVALID",
-      `tickIntensity is ${tickIntensity}, but must be an integer from 4 to 1000. Correct the option.`,
+      `tickIntensity is ${tickIntensity}, but must be an integer from 4 to 1000.`,
     );
   return { intervalMs: (tickTimeSeconds * 1000) / tickIntensity, intensity: tickIntensity };
 }
@@ -141,7 +138,7 @@ const LISTENING = Symbol("listening");
  * can run several nodes.
  */
 export class HiddenNode implements AsyncDisposable {
-  /** Local processes, registered names, calls. */
+  /** This node's processes and their registered names, and the API for calling processes on other nodes. */
   readonly processes: ProcessTable;
   readonly #peers: Peers;
   readonly #clock: Clock;
@@ -256,7 +253,7 @@ export class HiddenNode implements AsyncDisposable {
     return this.#creation;
   }
 
-  /** The port on which the node listens; undefined when it does not. */
+  /** The port on which the node listens, or undefined if it does not listen. */
   get port(): number | undefined {
     return this.#listener?.port;
   }
@@ -289,9 +286,13 @@ export class HiddenNode implements AsyncDisposable {
   disconnect(node: string): boolean {
     return this.#peers.disconnect(
       node,
-      coreError("CONNECTION_CLOSED", `This node disconnected from ${node}. Call connect to connect again.`, {
-        context: { node },
-      }),
+      coreError(
+        "CONNECTION_CLOSED",
+        `This node disconnected from ${node}. Call connect() to connect again.`,
+        {
+          context: { node },
+        },
+      ),
     );
   }
 
@@ -322,7 +323,7 @@ export class HiddenNode implements AsyncDisposable {
     }));
   }
 
-  /** For up to 100 nodes that we last failed to connect to, the error code of that attempt. */
+  /** The error code of the last connection attempt to each node, if that attempt failed. Holds at most 100 nodes. */
   get failed(): ReadonlyMap<string, string> {
     return this.#peers.failed;
   }
@@ -332,12 +333,12 @@ export class HiddenNode implements AsyncDisposable {
     this.processes.send(to, message);
   }
 
-  /** A `gen_server:call`; see {@link ProcessTable.call}. Connects if necessary. */
+  /** Calls a GenServer, like `gen_server:call`, and connects first if necessary. See {@link ProcessTable.call}. */
   call(to: ProcessAddress, request: Term, options?: TableCallOptions): Promise<Term> {
     return this.processes.call(to, request, options);
   }
 
-  /** A `gen_server:cast`. Connects if necessary. */
+  /** Sends a cast to a GenServer, like `gen_server:cast`, and connects first if necessary. */
   cast(to: ProcessAddress, message: Term): void {
     this.processes.cast(to, message);
   }
@@ -376,8 +377,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Takes over a stream whose two ends have completed a handshake, or agreed on the same information in
-   * another way. This is for programs with their own transport.
+   * Adds a connection over your own transport. Both ends of the stream must have completed the handshake, or have exchanged
+   * their names, creations and flags in some other way.
    */
   adopt(ready: Dialled): void {
     this.#peers.adopt(ready);
@@ -529,7 +530,7 @@ export class HiddenNode implements AsyncDisposable {
 function renamed(before: string, name: string): IsthmusError {
   return coreError(
     "CONNECTION_CLOSED",
-    `Another node has got the name ${before}, so this one is ${name} now. Try again; pids and references are new.`,
+    `Another node has taken the name ${before}, so this node was renamed to ${name}. Its old pids and references are no longer valid. Try again.`,
     { context: { node: name } },
   );
 }

@@ -5,7 +5,7 @@ import type { ProcessTableOptions } from "../calls/process-table.ts";
 import type { Signal } from "../channel/signal.ts";
 import type { Connection, ConnectionLimits } from "../net/connection.ts";
 
-/** Distribution over TLS, as `-proto_dist inet_tls` does it. */
+/** The settings for distribution over TLS, which is compatible with `-proto_dist inet_tls`. */
 export interface NodeTls {
   /** For outgoing connections. */
   readonly dial: TlsSide;
@@ -62,7 +62,7 @@ export interface NodeOptions {
    * returns the cookies for a peer's name.
    */
   readonly cookie: string | Cookie | readonly Cookie[] | ((peer: string) => readonly Cookie[]);
-  /** Where to listen; `false` if no node needs to connect to this one. @default all addresses, any free port */
+  /** Where to listen, or `false` if no node needs to connect to this one. @default all addresses, any free port */
   readonly listen?: { readonly host?: string; readonly port?: number } | false;
   /**
    * The epmd to register with, or `false` to not register. Without epmd, peers need to know our port.
@@ -92,9 +92,9 @@ export interface NodeOptions {
   readonly tickTimeSeconds?: number;
   /** `net_tickintensity`: the number of ticks per tick time, from 4 to 1000. @default 4 */
   readonly tickIntensity?: number;
-  /** Time limit of each connection step in milliseconds. @default 7000 */
+  /** The timeout for each step of setting up a connection, in milliseconds. @default 7000 */
   readonly setupTimeoutMs?: number;
-  /** Creation of the node when epmd does not assign one. 4 to 2^32-1. @default random */
+  /** The creation in this node's pids, from 4 to 2^32-1. @default the one that epmd assigns, or a random one without epmd */
   readonly creation?: number;
   /**
    * The capability flags to announce. `PUBLISHED` makes the node visible, and requires a `router` that
@@ -114,7 +114,7 @@ export interface NodeOptions {
   readonly maxDialling?: number;
   /** The maximum number of operations that may wait for the connection to one node. @default 10000 */
   readonly maxQueuedPerNode?: number;
-  /** Limits of local processes, and the output of remote functions. */
+  /** Limits for this node's processes, and where the output of remote functions goes. */
   readonly processes?: ProcessTableOptions;
   /**
    * Whether error messages contain the strings and numbers in a term, such as the exit reason of a failed call. By default they

@@ -75,7 +75,7 @@ export class Peers implements ConnectionSink {
   readonly signal: ConnectionSink["signal"];
   #options: PeersOptions;
   readonly #states = new Map<Atom, PeerState>();
-  /** For each node that we last failed to connect to, the error code of that attempt. */
+  /** The error code of the last connection attempt to each node, if that attempt failed. */
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
   /** Incoming handshakes in progress, by the name that the caller claims. Each is aborted when its handshake ends. */
@@ -124,9 +124,9 @@ export class Peers implements ConnectionSink {
   }
 
   /**
-   * Connects to `node` if necessary; callers for the same node share one attempt.
-   * @throws IsthmusError `NODE_NAME_INVALID`, `NODE_IS_SELF`, `NODE_CLOSED`, `NO_CONNECTION`, and the codes of epmd and
-   * handshake
+   * Connects to `node` if necessary. Concurrent calls for the same node share one attempt.
+   * @throws IsthmusError `NODE_NAME_INVALID`, `NODE_IS_SELF`, `NODE_CLOSED`, `NO_CONNECTION`, or an error from epmd or the
+   *   handshake
    */
   connect(node: string, signal?: AbortSignal): Promise<Connection> {
     return new Promise((resolve, reject) => {
@@ -153,14 +153,27 @@ export class Peers implements ConnectionSink {
     } else if (this.#closed) {
       run(undefined, coreError("NODE_CLOSED", `${this.#options.name} is closed. Start a new node.`));
     } else if (node.text === this.#options.name) {
-      run(undefined, coreError("NODE_IS_SELF", `${node.text} is this node itself. Connect to another node.`));
+      run(
+        undefined,
+        coreError("NODE_IS_SELF", `${node.text} is this node itself. Connect to a different node.`),
+      );
     } else if (state !== undefined) {
       if (state.waiting.length < this.#options.maxQueuedPerNode) state.waiting.push(run);
-      else run(undefined, noConnection(node.text, "too many operations wait for it. Raise maxQueuedPerNode"));
+      else
+        run(
+          undefined,
+          noConnection(
+            node.text,
+            "too many operations are already waiting for the connection. Raise maxQueuedPerNode",
+          ),
+        );
     } else if (this.#dialling >= maxDialling) {
       run(
         undefined,
-        noConnection(node.text, `${this.#dialling} other connections are being made. Raise maxDialling`),
+        noConnection(
+          node.text,
+          `${this.#dialling} other connection attempts are already in progress. Raise maxDialling`,
+        ),
       );
     } else {
       const dialing: Dialing = {
@@ -245,7 +258,7 @@ export class Peers implements ConnectionSink {
     }
   }
 
-  /** Uses a stream on which we completed the handshake as initiator. */
+  /** Adds a connection whose handshake was completed elsewhere. */
   adopt({ stream, outcome, rest }: Dialled): void {
     this.#up(stream, outcome, rest);
   }
@@ -289,9 +302,12 @@ export class Peers implements ConnectionSink {
     this.#options.onDown(connection, reason);
   }
 
-  /** The node that assigned our name may now give it to someone else, so we stop using it. The next connection assigns a new one. */
+  /**
+   * Closes all connections after `namer`, which assigned our name, has disconnected, because it may now give the name to
+   * another node. The next node that we connect to assigns us a new name.
+   */
   #nameLost(namer: string): void {
-    const why = `${namer} had assigned the name ${this.#options.name}, and the connection with it is lost. Connect again, under a new name.`;
+    const why = `The name ${this.#options.name} is no longer valid, because ${namer}, which assigned it, has disconnected. Connect again to get a new name.`;
     for (const connection of this.connections())
       connection.close(coreError("CONNECTION_CLOSED", why, { context: { node: connection.peer.text } }));
   }
@@ -404,7 +420,7 @@ export class Peers implements ConnectionSink {
         ),
       );
     }
-    // read the state again, because a listener that saw the old connection close may have started dialing
+    // Read the state again, because a listener that saw the old connection close may have started dialing.
     const before = this.#states.get(node);
     if (before?.t === "dialing") {
       before.abort.abort(new Error("the peer connected first"));

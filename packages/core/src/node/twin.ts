@@ -2,7 +2,7 @@ import { atom, type Term, TermMap, tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { HiddenNode } from "./node.ts";
 
-/** How long the other node has to answer. */
+/** How long the other node with our name (the "twin") has to answer. */
 const ANSWER_TIMEOUT_MS = 2000;
 
 /**

@@ -37,12 +37,12 @@ export function groupOf(key: string): { readonly name: Term; readonly size: numb
   return { name: decode(bytes), size: bytes.length + elements * ELEMENT_BYTES };
 }
 
-/** Reads the name of a group. @throws IsthmusError as {@link groupKey} */
+/** Reads a group name and returns its key. @throws IsthmusError with the same codes as {@link groupKey} */
 export function keyOf(reader: TermReader): string {
   return groupKey(reader.term());
 }
 
-/** As {@link keyOf}, but decodes only plain names: see `PgOptions.plainNames`. */
+/** Like {@link keyOf}, but returns undefined without decoding the name if it is not plain (see `PgOptions.plainNames`). */
 export function plainKeyOf(reader: TermReader): string | undefined {
   const { bytes, offset: start } = reader;
   reader.skip();
@@ -70,7 +70,7 @@ function ordered(term: Term, depth: number): Term {
   if (depth > MAX_NESTING) {
     throw coreError(
       "OPTION_INVALID",
-      `A group name is nested deeper than ${MAX_NESTING}. Use a simpler name.`,
+      `A group name is nested more than ${MAX_NESTING} levels deep. Use a simpler name.`,
     );
   }
   const next = (element: Term): Term => ordered(element, depth + 1);

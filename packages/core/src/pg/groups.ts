@@ -35,15 +35,15 @@ type Members = Map<string, Membership>;
 
 /** A source of members: our own node, or the scope process of another node. */
 export class MemberSource {
-  /** Its members, by the key of the group. */
+  /** The source's members, keyed by group key. */
   readonly groups = new Map<string, Members>();
-  /** Number of memberships. */
+  /** The number of memberships in all groups. */
   size = 0;
-  /** Memory that the names of its groups take. */
+  /** The estimated memory that the names of the source's groups use. */
   nameBytes = 0;
-  /** Whether its scope process is gone, so that no more members may be added. */
+  /** Whether the source's scope process has exited or disconnected, so that no more members may be added. */
   isLost = false;
-  /** Name of its node. */
+  /** The name of the source's node. */
   readonly node: string;
   readonly limits: SourceLimits;
 
@@ -61,7 +61,7 @@ export class MemberSource {
 export class SourceLimits {
   readonly maxMembers: number;
   readonly maxNameBytes: number;
-  /** Totals of all sources. */
+  /** The current totals over all sources. */
   members = 0;
   nameBytes = 0;
 
@@ -76,19 +76,19 @@ export class SourceLimits {
   }
 }
 
-/** Processes joined or left a group. */
+/** Reports that processes have joined or left a group. */
 export interface PgEvent {
   readonly type: "join" | "leave";
   readonly group: Term;
-  /** At least one pid; a process that joined twice is listed twice. */
+  /** The processes, of which there is at least one. A process that joined twice is listed twice. */
   readonly pids: readonly Pid[];
-  /** Name of the node that announced them; see {@link PgScope.announce}. */
+  /** The name of the node that announced the processes (see {@link PgScope.announce}). */
   readonly node: string;
 }
 
 interface Group {
   readonly name: Term;
-  /** Memory that the name takes. */
+  /** The estimated memory that the name uses. */
   readonly size: number;
   readonly sources: Set<MemberSource>;
 }
@@ -105,7 +105,7 @@ export class Groups {
     this.#changed = changed;
   }
 
-  /** The members of a group, of one source or of all; a process that joined twice is listed twice. */
+  /** Lists a group's members from `source`, or from all sources by default. A process that joined twice is listed twice. */
   members(key: string, source?: MemberSource): Pid[] {
     const pids: Pid[] = [];
     for (const each of source === undefined ? (this.#groups.get(key)?.sources ?? []) : [source]) {
@@ -128,7 +128,7 @@ export class Groups {
     return this.#groups.keys();
   }
 
-  /** The name of a group with members. */
+  /** Returns the name of the group with this key. The group must have members. */
   name(key: string): Term {
     return (this.#groups.get(key) as Group).name;
   }
@@ -184,8 +184,8 @@ export class Groups {
   }
 
   /**
-   * Removes `pids` from several groups. `groups` says how many times to remove them from each. A peer can
-   * list many groups cheaply, so the work must stay linear in the number of pids, groups and memberships.
+   * Removes `pids` from several groups. `groups` says how many times to remove them from each. A small message can list many
+   * groups and many pids, so we must not loop over all pids for each group.
    */
   *leave(source: MemberSource, groups: ReadonlyMap<string, number>, pids: readonly Pid[]): Steps {
     const leaving = timesOf(pids);

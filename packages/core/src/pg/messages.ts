@@ -13,14 +13,14 @@ const LOCAL_DATA = atom("local_data");
 const JOIN = atom("join");
 const LEAVE = atom("leave");
 const UPDATE = atom("update");
-// tags of the external term format
+// Tags of the external term format.
 const NIL = 106;
 const STRING = 107;
 const LIST = 108;
 const MAP = 116;
 
-/** The newest protocol version, of OTP 29. OTP 25 to 28 use version 0. */
-export const NEWEST_VERSION = 1;
+/** The newest protocol version, which OTP 29 uses. OTP 25 to 28 use version 0. */
+const NEWEST_VERSION = 1;
 
 /** Members that join and leave one group. */
 export interface Change {
@@ -52,8 +52,9 @@ export type PgMessage =
 export type KeyReader = (reader: TermReader) => string | undefined;
 
 /**
- * Reads a message to a scope process. Groups without members are skipped, so a sender cannot make us decode names for free.
- * @throws IsthmusError when it is not valid
+ * Reads a message sent to a scope process. The names of groups without members are not decoded, so that a sender cannot cause
+ * decoding work that counts against none of its limits.
+ * @throws IsthmusError if the message is invalid
  */
 export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMessage> {
   const changes: Changes = new Map();
@@ -105,7 +106,7 @@ export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMess
       const leave = (key = keyOf(reader)): undefined => {
         if (key !== undefined) groups.set(key, (groups.get(key) ?? 0) + 1);
       };
-      // a BEAM encodes a list of small integers as a string
+      // A BEAM encodes a list of small integers as a string.
       if (reader.bytes[reader.offset] === STRING)
         for (const name of reader.term() as number[]) leave(groupKey(name));
       else yield* elements(reader, LIST, () => leave());
@@ -146,7 +147,7 @@ export function changed(self: Pid, version: number, { group, add, remove }: Chan
 }
 
 /** Merges events into one change per group. A join and a leave of the same member cancel out. */
-export function* together(events: readonly KeyedEvent[]): Steps<Change[]> {
+export function* mergeEvents(events: readonly KeyedEvent[]): Steps<Change[]> {
   const groups = new Map<string, { group: Term; members: Map<string, { pid: Pid; times: number }> }>();
   for (const [{ type, group, pids }, key] of events) {
     const known = groups.get(key) ?? { group, members: new Map() };
@@ -172,7 +173,7 @@ function sync(peer: Pid, changes: Changes): PgMessage {
   return { type: "sync", peer, groups: new Map(Array.from(changes, ([key, { add }]) => [key, add])) };
 }
 
-/** A pid, or a list of pids. */
+/** Reads a single pid or a list of pids. */
 function* pidList(reader: TermReader): Steps<Pid[]> {
   const tag = reader.bytes[reader.offset];
   if (tag !== LIST && tag !== NIL) return [reader.pid()];

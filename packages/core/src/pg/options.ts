@@ -64,8 +64,5 @@ export function completeOptions(options: PgOptions) {
 
 function atLeast(least: number, name: string, value: number): number {
   if (value >= least) return value;
-  throw coreError(
-    "OPTION_INVALID",
-    `${name} is ${value}, but must be at least ${least}. Correct the option.`,
-  );
+  throw coreError("OPTION_INVALID", `${name} is ${value}, but must be at least ${least}.`);
 }

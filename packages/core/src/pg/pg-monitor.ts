@@ -12,7 +12,7 @@ export interface PgMonitorOptions {
   readonly maxQueuedEvents?: number;
 }
 
-/** Default of `maxQueuedEvents`. */
+/** The default for {@link PgMonitorOptions.maxQueuedEvents}. */
 export const DEFAULT_MAX_QUEUED_EVENTS = 10_000;
 
 interface Waiter {
@@ -70,7 +70,7 @@ export class PgMonitor implements AsyncIterable<PgEvent>, Disposable {
     this.#finish(
       coreError(
         "MAILBOX_FULL",
-        `A pg monitor was stopped, because ${limit} events were not read. Read faster, or raise maxQueuedEvents.`,
+        `A pg monitor was stopped because it had more than ${limit} unread events. Read faster, or raise maxQueuedEvents.`,
         { context: { limit } },
       ),
     );
@@ -103,7 +103,7 @@ export class PgMonitor implements AsyncIterable<PgEvent>, Disposable {
 
 /** The monitors of one scope. Events are delivered by {@link PgMonitors.notify}, after all changes were made. */
 export class PgMonitors {
-  /** The value is the key of the monitored group; undefined for all groups. */
+  /** Maps each monitor to the key of its group, or to undefined if it monitors all groups. */
   readonly #monitors = new Map<PgMonitor, string | undefined>();
   readonly #logger: Logger;
   #events: KeyedEvent[] = [];
@@ -113,7 +113,7 @@ export class PgMonitors {
     this.#logger = logger;
   }
 
-  /** @param key the group to monitor; undefined for all */
+  /** @param key the key of the group to monitor, or undefined for all groups */
   open(members: PgMonitor["members"], key: string | undefined, options: PgMonitorOptions): PgMonitor {
     const monitor = new PgMonitor(members, options, () => this.#monitors.delete(monitor));
     this.#monitors.set(monitor, key);
@@ -124,7 +124,7 @@ export class PgMonitors {
     if (this.#monitors.size > 0) this.#events.push([event, key]);
   }
 
-  /** Listeners may join and leave groups; these changes are reported after the current ones. */
+  /** Delivers the queued events. If a listener joins or leaves a group, that change is reported after the current ones. */
   notify(): void {
     if (this.#notifying) return;
     this.#notifying = true;

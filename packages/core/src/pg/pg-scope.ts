@@ -22,7 +22,7 @@ export type PgMember = Process | Pid;
 interface LocalMember {
   readonly pid: Pid;
   readonly monitor: Reference;
-  /** Number of its memberships in each group, by key. */
+  /** How many times the process has joined each group, by group key. */
   readonly groups: Map<string, number>;
 }
 
@@ -33,7 +33,7 @@ interface LocalMember {
  *   scope's name
  */
 export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
-  // the bridge passes a narrower view of its own node
+  // The bridge passes a wrapper around its node instead of a `ProcessTable`, so there is nothing to check.
   if ("erpc" in node.processes) checkOwnNode(node);
   return new PgScope(node, completeOptions(options));
 }
@@ -73,7 +73,7 @@ export class PgScope implements Disposable {
       name: options.scope,
       trapExit: true,
       encoded: true,
-      // local messages arrive as terms and are ignored, because this node has no other scope of this name
+      // Only messages from other nodes arrive encoded. Local messages are ignored, because no local process is a peer.
       onMessage: (message: unknown, _process, connection?: Connection) => {
         if (message instanceof TermReader) this.#run(this.#receive(message), message.end, connection);
       },
@@ -109,7 +109,7 @@ export class PgScope implements Disposable {
     return this.#options.scope.text;
   }
 
-  /** The other nodes with this scope. */
+  /** The other nodes that run this scope. */
   nodes(): string[] {
     return this.#peers.nodes().map(({ text }) => text);
   }
@@ -145,14 +145,13 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Adds processes to a group on their behalf. They may be processes on other nodes, or pids with this node's
-   * name and another creation, such as a router creates. This is for programs that sit between nodes that do
-   * not know each other.
+   * Adds processes to a group on their behalf. This is for programs such as a bridge, which sit between nodes that are not
+   * connected to each other. The pids may belong to other nodes, or be proxy pids, which have this node's name but a
+   * different creation.
    *
-   * The scope does not notice when these processes exit, so you must call {@link PgScope.withdraw}. They also
-   * leave when the scope is closed, and another node drops them when it is disconnected from this one.
-   * @throws IsthmusError `OPTION_INVALID` for a local process, which must use `join`, and the errors of
-   *   {@link PgScope.join}
+   * The scope does not notice when these processes exit, so you must call {@link PgScope.withdraw}. They also leave when the
+   * scope is closed, and another node drops them when it is disconnected from this one.
+   * @throws IsthmusError `OPTION_INVALID` for a local process, which must use `join`, and the errors of {@link PgScope.join}
    */
   announce(group: Term, pids: readonly Pid[]): void {
     this.#checkOpen();
@@ -176,11 +175,11 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Sends a node all the members that `hides` now allows it to see. If we have not found its scope yet, we
-   * look for it immediately.
-   * @param replaces the scope process of another node, whose members the node should drop at the same moment.
-   *   That scope must have been frozen for this node, because a BEAM's scope crashes if an unknown member
-   *   leaves.
+   * Sends `node` all the members that `hides` now allows it to see. If we have not found its scope yet, we look for it
+   * immediately.
+   * @param replaces the scope process on a third node that we are taking over from. `node` drops that scope's members as it
+   *   receives ours. That scope must first stop sending changes to `node` ({@link PgScope.freeze}), because a BEAM's scope
+   *   crashes if an unknown member leaves.
    */
   refresh(node: Atom, replaces?: Pid): void {
     this.#peers.refresh(node, replaces);
@@ -202,7 +201,7 @@ export class PgScope implements Disposable {
     return this.#peers.sent();
   }
 
-  /** The members of a group on all nodes, in any order; a process that joined twice is listed twice. */
+  /** Lists a group's members on all nodes, in no particular order. A process that joined twice is listed twice. */
   members(group: Term): Pid[] {
     return this.#groups.members(groupKey(group));
   }
@@ -240,7 +239,7 @@ export class PgScope implements Disposable {
     return this.#monitors.open(pids.length > 0 ? [[group, pids]] : [], key, options);
   }
 
-  /** Closes the scope: its members leave on all nodes, and its monitors end. May be called repeatedly. */
+  /** Closes the scope. Its members leave their groups on all nodes, and its monitors end. May be called repeatedly. */
   close(): void {
     if (this.process.alive) this.process.exit(SHUTDOWN);
   }
@@ -315,7 +314,7 @@ export class PgScope implements Disposable {
     if (foreign !== undefined) {
       throw coreError(
         "OPTION_INVALID",
-        `A process of ${foreign.node.text} cannot join or leave on this node. Call join or leave on its own node.`,
+        `Only local processes can join or leave a group, but this one runs on ${foreign.node.text}. Call join or leave on that node.`,
       );
     }
     return pids;
@@ -324,7 +323,10 @@ export class PgScope implements Disposable {
   #checkForeign(pids: readonly Pid[]): void {
     const { creation } = this.process.pid;
     if (pids.every((pid) => pid.node.text !== this.#node.name || pid.creation !== creation)) return;
-    throw coreError("OPTION_INVALID", "A process of this node cannot be announced. Call join instead.");
+    throw coreError(
+      "OPTION_INVALID",
+      "A local process cannot be announced or withdrawn. Call join or leave instead.",
+    );
   }
 
   #checkOpen(): void {

@@ -12,11 +12,11 @@ import type { PgNode } from "./scope-peers.ts";
 
 /** Which PubSub server to join. */
 export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
-  /** Name of the PubSub server as in Elixir, `MyApp.PubSub`. */
+  /** The PubSub server's name, written as in Elixir, such as `MyApp.PubSub`. */
   readonly name: string | Atom;
   /**
-   * How many groups of the server's pool to join at once, 1 to 1024. You rarely need it, because this node also joins every
-   * further group of the pool that another node announces.
+   * How many groups of the server's pool to join at startup, from 1 to 1024. You rarely need to set this, because this node
+   * also joins any other group of the pool as soon as another node announces it.
    * @default 1
    */
   readonly poolSize?: number;
@@ -33,13 +33,13 @@ export interface PhoenixBroadcast {
   readonly topic: string;
   /** The message that Elixir subscribers receive. A struct is a map with the key `__struct__`. */
   readonly message: Term;
-  /** The module that delivers the message to subscribers. Default of Phoenix: `Elixir.Phoenix.PubSub`. */
+  /** The module that delivers the message to subscribers. Phoenix uses `Elixir.Phoenix.PubSub` by default. */
   readonly dispatcher: Atom;
 }
 
 /** How a broadcast is delivered on the other nodes. */
 export interface PhoenixBroadcastOptions {
-  /** The module that delivers the message on the other nodes; it must exist there. @default Elixir.Phoenix.PubSub */
+  /** The module that delivers the message on the other nodes, where it must exist. @default Elixir.Phoenix.PubSub */
   readonly dispatcher?: string | Atom;
 }
 
@@ -108,7 +108,7 @@ export class PhoenixPubSub implements Disposable {
     }
   }
 
-  /** The pid with which this node is a member of the pool's groups. @internal */
+  /** The pid that represents this node in the pool's groups. @internal */
   get pid(): Pid {
     return this.#process.pid;
   }
@@ -118,7 +118,7 @@ export class PhoenixPubSub implements Disposable {
     return [...this.#joined];
   }
 
-  /** The other nodes with this server. */
+  /** The other nodes that run this PubSub server. */
   nodes(): string[] {
     return [...new Set(this.#others().map(({ node }) => node.text))];
   }
@@ -164,7 +164,7 @@ export class PhoenixPubSub implements Disposable {
     this.#process.send({ name: this.#group, node }, forwardToLocal(topic, message, options));
   }
 
-  /** Closes the server: listeners are not called any more. May be called repeatedly. */
+  /** Closes the server, after which listeners are no longer called. May be called repeatedly. */
   close(): void {
     this.#subscribers.clear();
     this.#monitor.close();
@@ -182,8 +182,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Joins a group if it belongs to the pool. We must be in all of them, because each broadcast goes to only
-   * one, which is chosen by the sender's pid.
+   * Joins a group if it belongs to the pool. We must be in all of the pool's groups, because Phoenix sends each broadcast to
+   * only one of them, chosen by the sender's pid.
    */
   #follow(group: Term): void {
     if (!(group instanceof Atom) || this.#joined.has(group) || !this.#process.alive) return;
@@ -222,12 +222,12 @@ export class PhoenixPubSub implements Disposable {
   }
 }
 
-/** `Name.Adapter`, `Name.Adapter_2` and so on: the groups of the pool in PubSub 2. */
+/** Returns the names of the pool's groups in Phoenix.PubSub 2, which are `Name.Adapter`, `Name.Adapter_2` and so on. */
 function poolGroups(name: Atom, size: number): Atom[] {
   if (!Number.isInteger(size) || size < 1 || size > MAX_POOL_SIZE) {
     throw coreError(
       "OPTION_INVALID",
-      `poolSize is ${size}, but must be an integer from 1 to ${MAX_POOL_SIZE}. Correct the option.`,
+      `poolSize is ${size}, but must be an integer from 1 to ${MAX_POOL_SIZE}.`,
     );
   }
   const module = name.text.startsWith("Elixir.") ? name.text : `Elixir.${name.text}`;

@@ -12,7 +12,7 @@ import {
   SourceLimits,
   type Steps,
 } from "./groups.ts";
-import { allGroups, changed, discover, type KeyedEvent, type PgMessage, together } from "./messages.ts";
+import { allGroups, changed, discover, type KeyedEvent, mergeEvents, type PgMessage } from "./messages.ts";
 import type { CompletePgOptions } from "./options.ts";
 
 /**
@@ -35,10 +35,10 @@ interface Peer {
   readonly pid: Pid;
   readonly monitor: Reference;
   readonly source: MemberSource;
-  /** Version of the protocol; 0 until the peer uses a newer one. */
+  /** The protocol version. It is 0 until the peer announces a newer one. */
   version: number;
   /** Whether the next message to this peer must be a full sync. */
-  waits: boolean;
+  needsSync: boolean;
   /**
    * How many of the pending events to skip, because a sync already covered them. It is infinite until the
    * first sync, because OTP 25 to 27 crash if an unknown member leaves.
@@ -48,7 +48,7 @@ interface Peer {
   isFrozen: boolean;
   /** Another scope process, whose members the peer must drop when it receives ours. */
   replaces: Pid | undefined;
-  /** Whether exceeding a limit was logged. */
+  /** Whether we have already logged that this peer exceeded a limit. */
   logged: boolean;
 }
 
@@ -60,23 +60,23 @@ export interface ScopePeersOptions extends CompletePgOptions {
   readonly groups: Groups;
   /** The members of this node. */
   readonly own: MemberSource;
-  /** Runs the steps that remove the members of a peer that has gone. */
+  /** Runs the steps that remove a peer's members after it has exited or disconnected. */
   readonly remove: (steps: Steps<unknown>) => void;
 }
 
 /**
- * Talks to the scope processes of other nodes, to receive their members and announce ours. They do not notice
- * a hidden node, so we contact them first. From then on they treat us like any other peer.
+ * Talks to the scope processes of other nodes, to receive their members and announce ours. A BEAM's scope is not told when a
+ * hidden node connects, so we contact it first. From then on it treats us like any other peer.
  */
 export class ScopePeers {
   readonly #options: ScopePeersOptions;
   readonly #peers = new Map<Atom, Peer>();
   readonly #limits: SourceLimits;
-  /** Events of our members that are not announced yet. */
+  /** Joins and leaves of our members that have not been announced yet. */
   #events: KeyedEvent[] = [];
   #isAnnouncing = false;
   readonly #onSent: (() => void)[] = [];
-  /** How many members we have processed for peers since the last pause. */
+  /** How many members we have processed for peers since the last pause. It determines the length of the next pause. */
   #sent = 0;
 
   constructor(options: ScopePeersOptions) {
@@ -132,7 +132,7 @@ export class ScopePeers {
       this.discover(node);
       return;
     }
-    peer.waits = true;
+    peer.needsSync = true;
     this.#start();
   }
 
@@ -154,7 +154,7 @@ export class ScopePeers {
     const peer = known ?? this.#add(pid);
     if (peer === undefined) return;
     peer.version = version;
-    peer.waits = true;
+    peer.needsSync = true;
     this.#start();
     if (known === undefined) this.#send(peer, discover(this.#options.process.pid, version));
   }
@@ -164,28 +164,28 @@ export class ScopePeers {
     this.#isAnnouncing = true;
     const steps = this.#update();
     const step = (): boolean => steps.next().done === true;
-    // start right away, so that a join reaches the peer before any message that the member sends afterwards
+    // Start immediately, so that a join reaches the peer before any message that the member sends afterwards.
     if (!runSlice(step)) addJob({ bytes: 0, step });
   }
 
-  /** Sends each peer the changes, or all members. */
+  /** Sends each peer the pending changes, or a full sync if it needs one. */
   *#update(): Steps {
     const { process, clock } = this.#options;
     const events = this.#events;
     this.#events = [];
-    const all = yield* together(events);
+    const all = yield* mergeEvents(events);
     for (const peer of this.#peers.values()) {
-      if (peer.waits) {
-        yield* this.#answer(peer);
+      if (peer.needsSync) {
+        yield* this.#sync(peer);
         continue;
       }
-      const changes = peer.skips > 0 ? yield* together(events.slice(peer.skips)) : all;
+      const changes = peer.skips > 0 ? yield* mergeEvents(events.slice(peer.skips)) : all;
       peer.skips = Math.max(0, peer.skips - events.length);
       for (const { group, ...change } of changes) {
         // The members that the peer may see can change between two steps. It will then get a full sync, so
         // stop here.
-        if (peer.waits || peer.isFrozen) break;
-        const [add, remove] = [this.#seen(peer, change.add), this.#seen(peer, change.remove)];
+        if (peer.needsSync || peer.isFrozen) break;
+        const [add, remove] = [this.#visible(peer, change.add), this.#visible(peer, change.remove)];
         for (const message of changed(process.pid, peer.version, { group, add, remove }))
           this.#send(peer, message);
         yield;
@@ -193,7 +193,8 @@ export class ScopePeers {
     }
     const next = (): void => {
       this.#isAnnouncing = false;
-      if (this.#events.length > 0 || [...this.#peers.values()].some(({ waits }) => waits)) this.#start();
+      if (this.#events.length > 0 || [...this.#peers.values()].some(({ needsSync }) => needsSync))
+        this.#start();
       else for (const resolve of this.#onSent.splice(0)) resolve();
     };
     const ms = Math.min(this.#sent / MEMBERS_PER_MS, MAX_WAIT_MS);
@@ -202,22 +203,22 @@ export class ScopePeers {
     clock.after(ms, next);
   }
 
-  *#answer(peer: Peer): Steps {
+  *#sync(peer: Peer): Steps {
     const { process, groups, own } = this.#options;
     peer.skips = this.#events.length;
-    peer.waits = false;
+    peer.needsSync = false;
     const all = new Map<string, readonly [Term, readonly Pid[]]>();
-    const look = (key: string): void => {
-      const pids = this.#seen(peer, groups.members(key, own));
+    const collect = (key: string): void => {
+      const pids = this.#visible(peer, groups.members(key, own));
       if (pids.length === 0) all.delete(key);
       else all.set(key, [groups.name(key), pids]);
     };
     for (const key of [...own.groups.keys()]) {
-      look(key);
+      collect(key);
       yield;
     }
-    // these groups have changed while we were collecting
-    for (const [, key] of this.#events.slice(peer.skips)) look(key);
+    // Read again the groups that changed while we were collecting.
+    for (const [, key] of this.#events.slice(peer.skips)) collect(key);
     // Both messages are sent in one write, so the node is without members only for an instant.
     if (peer.replaces !== undefined) this.#send(peer, allGroups(peer.replaces, peer.version, []));
     peer.replaces = undefined;
@@ -226,7 +227,7 @@ export class ScopePeers {
   }
 
   /** Returns the members that the peer may see. */
-  #seen({ pid: { node } }: Peer, members: readonly Pid[]): readonly Pid[] {
+  #visible({ pid: { node } }: Peer, members: readonly Pid[]): readonly Pid[] {
     this.#sent += members.length;
     return members.filter((member) => !this.#options.hides(node, member));
   }
@@ -236,7 +237,10 @@ export class ScopePeers {
     return peer !== undefined && samePid(peer.pid, pid) ? peer : undefined;
   }
 
-  /** We keep one scope process per node. The node must already be connected, so that a message cannot make us dial anywhere. */
+  /**
+   * Adds a peer, replacing any earlier scope process on the same node. The node must already be connected, so that a forged
+   * pid cannot make us connect to an arbitrary host.
+   */
   #add(pid: Pid): Peer | undefined {
     const { process, node, remove } = this.#options;
     if (pid.node.text === node.name || !this.#isConnected(pid.node)) return undefined;
@@ -252,7 +256,7 @@ export class ScopePeers {
       monitor,
       source,
       version: 0,
-      waits: false,
+      needsSync: false,
       skips: Infinity,
       isFrozen: false,
       replaces: undefined,

@@ -30,7 +30,7 @@ export function toAtom(text: string | Atom): Atom {
   return typeof text === "string" ? atom(text) : adoptTerm(text);
 }
 
-/** The atom of a registered name or module; see {@link registeredName}. */
+/** Converts a registered name or module to its atom. See {@link registeredName} for how strings are read. */
 export function nameAtom(name: string | Atom): Atom {
   return typeof name === "string" ? atom(registeredName(name)) : adoptTerm(name);
 }

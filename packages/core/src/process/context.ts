@@ -2,7 +2,7 @@ import type { Atom } from "@isthmus/etf";
 import type { Clock, IsthmusError, Logger } from "@isthmus/wire";
 import type { Connection } from "../net/connection.ts";
 
-/** The functions of a node that its processes use. */
+/** The parts of a node that its processes depend on. */
 export interface ProcessContext {
   /** The node's name. It changes when a node with a dynamic name is assigned a new one. */
   readonly self: Atom;

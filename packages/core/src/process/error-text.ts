@@ -1,6 +1,6 @@
 /**
- * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you
- * can find it in that node's log.
+ * Prints terms for errors and logs. A crash in Elixir code is printed the way Elixir prints it, so that you can search for
+ * the same text in the log of the node that crashed.
  */
 import { Atom, atom, ExportFun, inspectTerm, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { changesetErrors, isChangeset, isJsError, placeholder, textOf } from "./term-shape.ts";
@@ -30,7 +30,7 @@ const EXCEPTIONS: Readonly<Record<string, string>> = {
   with_clause: "(WithClauseError) no with clause matching: ?",
 };
 
-/** Decides whether errors contain the strings and numbers in a term. */
+/** The setting that decides whether error messages show the strings and numbers in a term. */
 export interface ErrorSettings {
   readonly showValuesInErrors?: boolean | undefined;
 }
@@ -70,10 +70,10 @@ export function elixirText(term: Term, showsValues: boolean): string {
   return printer.elixir(term) + printer.errors;
 }
 
-/** Prints the terms of one message, and collects the errors of the changesets in them. */
+/** Prints the terms in one error message, and collects the validation errors of any `Ecto.Changeset` among them. */
 class Printer {
   readonly #showsValues: boolean;
-  /** Whether a list of integers is never printed as a charlist. */
+  /** Whether lists of integers are printed as numbers even if they look like charlists. */
   readonly #isNumeric: boolean;
   #errors: string[] = [];
 
@@ -134,7 +134,10 @@ function isException(term: Term): term is TermMap {
   return term instanceof TermMap && term.get(EXCEPTION) === true;
 }
 
-/** The message of an exception. If only its module can compute the message, its fields are printed instead. */
+/**
+ * Formats an Elixir exception. If it has no `message` field (its module computes the message), its fields are printed
+ * instead.
+ */
 function exceptionText(term: Term, printer: Printer): string | undefined {
   if (!isException(term)) return undefined;
   const fields = [...term].filter(([key]) => key !== EXCEPTION && key !== STRUCT && key !== MESSAGE);
@@ -143,7 +146,7 @@ function exceptionText(term: Term, printer: Printer): string | undefined {
   return `** (${name instanceof Atom ? inspectTerm(name, { syntax: "elixir" }) : ""}) ${text}`;
 }
 
-/** The exception that Elixir shows for an Erlang error in Elixir code. */
+/** Formats an Erlang error such as `badarg` as the exception that Elixir would show, if it occurred in Elixir code. */
 function errorText(term: Term, calls: readonly Tuple[], printer: Printer): string | undefined {
   if (!calls.some(({ elements }) => isElixir(elements[0]))) return undefined;
   const [reason, value] = term instanceof Tuple ? term.elements : [term];

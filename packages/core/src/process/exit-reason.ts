@@ -33,7 +33,7 @@ export class ExitReason implements BodySource {
   }
 }
 
-/** How a function can fail, in Erlang's terms. */
+/** The class of an Erlang exception. */
 export type RaiseClass = "throw" | "error" | "exit";
 
 /**
@@ -49,8 +49,8 @@ export function raise(raiseClass: RaiseClass, reason: Term): never {
 }
 
 /**
- * Converts a thrown value to an Erlang class and reason. An error from {@link raise} keeps its own, and
- * anything else becomes the error `{js_error, Message}`.
+ * Converts a thrown value to an Erlang class and reason. An error from {@link raise} carries its own class and reason.
+ * Anything else becomes an `error` with the reason `{js_error, Message}`.
  */
 export function raisedBy(error: unknown): { readonly class: RaiseClass; readonly reason: Term } {
   if (isIsthmusError(error) && error.code === "RAISED") {
@@ -73,7 +73,7 @@ export function crashReason(error: unknown): Term {
   }
 }
 
-/** `{js_error, Message}` with at most 1000 characters of the message. */
+/** Builds `{js_error, Message}` from the first 1000 characters of an error's message. */
 function jsError(error: unknown): Term {
   // Do not use `instanceof`, which fails for an error from another realm.
   const { message = error } = Object(error) as Partial<Error>;

@@ -2,12 +2,12 @@ import { type Pid, Reference } from "@isthmus/etf";
 import type { ProcessContext } from "./context.ts";
 
 /**
- * Foreign nodes without V4_NC may read only 15 bits of a pid's ID and 13 bits of its serial, so our pids stay
- * within those limits.
+ * Nodes without the V4_NC flag may read only 15 bits of a pid's ID and 13 bits of its serial, so our pids stay within those
+ * limits.
  */
 const IDS = 2 ** 15;
 const SERIALS = 2 ** 13;
-/** The first word of a reference that can be an alias has 18 bits. */
+/** The first word of a reference must fit in 18 bits for the reference to be usable as an alias. */
 const WORD0 = 2 ** 18;
 
 /** Packs a local pid into one number, `id + serial * 2^15`. Returns -1 if the pid cannot be one of ours. */
@@ -15,7 +15,7 @@ export function pidNumber(pid: Pid): number {
   return pid.id < IDS && pid.serial < SERIALS ? pid.id + pid.serial * IDS : -1;
 }
 
-/** Id and serial of the pid with this number. */
+/** Unpacks the result of {@link pidNumber} into the pid's ID and serial. */
 export function pidParts(number: number): { readonly id: number; readonly serial: number } {
   return { id: number % IDS, serial: Math.floor(number / IDS) };
 }
@@ -24,7 +24,7 @@ export function pidParts(number: number): { readonly id: number; readonly serial
 export class PidNumbers {
   #last = 0;
 
-  /** @param taken whether a living process has this number */
+  /** @param taken tells whether a live process already has this number */
   next(taken: (number: number) => boolean): number {
     do this.#last = (this.#last + 1) % (IDS * SERIALS);
     while (this.#last === 0 || taken(this.#last));
@@ -41,14 +41,14 @@ export class References {
     this.#context = context;
   }
 
-  /** Returns a new reference; 2^50 are possible. */
+  /** Returns a new reference. There are 2^50 of them, so they do not run out in practice. */
   next(): Reference {
     const number = ++this.#last;
     const { self, creation } = this.#context;
     return new Reference(self, creation, [number % WORD0, Math.floor(number / WORD0), 0]);
   }
 
-  /** Returns the number of a reference that we created, or 0 for any other reference. */
+  /** Returns the counter value that one of our references was made from, or 0 for any other reference. */
   number(ref: Reference): number {
     const { self, creation } = this.#context;
     const words = ref.words;
@@ -57,7 +57,7 @@ export class References {
   }
 }
 
-/** Returns the number of a reference, which the caller must know to be one of ours. */
+/** Returns the counter value that a reference was made from, without checking that the reference is one of ours. */
 export function referenceNumber(ref: Reference): number {
   return (ref.words[0] as number) + (ref.words[1] as number) * WORD0;
 }

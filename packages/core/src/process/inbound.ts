@@ -8,25 +8,25 @@ import { withSpanOf } from "./spans.ts";
 
 const NO_PROCESS = new ExitReason(NOPROC);
 
-/** A spawn request that waits for its reply. */
+/** The callbacks of a spawn request that is waiting for its reply. */
 export interface SpawnWaiter {
   readonly node: Atom;
   /** @param result the new pid, or an error atom */
   replied(flags: number, result: Pid | Atom): void;
-  /** @param error why there is no connection */
+  /** Called if the node disconnects or cannot be reached. `error` says why. */
   lost(error: IsthmusError): void;
 }
 
 export interface InboundOptions {
   readonly registry: Registry;
-  /** Sends the answers. */
+  /** Sends our answers to incoming signals, such as a DOWN for a process that does not exist. */
   readonly outbound: Outbound;
   readonly spawn: (request: SpawnRequest) => void;
 }
 
-/** Delivers signals to local processes, and answers those for which there is no process. */
+/** Delivers signals to local processes. If the receiver does not exist, links and monitors are answered with `noproc`. */
 export class Inbound implements LocalSignals {
-  /** Spawn requests that wait for their reply, by reference number. */
+  /** The spawn requests that are waiting for a reply, keyed by the number of their reference. */
   readonly spawning = new Map<number, SpawnWaiter>();
   readonly #registry: Registry;
   readonly #outbound: Outbound;
@@ -58,8 +58,8 @@ export class Inbound implements LocalSignals {
   }
 
   /**
-   * An unlink is acknowledged even if the process does not exist. Only the old UNLINK, which has no ID, is
-   * not.
+   * Handles an unlink, and acknowledges it even if the process does not exist. The old UNLINK has no ID and gets no
+   * acknowledgement.
    */
   unlink(id: number | bigint | undefined, from: Pid, to: Pid): void {
     this.#registry.find(to)?.links.unlinkArrived(from);

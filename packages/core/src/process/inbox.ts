@@ -5,7 +5,7 @@ import type { Connection } from "../net/connection.ts";
 import { Mailbox, type ReceiveOptions } from "./mailbox.ts";
 import type { SpawnOptions } from "./process.ts";
 
-/** @default of {@link SpawnOptions.mailboxLimit} */
+/** The default for {@link SpawnOptions.mailboxLimit}. */
 const DEFAULT_MAILBOX_LIMIT = 10_000;
 
 export interface InboxOptions {
@@ -68,7 +68,7 @@ export class Inbox {
    * Called after a message has arrived on `connection`. In "pause" mode, pauses that connection if the
    * mailbox is full.
    */
-  holdUp(connection: Connection): void {
+  applyBackpressure(connection: Connection): void {
     if (this.size < this.#pauseAt || this.#paused.has(connection)) return;
     this.#paused.add(connection);
     connection.pause();

@@ -2,10 +2,12 @@ import type { Pid } from "@isthmus/etf";
 import { Link, type Owner, type Relations } from "./relations.ts";
 
 /**
- * The links of one process, following "Link Protocol" in the distribution protocol's documentation. Each peer
- * pid is either unknown, linked, or being unlinked with an ID. The methods return what the caller must send.
- * Once all signals have arrived, both ends agree on the state, unless they acted at the same time and one of
- * them is a foreign node that uses the old UNLINK.
+ * The links of one process, following "Link Protocol" in the distribution protocol's documentation. Each peer pid is either
+ * unknown, linked, or being unlinked with an ID. The methods only update this state, and their results tell the caller which
+ * signal to send.
+ *
+ * Once all signals have arrived, both ends agree on the state. The exception is a peer that uses the old UNLINK without an
+ * ID, if both ends act at the same time.
  */
 export class Links {
   readonly #relations: Relations;
@@ -42,7 +44,7 @@ export class Links {
     return link.unlinking;
   }
 
-  /** UNLINK_ID or UNLINK arrived. */
+  /** Handles an incoming UNLINK_ID or UNLINK. */
   unlinkArrived(peer: Pid): void {
     const link = this.#find(peer);
     if (link?.unlinking === 0) this.#relations.remove(link);
@@ -55,7 +57,7 @@ export class Links {
       this.#relations.remove(link);
   }
 
-  /** EXIT arrived. @returns whether there was an active link */
+  /** Handles an incoming EXIT by removing the link. @returns whether the link was active */
   exitArrived(peer: Pid): boolean {
     const link = this.#find(peer);
     if (link === undefined) return false;

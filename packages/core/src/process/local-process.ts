@@ -40,7 +40,7 @@ import { hasSpans, spanToken, withSpanOf } from "./spans.ts";
 import { contextWith } from "./term-shape.ts";
 import { TraceToken } from "./trace-token.ts";
 
-/** A local process, with the methods that deliver signals to it. Programs use it as {@link Process}. */
+/** The implementation of {@link Process}, with additional methods that deliver signals to the process. */
 export class LocalProcess implements Process {
   /** The pid packed into one number (see {@link pidNumber}). */
   readonly number: number;
@@ -49,22 +49,22 @@ export class LocalProcess implements Process {
   readonly encoded: boolean;
   alive = true;
   exitReason: Term | undefined;
-  /** Its registered names; managed by the registry. */
+  /** The process's registered names. The registry maintains this set. */
   readonly names = new Set<Atom>();
-  /** Its active aliases by reference number; managed by the registry. */
+  /** The reference numbers of the process's active aliases. The registry maintains this set. */
   readonly aliases = new Set<number>();
-  /** Its links and monitors in both directions; managed by {@link Relations}. */
+  /** The process's links, the monitors that it holds, and the monitors on it. {@link Relations} maintains this map. */
   readonly relations = new Map<string | number, Relation>();
   readonly links: Links;
   readonly #host: ProcessHost;
   readonly #onMessage: ((message: Term, process: Process, connection?: Connection) => unknown) | undefined;
-  /** Undefined for a process with `onMessage`. */
+  /** The mailbox. A process with an `onMessage` handler has none. */
   readonly #inbox: Inbox | undefined;
-  /** Created by the first message with a token, because few processes need one. */
+  /** The `seq_trace` state. It is created when the first token arrives, because few processes need it. */
   #trace: TraceToken | undefined;
   #pid: Pid | undefined;
   #groupLeader: Pid | undefined;
-  /** Created on first use, like the exit listeners. */
+  /** The pending calls. This and the next two fields are created on first use. */
   #replies: Replies | undefined;
   #exitListeners: ExitListeners | undefined;
   #exited: Promise<Term> | undefined;
@@ -98,8 +98,8 @@ export class LocalProcess implements Process {
   }
 
   get pid(): Pid {
-    // A node's first processes exist before it has its creation, and perhaps its name, and both can change
-    // later. So the pid is rebuilt whenever they differ.
+    // The node's name and creation can change after a process has started, for example when epmd assigns the creation. The
+    // cached pid is rebuilt when that happens.
     const { self, creation } = this.#host.context;
     if (this.#pid?.node !== self || this.#pid.creation !== creation) {
       const { id, serial } = pidParts(this.number);
@@ -204,7 +204,7 @@ export class LocalProcess implements Process {
     return ref;
   }
 
-  /** Adds a monitor that the peer created together with the spawned process. */
+  /** Records a monitor that the peer set up when it spawned `target` for us. */
   adoptMonitor(ref: Reference, target: Pid, onDown: ((down: Down) => void) | undefined): void {
     this.#host.registry.relations.add(new Monitor(this, ref, target, onDown));
   }
@@ -270,7 +270,7 @@ export class LocalProcess implements Process {
   /**
    * Delivers a message.
    * @param token the message's seq_trace token
-   * @param connection the connection that it came from. It is not passed for a message to an alias.
+   * @param connection the connection that the message came from. It is undefined for local messages and messages to an alias.
    */
   deliver(message: Term, token?: Term, connection?: Connection): void {
     if (this.#replies?.take(message) === true) return;
@@ -285,8 +285,8 @@ export class LocalProcess implements Process {
   }
 
   /** Called after a message has arrived on `connection`, so that a full mailbox can apply backpressure. */
-  holdUp(connection: Connection): void {
-    this.#inbox?.holdUp(connection);
+  applyBackpressure(connection: Connection): void {
+    this.#inbox?.applyBackpressure(connection);
   }
 
   aliasMessageArrived(alias: Alias, message: Term, token?: Term): void {
@@ -299,7 +299,7 @@ export class LocalProcess implements Process {
     else this.#call(alias.onMessage, message);
   }
 
-  /** A linked process exited. */
+  /** Handles the exit of a linked process. */
   exitArrived(from: Pid, reason: Term): void {
     if (this.links.exitArrived(from)) this.#linkBroken(from, reason);
   }
@@ -311,7 +311,7 @@ export class LocalProcess implements Process {
     else if (reason !== NORMAL || samePid(from, this.pid)) this.end(reason);
   }
 
-  /** Another process monitors this one. @param via the pid or name that it used */
+  /** Records that another process monitors this one. @param via the pid or name that the other process used */
   watchArrived(pid: Pid, ref: Reference, via: Pid | Atom): void {
     this.#host.registry.relations.add(new Watcher(this, pid, ref, via));
   }
@@ -393,7 +393,7 @@ export class LocalProcess implements Process {
     return this.#exitListeners.add(run);
   }
 
-  /** Passes a reply that is sent to the pid, tagged with `ref` or `[alias | ref]`, to `call` instead of the mailbox. */
+  /** Routes the reply tagged with `ref` or `[alias | ref]` to `call` instead of the mailbox, if it is sent to our pid. */
   expectReply(ref: Reference, call: PendingReply): void {
     this.#replies ??= new Replies(this.#host.registry.references);
     this.#replies.expect(ref, call);
@@ -404,9 +404,9 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * Handles an undeliverable message from `node` that starts with this reference. If it is a reply, our call fails. If it is a
-   * request, the sender's call fails.
-   * @returns false when it is neither
+   * Fails the call that an undeliverable message from `node` belongs to. `ref` is a reference near the start of the message.
+   * If the message is a reply, our own call fails. If it is a request, the sender's call fails.
+   * @returns false if the message is neither
    */
   refuse(ref: Reference, node: Atom, error: IsthmusError): boolean {
     return (

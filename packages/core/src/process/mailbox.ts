@@ -2,13 +2,13 @@ import type { Term } from "@isthmus/etf";
 import type { Clock, Timer } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 
-/** Options of a selective receive. */
+/** Which message `receive` should return, and how long it may wait. */
 export interface ReceiveOptions<T extends Term = Term> {
-  /** Which message to receive; the others stay in the mailbox, in order. @default any */
+  /** Selects the message to receive. Other messages stay in the mailbox, in order. @default any message */
   readonly match?: ((message: Term) => message is T) | ((message: Term) => boolean);
-  /** Time limit in milliseconds; 0 does not wait. @default none */
+  /** How long to wait, in milliseconds. With 0, only messages that have already arrived are considered. @default no limit */
   readonly timeoutMs?: number;
-  /** Aborts the receive; the promise is rejected with the signal's reason. */
+  /** Aborts the receive, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
 }
 
@@ -32,8 +32,8 @@ class Traced {
 /** The messages that a process has not received yet, up to a limit. */
 export class Mailbox {
   /**
-   * The number of messages that were dropped because the mailbox was full. `#reported` counts those that a
-   * `receive` has already reported.
+   * The number of messages that were dropped because the mailbox was full. `#reported` is how many of them `receive` has
+   * already reported with a `MAILBOX_FULL` error.
    */
   dropped = 0;
   #reported = 0;
@@ -177,7 +177,7 @@ function messageOf(kept: Term | Traced): Term {
 }
 
 function overflowed(lost: number, limit: number): Error {
-  const text = `${lost} messages were lost because the mailbox already held ${limit} messages. Receive faster, raise mailboxLimit, or set mailboxOverflow to "pause".`;
+  const text = `${lost} messages were dropped because the mailbox already held ${limit} messages. Receive faster, raise mailboxLimit, or set mailboxOverflow to "pause".`;
   return coreError("MAILBOX_FULL", text, { context: { lost, limit } });
 }
 

@@ -23,7 +23,7 @@ export interface SpawnRequest {
   readonly options: Term;
 }
 
-/** Delivers signals between local processes; see {@link Inbound}. */
+/** The interface through which signals are delivered to local processes. {@link Inbound} implements it. */
 export interface LocalSignals {
   message(to: Pid, message: Term, token: Term | undefined): void;
   messageToName(to: Atom, message: Term, token: Term | undefined): void;
@@ -45,15 +45,15 @@ export interface OutboundOptions {
   readonly context: ProcessContext;
   readonly loop: LocalLoop;
   readonly local: () => LocalSignals;
-  /** Called when connecting to a node has failed. The signals that were waiting for it are lost. */
+  /** Called when connecting to a node has failed. The signals that were queued for that node are dropped. */
   readonly lost: (node: Atom, error: IsthmusError) => void;
-  /** The maximum number of messages that wait for one node to be connected. Other signals do not count. */
+  /** How many messages may be queued for one node while we connect to it. Other kinds of signal do not count. */
   readonly maxQueuedPerNode: number;
 }
 
 type Write = (connection: Connection) => void;
 
-/** Signals that wait for a node to be connected. */
+/** The signals that are queued for one node while we connect to it. */
 interface Queue {
   readonly writes: Write[];
   messages: number;
@@ -63,7 +63,7 @@ interface Queue {
   calls: number;
 }
 
-/** A term that is encoded before there is a connection. */
+/** A term that is encoded immediately, to be sent once the connection is up. */
 class EncodedBody implements BodySource {
   readonly #bytes: Buffer;
 
@@ -136,18 +136,15 @@ export class Outbound {
   }
 
   /**
-   * Notes that the last request to `node` expects no answer, so that its loss is reported like that of a
-   * message.
+   * Marks the last spawn request to `node` as one that expects no answer. No caller would notice if it were dropped, so that
+   * is then logged, as it is for a message.
    */
   unanswered(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.messages++;
   }
 
-  /**
-   * Notes that the last message to `node` was a call. If it is lost, its caller gets the error, so it is not
-   * logged.
-   */
+  /** Marks the last message to `node` as a call. If a call is dropped, its caller gets the error, so we do not log it. */
   countAsCall(node: Atom): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) queue.calls++;
@@ -189,8 +186,7 @@ export class Outbound {
   }
 
   /**
-   * Sends a message to an alias. The message is dropped if the peer is a foreign node without support for
-   * aliases.
+   * Sends a message to an alias. The message is dropped if the peer does not support aliases.
    * @throws IsthmusError a code of `@isthmus/etf`
    */
   sendAlias(from: Pid, alias: Reference, message: Term, token?: Tuple): void {
@@ -277,8 +273,9 @@ export class Outbound {
   }
 
   /**
+   * Tells `watcher` that a process that it monitors has exited.
    * @param from the pid, or the name that was used to monitor it
-   * @param sender the process that exited; undefined for a name without a process
+   * @param sender the process that exited, or undefined if the name was not registered
    */
   down(from: Pid | Atom, watcher: Pid, ref: Reference, reason: ExitReason, sender?: Pid): void {
     if (watcher.node === this.#self)
@@ -295,7 +292,7 @@ export class Outbound {
   }
 
   /**
-   * @param unsupported called when the peer does not support SPAWN_REQUEST (foreign nodes)
+   * @param unsupported called if the peer does not support SPAWN_REQUEST, as with some nodes that are not BEAMs
    * @throws IsthmusError a code of `@isthmus/etf` when the arguments cannot be encoded
    */
   spawnRequest(node: Atom, request: SpawnRequest, unsupported: () => void): void {
@@ -418,7 +415,7 @@ export class Outbound {
 }
 
 function queueFull(node: Atom, limit: number): IsthmusError {
-  const text = `More than ${limit} messages waited for ${node.text} to be connected. Await \`writable\` when you send much, or raise maxQueuedPerNode.`;
+  const text = `More than ${limit} messages were queued while connecting to ${node.text}, so the rest were dropped. Await \`writable\` for backpressure, or raise maxQueuedPerNode.`;
   return coreError("BACKLOG_EXCEEDED", text, { context: { node: node.text, limit } });
 }
 

@@ -32,7 +32,7 @@ export interface SpawnOptions {
   readonly onMessage?: (message: Term, process: Process) => unknown;
   /** Called once, when the process has exited. */
   readonly onExit?: (reason: Term, process: Process) => void;
-  /** Name to register. */
+  /** The name to register the process under. */
   readonly name?: string | Atom;
   /** See {@link Process.trapExit}. @default false */
   readonly trapExit?: boolean;
@@ -56,10 +56,10 @@ export interface SpawnOptions {
   readonly groupLeader?: Pid;
 }
 
-/** A monitored process exited, does not exist (`noproc`), or its node has disconnected (`noconnection`). */
+/** Reports that a monitored process has exited, does not exist (`noproc`), or is on a node that disconnected (`noconnection`). */
 export interface Down {
   readonly ref: Reference;
-  /** What was monitored. */
+  /** The pid or registered name that was monitored. */
   readonly target: Pid | { readonly name: Atom; readonly node: Atom };
   readonly reason: Term;
   /**
@@ -82,9 +82,9 @@ export type AliasMode = "explicit" | "demonitor" | "reply";
 export interface MonitorOptions {
   /** Called instead of sending the `'DOWN'` message. */
   readonly onDown?: (down: Down) => void;
-  /** Makes the monitor's reference an alias of this process, as `erlang:monitor/3`. */
+  /** Makes the monitor's reference an alias for this process, like the `alias` option of `erlang:monitor/3`. */
   readonly alias?: AliasMode;
-  /** Called with messages to the alias instead of delivering them. */
+  /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
   readonly onMessage?: (message: Term) => void;
 }
 
@@ -92,7 +92,7 @@ export interface MonitorOptions {
 export interface AliasOptions {
   /** Deactivate the alias after its first message. @default false */
   readonly once?: boolean;
-  /** Called with messages to the alias instead of delivering them. */
+  /** Receives the messages that are sent to the alias, instead of the process's mailbox or handler. */
   readonly onMessage?: (message: Term) => void;
 }
 
@@ -111,7 +111,7 @@ export interface Process extends AsyncIterable<Term> {
   readonly pid: Pid;
   /** False after the process has exited. */
   readonly alive: boolean;
-  /** The exit reason; undefined while it is alive. */
+  /** The exit reason, or undefined while the process is alive. */
   readonly exitReason: Term | undefined;
   /** Resolves with the exit reason. */
   readonly exited: Promise<Term>;
@@ -126,7 +126,7 @@ export interface Process extends AsyncIterable<Term> {
    */
   traceToken: Tuple | undefined;
   readonly mailboxSize: number;
-  /** Messages that were dropped because the mailbox was full. */
+  /** The number of messages that were dropped because the mailbox was full. */
   readonly dropped: number;
 
   /**
@@ -150,7 +150,7 @@ export interface Process extends AsyncIterable<Term> {
    * `to` does not exist, the reason is `noproc`.
    */
   link(to: Pid): void;
-  /** Removes a link. Afterwards no exit signal of that process arrives. */
+  /** Removes a link. After this call, the other process's exit no longer affects this one. */
   unlink(from: Pid): void;
 
   /**
@@ -169,9 +169,9 @@ export interface Process extends AsyncIterable<Term> {
   /** Reverts one {@link Process.monitorNode}. */
   demonitorNode(node: string | Atom): void;
 
-  /** Makes an alias: a reference that others can send to, until {@link Process.unalias}. */
+  /** Creates an alias, which is a reference that other processes can send to until you call {@link Process.unalias}. */
   alias(options?: AliasOptions): Reference;
-  /** @returns whether it was an active alias of this process */
+  /** Deactivates an alias. @returns whether it was an active alias of this process */
   unalias(alias: Reference): boolean;
 
   /**

@@ -14,9 +14,9 @@ const SMALL_TUPLE = 104;
 const NEWER_REFERENCE = 90;
 
 /**
- * Returns the error if it concerns a valid term that exceeds our limits or comes from a newer OTP release. Then only the message is
- * dropped, and the connection stays open.
- * @throws `error` when the term is not valid
+ * Sorts out decoding errors. If the term is valid but exceeds our limits or comes from a newer OTP release, the error is
+ * returned, so that the caller drops only this message and keeps the connection open.
+ * @throws `error` if the term is invalid
  */
 export function refusalOf(error: unknown): IsthmusError {
   if (isIsthmusError(error) && REFUSED.test(error.code)) return error;
@@ -33,7 +33,7 @@ export function checkComplete({ bodyStart, bodyEnd, missingBytes, refusal }: Sig
   const bytes = bodyEnd - bodyStart + missingBytes;
   throw coreError(
     "FRAGMENT_LIMIT",
-    `A message has ${bytes} bytes, more than there was room for. Send it in parts, or raise maxFragmentBytes.`,
+    `A message of ${bytes} bytes was dropped because it exceeded the memory limit for incoming messages. Split it into smaller messages, or raise maxFragmentBytes.`,
     { context: { bytes } },
   );
 }

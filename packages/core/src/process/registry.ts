@@ -9,7 +9,7 @@ import { Relations } from "./relations.ts";
 export interface Alias {
   readonly process: LocalProcess;
   readonly ref: Reference;
-  /** Deactivated by its first message. */
+  /** Whether the alias is deactivated after its first message. */
   readonly once: boolean;
   readonly onMessage: ((message: Term) => void) | undefined;
 }
@@ -42,7 +42,7 @@ export class Registry {
     return this.#processes.size;
   }
 
-  /** The living process with this pid; undefined for pids of other nodes or creations. */
+  /** Finds the live process with this pid. Returns undefined for a pid from another node or with an old creation. */
   find(pid: Pid): LocalProcess | undefined {
     if (pid.node !== this.#context.self || pid.creation !== this.#context.creation) return undefined;
     return this.#processes.get(pidNumber(pid));
@@ -53,7 +53,7 @@ export class Registry {
     if (this.#processes.size >= this.#maxProcesses) {
       throw coreError(
         "PROCESS_LIMIT",
-        `There are ${this.#maxProcesses} processes already. Raise maxProcesses, or find the code that spawns so many.`,
+        `This node has reached its limit of ${this.#maxProcesses} processes. Raise maxProcesses, or find the code that spawns so many.`,
         { context: { limit: this.#maxProcesses } },
       );
     }
@@ -91,14 +91,14 @@ export class Registry {
     if (holder !== undefined) {
       throw coreError(
         "NAME_TAKEN",
-        `The name ${name.text} belongs to another process. Unregister it first, or choose another name.`,
+        `The name ${name.text} is already registered to another process. Unregister it first, or choose a different name.`,
         { context: { name: name.text } },
       );
     }
     if (!process.alive) {
       throw coreError(
         "PROCESS_DEAD",
-        `${name.text} cannot be registered: its process has exited. Spawn a new one.`,
+        `${name.text} cannot be registered, because the process has already exited. Spawn a new process.`,
         { context: { name: name.text } },
       );
     }

@@ -24,7 +24,7 @@ export class Link {
   readonly owner: Owner;
   readonly peer: Pid;
   readonly key: Key;
-  /** Id of the UNLINK_ID that we sent. */
+  /** The ID of the UNLINK_ID that we sent, or 0 if we have not sent one. */
   unlinking = 0;
 
   constructor(owner: Owner, peer: Pid) {
@@ -76,7 +76,7 @@ export class Monitor {
   }
 }
 
-/** A monitor that some process holds on a local process. */
+/** A monitor on a local process, held by another process on any node. */
 export class Watcher {
   readonly owner: Owner;
   readonly pid: Pid;
@@ -131,12 +131,12 @@ export class Relations {
     this.#context = context;
   }
 
-  /** Number of relations with all other nodes. */
+  /** The total number of links and monitors that involve other nodes. */
   get remote(): number {
     return this.#all - this.count(this.#context.self);
   }
 
-  /** Number of relations with `node`. */
+  /** The number of links and monitors that involve `node`. */
   count(node: Atom): number {
     return this.#nodes.get(node)?.size ?? 0;
   }
@@ -168,12 +168,12 @@ export class Relations {
     this.#all--;
   }
 
-  /** Removes all relations with `node`. @returns them, in the order in which they were added */
+  /** Removes all links and monitors that involve `node`, and returns them in the order in which they were added. */
   dropNode(node: Atom): Relation[] {
     return this.#drop(this.#nodes.get(node));
   }
 
-  /** Removes all relations of a process. @returns them, in the order in which they were added */
+  /** Removes all links and monitors of a process, and returns them in the order in which they were added. */
   dropOwner(owner: Owner): Relation[] {
     return this.#drop(owner.relations);
   }

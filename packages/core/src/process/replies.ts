@@ -6,13 +6,13 @@ import { replyTagNumber } from "./reply-tag.ts";
 /** A call that waits for its reply. */
 export interface PendingReply {
   readonly arrived: (reply: Term) => void;
-  /** The reply has arrived, but cannot be delivered. */
+  /** Called if the reply has arrived but cannot be delivered, for example because it exceeds a limit. */
   readonly refused: (error: IsthmusError) => void;
 }
 
 /**
- * The pending calls of one process. Replies usually arrive at an alias, but foreign nodes have no aliases and
- * reply to the pid. This class intercepts those replies.
+ * The pending calls of one process. Replies usually arrive at an alias, but nodes that do not support aliases reply to the
+ * pid. This class intercepts those replies.
  */
 export class Replies {
   readonly #references: References;
@@ -41,7 +41,7 @@ export class Replies {
     return call !== undefined;
   }
 
-  /** @returns whether a call waits for the reply with this reference */
+  /** Fails the call whose reply could not be delivered. @returns whether a call was waiting for the reply with this reference */
   refuse(ref: Reference, error: IsthmusError): boolean {
     const call = this.#expected.get(this.#references.number(ref));
     call?.refused(error);

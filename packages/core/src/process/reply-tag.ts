@@ -11,7 +11,7 @@ export function tagAlias(tag: Term): Reference | undefined {
   return head instanceof ImproperList ? tagAlias(head) : undefined;
 }
 
-/** The number of our reference in the tag of a reply, `Ref` or `[alias | Ref]`; 0 when there is none. */
+/** Returns the number of our reference in a reply's tag (`Ref` or `[alias | Ref]`), or 0 if the tag has none of ours. */
 export function replyTagNumber(tag: Term, references: References): number {
   const ref = tag instanceof Reference ? tag : tagAlias(tag);
   return ref === undefined ? 0 : references.number(ref);

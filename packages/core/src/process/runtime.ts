@@ -21,7 +21,7 @@ import { Registry } from "./registry.ts";
 import { Link, Monitor, NodeMonitor } from "./relations.ts";
 
 /**
- * The default limits for terms in messages. The depth is the most that `@isthmus/etf` can also encode.
+ * The default limits for terms in messages. The depth limit is the deepest nesting that `@isthmus/etf` can encode again.
  * `decode` has a lower default, to protect programs that walk terms recursively.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
@@ -32,7 +32,7 @@ const BINARY_HEADER_BYTES = 5;
 /** Replaces an exit reason that cannot be decoded. */
 const UNKNOWN = atom("unknown");
 
-/** Limits of a process table. */
+/** Limits on a node's processes, and on the resources that other nodes can make them use. */
 export interface ProcessLimits {
   /**
    * The maximum number of live processes, including those that peers spawn, like a BEAM's `+P` flag.
@@ -57,7 +57,7 @@ export interface ProcessLimits {
   readonly terms?: TermReaderOptions;
 }
 
-/** Default limits. */
+/** The limits that apply unless the node's `processes` option overrides them. */
 export const DEFAULT_PROCESS_LIMITS: ProcessLimits = {
   maxProcesses: 262_144,
   maxQueuedPerNode: 10_000,
@@ -78,19 +78,18 @@ interface ExitedWith {
   readonly error?: IsthmusError;
 }
 
-/** Local processes and their signals, without the OTP services on top of them. */
+/** Runs the node's local processes, and decodes and delivers their signals. OTP's services are built on top of it in `calls/`. */
 export class Runtime implements ProcessHost {
   readonly context: ProcessContext;
   readonly registry: Registry;
   readonly outbound: Outbound;
   readonly loop: LocalLoop;
-  /** The group leader of processes without one of their own. */
   readonly defaultGroupLeader: () => Pid;
   running = 0;
   readonly decoding = new Set<Signal>();
   readonly #inbound: Inbound;
   readonly #limits: ProcessLimits;
-  /** Shared by all signals: each term is decoded completely before other code runs. */
+  /** One reader serves all signals. That is safe because each term is decoded completely before other code runs. */
   readonly #reader: TermReader;
   #closed = false;
 
@@ -128,7 +127,7 @@ export class Runtime implements ProcessHost {
     return new LocalProcess(this, options);
   }
 
-  /** Sends a spawn request; `waiter` is called with the reply, or when the connection is lost. */
+  /** Sends a spawn request. `waiter` is called with the reply, or if the node disconnects first. */
   requestSpawn(node: Atom, request: SpawnRequest, waiter: SpawnWaiter, unsupported: () => void): void {
     this.#inbound.spawning.set(referenceNumber(request.ref), waiter);
     try {
@@ -183,7 +182,7 @@ export class Runtime implements ProcessHost {
     const inbound = this.#inbound;
     switch (signal.kind) {
       case SIGNAL.SEND:
-        this.#message(connection, signal)?.holdUp(connection);
+        this.#message(connection, signal)?.applyBackpressure(connection);
         return;
       case SIGNAL.LINK:
         this.#checkRelations(connection.peer);
@@ -250,7 +249,7 @@ export class Runtime implements ProcessHost {
     }
   }
 
-  /** Notifies local processes that the connection with `node` is lost. */
+  /** Notifies local processes that `node` has disconnected. */
   connectionLost(node: Atom, reason: IsthmusError): void {
     const error = coreError("NO_CONNECTION", `The connection to ${node.text} was lost: ${reason.message}`, {
       cause: reason,
@@ -264,13 +263,13 @@ export class Runtime implements ProcessHost {
     }
   }
 
-  /** Ends all processes with reason `shutdown`, and spawns no more. */
+  /** Ends all processes with reason `shutdown`. No process can be spawned afterwards. */
   close(): void {
     this.#closed = true;
     for (const process of this.registry.processes()) process.end(SHUTDOWN);
   }
 
-  /** @returns the receiver */
+  /** Delivers a message. @returns the process that received it, or undefined if it was dropped or is still being decoded */
   #message(connection: Connection, signal: Signal): LocalProcess | undefined {
     const { to } = signal;
     const alias = to instanceof Reference ? this.registry.aliasOf(to) : undefined;
@@ -280,7 +279,7 @@ export class Runtime implements ProcessHost {
         this.context.logger.info({ node: connection.peer.text, to: to.text }, "message to a missing process");
       return undefined;
     }
-    // A process that reads encoded messages understands only its own protocol, so a call to it fails at once.
+    // A process that reads encoded messages (a `pg` scope) does not handle calls, so fail the call immediately.
     if (process.encoded && isCall(signal)) {
       firstReferences(signal).some((ref) => process.endCall(ref, connection.peer, NOPROC));
       return undefined;
@@ -317,7 +316,7 @@ export class Runtime implements ProcessHost {
   #spawnRequest(signal: Signal): void {
     const args = this.#body(signal, false);
     if (!Array.isArray(args) || args.length !== signal.arity) {
-      throw malformed(signal, "the arguments of a spawn request are not a list of the announced length");
+      throw malformed(signal, "the arguments of a spawn request do not match its arity");
     }
     const request = {
       ref: signal.ref as Reference,
@@ -358,8 +357,8 @@ export class Runtime implements ProcessHost {
    * Decodes a body that may have millions of terms over several turns of the event loop, and then delivers
    * the signal. The connection is paused in the meantime, so that signals stay in order.
    */
-  #decodeInTurns(connection: Connection, long: Signal, copy: boolean): void {
-    const signal = long.detach();
+  #decodeInTurns(connection: Connection, large: Signal, copy: boolean): void {
+    const signal = large.detach();
     const { bytes, bodyStart, bodyEnd, atomRefs } = signal;
     const own = copy ? Buffer.from(bytes.subarray(bodyStart, bodyEnd)) : bytes.subarray(bodyStart, bodyEnd);
     const reader = new TermReader(this.#reader.limits);
@@ -383,10 +382,10 @@ export class Runtime implements ProcessHost {
     this.decoding.add(signal);
     connection.pause();
     const step = (terms: number): boolean => {
-      const isLost = connection.closeReason !== undefined && this.#isLost(connection);
-      if (!(isLost || decode(terms))) return false;
+      const isStale = connection.closeReason !== undefined && this.#isStale(connection);
+      if (!(isStale || decode(terms))) return false;
       this.decoding.delete(signal);
-      if (isLost) return true;
+      if (isStale) return true;
       try {
         this.#deliver(connection, signal);
       } catch (error) {
@@ -399,10 +398,11 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether to drop a message whose connection closed while it was being decoded. A node may send and then close, so it is normally
-   * delivered. But once that node has reconnected, delivering it could break the order of messages.
+   * Whether to drop a message whose connection closed while it was being decoded. Normally we still deliver the message,
+   * because a node may send something and then disconnect. But if the node has already reconnected, the message could arrive
+   * after newer ones.
    */
-  #isLost({ peer }: Connection): boolean {
+  #isStale({ peer }: Connection): boolean {
     return this.#closed || this.context.connection(peer) !== undefined;
   }
 
@@ -441,19 +441,20 @@ export class Runtime implements ProcessHost {
   /** Returns the receiving pid after checking that it belongs to this node. It may have an old creation. */
   #checkLocal(signal: Signal): Pid {
     const to = signal.to as Pid;
-    if (to.node !== this.context.self) throw malformed(signal, `it is for a process of ${to.node.text}`);
+    if (to.node !== this.context.self)
+      throw malformed(signal, `it is addressed to a process on another node, ${to.node.text}`);
     return to;
   }
 
   #checkRelations(peer: Atom): void {
     const { maxRelationsPerNode } = this.#limits;
     // A peer that knows the cookie can connect under many made-up names, so the total is limited too.
-    const isCrowded = this.registry.relations.remote >= maxRelationsPerNode * 10;
-    const limit = isCrowded ? Math.ceil(maxRelationsPerNode / 100) : maxRelationsPerNode;
+    const isTotalExceeded = this.registry.relations.remote >= maxRelationsPerNode * 10;
+    const limit = isTotalExceeded ? Math.ceil(maxRelationsPerNode / 100) : maxRelationsPerNode;
     if (this.registry.relations.count(peer) < limit) return;
     throw coreError(
       "RELATION_LIMIT",
-      `There are ${limit} links and monitors with ${peer.text}. Raise maxRelationsPerNode if you expect so many.`,
+      `${peer.text} has reached the limit of ${limit} links and monitors with this node. Raise maxRelationsPerNode if you expect that many.`,
       { context: { node: peer.text, limit } },
     );
   }
@@ -473,7 +474,7 @@ export class Runtime implements ProcessHost {
   }
 }
 
-/** Whether little of an encoded term lies outside its binaries, which are decoded as views and cost the same at any size. */
+/** Whether an encoded term consists mostly of binaries. Those are decoded as views, so their size does not affect the time. */
 function isMostlyBinaries(bytes: Buffer, start: number, end: number): boolean {
   let left = LONG_TERM_BYTES / 16;
   let at = start;

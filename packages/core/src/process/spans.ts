@@ -29,7 +29,7 @@ const SPAN = Symbol.for("OpenTelemetry Context Key SPAN");
 const ISTHMUS = atom("isthmus");
 const TRACEPARENT = /^00-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})$/;
 
-/** Undefined unless the program has set up OpenTelemetry. */
+/** Returns OpenTelemetry's context manager, or undefined if the program has not set one up. */
 function contexts(): ContextManager | undefined {
   return (globalThis as { [API]?: { context?: ContextManager } })[API]?.context;
 }
@@ -62,7 +62,7 @@ export function spanToken(from: Pid): Tuple | undefined {
   return label && tuple(0, label, 1, from, 0);
 }
 
-/** Whether handlers must be run by {@link withSpanOf}. */
+/** Whether OpenTelemetry is set up, in which case handlers must be run through {@link withSpanOf}. */
 export function hasSpans(): boolean {
   return contexts() !== undefined;
 }
@@ -84,10 +84,10 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 }
 
 /**
- * Returns the sender's span, if the token really names it. A token stays in a process and spreads with
- * unrelated messages, so we trust the label only if the sender set it itself. In that case the serial is 1
- * and the previous serial is 0. A process that saves and restores a received token also sends a previous
- * serial of 0, but with a higher serial.
+ * Returns the sender's span, if the token can be trusted to identify it. A process keeps a token that it has received, and
+ * passes it on with unrelated messages. So we use the label only if the sender set the token itself, which shows as a serial
+ * of 1 and a previous serial of 0. (A process that saves and restores a received token also sends a previous serial of 0, but
+ * with a higher serial.)
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];

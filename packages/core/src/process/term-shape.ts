@@ -14,7 +14,7 @@ const MAX_ERRORS = 20;
 const MAX_NESTING = 5;
 const MAX_ERROR_LENGTH = 120;
 
-/** What an error shows in place of a string or a number. Undefined for terms that are shown as they are. */
+/** Returns the placeholder that an error shows instead of a string or number, or undefined if the term needs none. */
 export function placeholder(term: Term): string | undefined {
   const kind = kindOf(term);
   if (kind === "binary") return "<string>";
@@ -25,7 +25,10 @@ export function placeholder(term: Term): string | undefined {
     : undefined;
 }
 
-/** Whether a term is `{js_error, Message}`, which a handler's exception becomes. Its text was written by the handler's author. */
+/**
+ * Whether a term is `{js_error, Message}`, the exit reason for a JavaScript exception. A developer wrote that message, so we
+ * show it.
+ */
 export function isJsError(term: Term): boolean {
   return term instanceof Tuple && term.size === 2 && term.elements[0] === JS_ERROR;
 }
@@ -51,13 +54,16 @@ export function isChangeset(term: Term): term is TermMap {
   return term instanceof TermMap && term.get(STRUCT) === CHANGESET;
 }
 
-/** The errors of an `Ecto.Changeset` and of those nested in it: `email can't be blank`, `lines[1].count is invalid`. */
+/**
+ * Lists the errors of an `Ecto.Changeset` and its nested changesets, such as `email can't be blank` or `lines[1].count is
+ * invalid`.
+ */
 export function changesetErrors(changeset: TermMap, path = "", found: string[] = [], depth = 0): string[] {
   for (const [field, error] of pairsOf(changeset.get(ERRORS))) {
     if (found.length >= MAX_ERRORS) break;
     const [message, options] = error instanceof Tuple ? error.elements : [];
     const values = new Map(pairsOf(options).map(([name, value]) => [name.text, value]));
-    // Fill in only the validation's own limits, as in "should be at least %{count} character(s)".
+    // Fill in only `count` and `number`, as in "should be at least %{count} character(s)". Other values could be user data.
     const text = textOf(message).replaceAll(
       /%\{(count|number)\}/g,
       (all, name) => `${values.get(name) ?? all}`,

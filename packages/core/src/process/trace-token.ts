@@ -1,8 +1,8 @@
 import { type Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 
 /**
- * The seq_trace token of a process, `{Flags, Label, Serial, From, LastSerial}` (kernel `seq_trace`). It
- * arrives with a message, and is sent with all later messages of the process, until one arrives without a token.
+ * The `seq_trace` token of a process, `{Flags, Label, Serial, From, LastSerial}`. The process adopts the token of each
+ * message that it receives, and attaches it to the messages that it sends. A message without a token clears it.
  */
 export class TraceToken {
   #token: Tuple | undefined;
@@ -37,7 +37,7 @@ export class TraceToken {
   }
 }
 
-/** Whether every node can read the label of a token. */
+/** Whether the token's label is a small integer, which every node can read. */
 export function hasSmallLabel({ elements }: Tuple): boolean {
   const label = elements[1];
   return typeof label === "number" && Math.abs(label) < 2 ** 27;

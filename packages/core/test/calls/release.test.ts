@@ -1,7 +1,7 @@
 import { atom } from "@isthmus/etf";
 import { expect, it, onTestFinished } from "vitest";
 import type { RemoteCalls } from "../../src/calls/erpc.ts";
-import { isMended, learnRelease, PRIORITIES } from "../../src/calls/release.ts";
+import { hasFix, learnRelease, PRIORITIES } from "../../src/calls/release.ts";
 import type { Connection } from "../../src/net/connection.ts";
 
 it.each([
@@ -14,19 +14,19 @@ it.each([
   ["14.2", true],
   ["14.2.5.4", true],
   ["15.0", true],
-])("erts %s", (version, mended) => {
-  expect(isMended(version)).toBe(mended);
+])("erts %s", (version, isFixed) => {
+  expect(hasFix(version)).toBe(isFixed);
 });
 
 it("priority messages need a later one", () => {
   const versions = ["16.4", "17.0", "17.0.5", "17.0.6", "17.1", "18.0"];
-  expect(versions.filter((version) => isMended(version, PRIORITIES))).toEqual(["17.0.6", "17.1", "18.0"]);
+  expect(versions.filter((version) => hasFix(version, PRIORITIES))).toEqual(["17.0.6", "17.1", "18.0"]);
 });
 
 it.each([
   ["16.4", false],
   ["17.1", true],
-])("erts %s is asked after the first long priority message", async (version, mended) => {
+])("erts %s is asked after the first large priority message", async (version, isFixed) => {
   const signals = {
     fragmentsAliases: true,
     fragmentsPriorities: false,
@@ -36,7 +36,7 @@ it.each([
   learnRelease({ isBeam: true, signals } as unknown as Connection, calls as unknown as RemoteCalls);
   signals.onWholeMessage();
   await new Promise(setImmediate);
-  expect(signals).toMatchObject({ fragmentsAliases: true, fragmentsPriorities: mended });
+  expect(signals).toMatchObject({ fragmentsAliases: true, fragmentsPriorities: isFixed });
 });
 
 it("a peer that answers something else than a version does no harm", async () => {

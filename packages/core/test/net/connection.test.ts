@@ -390,7 +390,9 @@ describe.each(FRAMINGS)("a peer that reads nothing for stallMs with %s framing",
     expect(seenLeft.closed).toMatchObject([
       {
         code: "PEER_STALLED",
-        message: expect.stringMatching(/^right@h read nothing for 10 s while \d+ bytes wait to be sent/),
+        message: expect.stringMatching(
+          /^right@h read nothing for 10 s while \d+ bytes were waiting to be sent/,
+        ),
       },
     ]);
     expect([leftEnd.destroyed, left.signals.frames.bytes, clock.pending]).toEqual([true, 0, 0]);

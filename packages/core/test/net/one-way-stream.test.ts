@@ -34,8 +34,15 @@ describe("a connection that gathers", () => {
     return new Connection(
       stream,
       {
-        ...{ localName, localCreation, peer, peerCreation, flags, peerFlags: flags },
-        ...{ hidden: true, version: 6, replacesOld: false },
+        localName,
+        localCreation,
+        peer,
+        peerCreation,
+        flags,
+        peerFlags: flags,
+        hidden: true,
+        version: 6,
+        replacesOld: false,
       },
       { signal: () => seen++, writable: () => undefined, closed: () => undefined },
       DEFAULT_CONNECTION_LIMITS,

@@ -11,9 +11,15 @@ function connection(stream: Duplex, [localName, peer]: [string, string], seen: u
   return new Connection(
     stream,
     {
-      ...{ localName, localCreation, peer, peerCreation },
-      ...{ flags: HIDDEN_PASS_THROUGH, peerFlags: HIDDEN_PASS_THROUGH },
-      ...{ hidden: true, version: 6, replacesOld: false },
+      localName,
+      localCreation,
+      peer,
+      peerCreation,
+      flags: HIDDEN_PASS_THROUGH,
+      peerFlags: HIDDEN_PASS_THROUGH,
+      hidden: true,
+      version: 6,
+      replacesOld: false,
     },
     {
       signal: (_connection, { bytes, bodyStart, bodyEnd }) =>

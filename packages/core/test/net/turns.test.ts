@@ -26,8 +26,15 @@ class Busy {
     return new Connection(
       stream,
       {
-        ...{ localName, localCreation, peer, peerCreation, flags, peerFlags: flags },
-        ...{ hidden: true, version: 6, replacesOld: false },
+        localName,
+        localCreation,
+        peer,
+        peerCreation,
+        flags,
+        peerFlags: flags,
+        hidden: true,
+        version: 6,
+        replacesOld: false,
       },
       { signal, writable: () => undefined, closed: () => undefined },
       { ...DEFAULT_CONNECTION_LIMITS, gatherMs: 0, fragments: room === undefined ? {} : { room } },

@@ -45,7 +45,9 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
 
     it("is another one when someone else got it after the connection was lost", async () => {
       const options = {
-        ...{ name: { from: BEAM }, cookie: "monster", epmd: { host: "127.0.0.1", port: pair.epmd.port } },
+        name: { from: BEAM },
+        cookie: "monster",
+        epmd: { host: "127.0.0.1", port: pair.epmd.port },
       };
       await using first = await startNode(options);
       const server = first.serve("adder", { call: (request) => Number(request) + 1 });
@@ -61,7 +63,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       const echo = tuple(atom("echo"), 1);
       // this call has a pid with the old name
       const call = first.call({ name: "orders", node: BEAM }, echo);
-      await expect(call).rejects.toThrow(`Another node has got the name ${before}`);
+      await expect(call).rejects.toThrow(`Another node has taken the name ${before}`);
       expect(first.name).not.toBe(before);
       expect(await first.call({ name: "orders", node: BEAM }, echo)).toBe(1);
       expect(server.pid.node.text).toBe(first.name);
@@ -79,7 +81,9 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
     it("is assigned by the first of several nodes, and lost with it", async () => {
       await using other = await pair.another("other@127.0.0.1");
       await using node = await startNode({
-        ...{ name: { from: BEAM }, cookie: "monster", epmd: { host: "127.0.0.1", port: pair.epmd.port } },
+        name: { from: BEAM },
+        cookie: "monster",
+        epmd: { host: "127.0.0.1", port: pair.epmd.port },
       });
       await node.connect(other.name);
       node.disconnect(BEAM);

@@ -58,14 +58,12 @@ it.skipIf(process.platform === "win32")(
     await Promise.all(sockets.map((socket) => socket.closed || once(socket.resume().destroy(), "close")));
     const resolver = staticResolver({ "few@127.0.0.1": { port } });
     await using other = await startNode({
-      ...{
-        name: "late@127.0.0.1",
-        cookie: "oats",
-        epmd: false,
-        listen: false,
-        resolver,
-        logger: silentLogger,
-      },
+      name: "late@127.0.0.1",
+      cookie: "oats",
+      epmd: false,
+      listen: false,
+      resolver,
+      logger: silentLogger,
     });
     await expect
       .poll(() =>

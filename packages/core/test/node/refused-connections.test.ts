@@ -13,7 +13,10 @@ it("refused connections without a cookie do not flood the log", async () => {
   const count = (): void => void refused++;
   subscribe("isthmus.node.accept_failed", count);
   await using node = await startNode({
-    ...{ name: "a@127.0.0.1", cookie: "oats", epmd: false, logger },
+    name: "a@127.0.0.1",
+    cookie: "oats",
+    epmd: false,
+    logger,
     listen: { host: "127.0.0.1" },
   });
   for (let i = 0; i < 300; i++) {
@@ -36,7 +39,10 @@ it("a node that may not connect yet is no warning", async () => {
   const listen = { host: "127.0.0.1" };
   const common = { cookie: "oats", epmd: false } as const;
   await using node = await startNode({
-    ...{ ...common, name: "a@127.0.0.1", listen, logger },
+    ...common,
+    name: "a@127.0.0.1",
+    listen,
+    logger,
     allow: () => answers.shift(),
   });
   const resolver = staticResolver({ [node.name]: { port: node.port as number } });
@@ -58,7 +64,11 @@ it("probes of the port are no warning, with or without TLS", async () => {
   const side = { cert, key, ca: ca.cert };
   for (const tls of [undefined, { dial: side, accept: side }]) {
     await using node = await startNode({
-      ...{ name: "a@127.0.0.1", cookie: "oats", epmd: false, logger, setupTimeoutMs: 200 },
+      name: "a@127.0.0.1",
+      cookie: "oats",
+      epmd: false,
+      logger,
+      setupTimeoutMs: 200,
       listen: { host: "127.0.0.1" },
       ...(tls && { tls }),
     });

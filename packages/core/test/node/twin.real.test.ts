@@ -20,7 +20,10 @@ eachOtp("two nodes with one name", ({ otp }) => {
 
   const start = (options: Partial<NodeOptions> = {}): Promise<HiddenNode> =>
     startNode({
-      ...{ name: "twin@127.0.0.1", cookie: "monster", listen: false, logger: silentLogger },
+      name: "twin@127.0.0.1",
+      cookie: "monster",
+      listen: false,
+      logger: silentLogger,
       resolver: epmdResolver({ port: pair.epmd.port }),
       ...options,
     });
