@@ -8,12 +8,11 @@ import {
   DEFAULT_HANDSHAKE_TIMEOUT_MS,
   type HandshakeOutcome,
   runAcceptor,
-  simultaneousDecision,
   tlsNodeProblem,
 } from "@isthmus/dist-handshake";
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import { IsthmusError, isIsthmusError, type Logger, pause, Strangers, type Timer } from "@isthmus/wire";
+import { IsthmusError, isIsthmusError, type Logger, Strangers } from "@isthmus/wire";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 import { Connection, type ConnectionLimits, type ConnectionSink } from "../net/connection.ts";
@@ -23,6 +22,7 @@ import { type AssignedName, AssignedNames } from "./assigned-names.ts";
 import { acceptFailed, connectFailed } from "./diagnostics.ts";
 import type { Dialled } from "./dial.ts";
 import { Dialler, type DiallerOptions } from "./dialler.ts";
+import { type OwnAttempt, SimultaneousConnects } from "./simultaneous.ts";
 
 /** The node's identity and limits, and the callbacks through which {@link Peers} reports to it. */
 export interface PeersOptions extends DiallerOptions {
@@ -43,13 +43,6 @@ export interface PeersOptions extends DiallerOptions {
   readonly onWritable: (connection: Connection) => void;
 }
 
-/** Delay before we dial again after the peer has answered that its own attempt has priority. */
-const PRIORITY_RETRY_MS = 500;
-/**
- * How long our own attempt waits for an incoming handshake from the same node. The wait is limited because
- * the caller has not authenticated yet, and must not be able to keep us from connecting.
- */
-const GIVE_WAY_MS = 1000;
 /** How many failed connection attempts are remembered. */
 const MAX_FAILED = 100;
 
@@ -57,19 +50,15 @@ type Waiter = (connection: Connection | undefined, error: IsthmusError | undefin
 
 type PeerState = Dialing | { readonly t: "up"; readonly connection: Connection };
 
-/** Our own attempt to connect, including the pauses between its retries. */
-interface Dialing {
+/** A connection attempt, and the callers that are waiting for its result. */
+interface Dialing extends OwnAttempt {
   readonly t: "dialing";
   readonly waiting: Waiter[];
-  readonly abort: AbortController;
-  /** Whether we have reached the peer and sent our name. Until then, the peer's own attempt may be the only one that can succeed. */
-  isHandshaking: boolean;
-  retry?: Timer;
 }
 
 /**
- * Keeps at most one connection to each other node. It dials, accepts, decides between simultaneous attempts, and replaces the
- * connection of a node that has restarted.
+ * Keeps at most one connection to each other node. It dials, accepts, and replaces the connection of a node that has restarted.
+ * {@link SimultaneousConnects} decides when both nodes connect at the same time.
  */
 export class Peers implements ConnectionSink {
   readonly signal: ConnectionSink["signal"];
@@ -78,10 +67,7 @@ export class Peers implements ConnectionSink {
   /** The error code of the last connection attempt to each node, if that attempt failed. */
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
-  /** Incoming handshakes in progress, by the name that the caller claims. Each is aborted when its handshake ends. */
-  readonly #incoming = new Map<Atom, AbortController>();
-  /** The nodes for which "peer cannot connect back" has been logged since they were last connected. */
-  readonly #blocked = new Set<string>();
+  readonly #simultaneous = new SimultaneousConnects(() => this.#options);
   readonly #dialler = new Dialler(
     () => this.#options,
     () => this.#local(),
@@ -225,7 +211,7 @@ export class Peers implements ConnectionSink {
           const decision = this.#decide(name);
           if (decision === "not_allowed" || decision === "nok") return decision;
           claimed = internWeakly(name);
-          this.#incoming.set(claimed, ended);
+          this.#simultaneous.incomingStarted(claimed, ended.signal);
           return assigned ?? decision;
         },
         lengthBytes: options.tls === undefined ? 2 : 4,
@@ -253,7 +239,7 @@ export class Peers implements ConnectionSink {
       }
     } finally {
       this.handshaking.delete(socket);
-      if (claimed !== undefined && this.#incoming.get(claimed) === ended) this.#incoming.delete(claimed);
+      if (claimed !== undefined) this.#simultaneous.incomingEnded(claimed, ended.signal);
       ended.abort();
     }
   }
@@ -312,10 +298,7 @@ export class Peers implements ConnectionSink {
       connection.close(coreError("CONNECTION_CLOSED", why, { context: { node: connection.peer.text } }));
   }
 
-  /**
-   * The rules of `net_kernel`'s accept_pending, with one difference: our own attempt counts only once it has reached the peer.
-   * Otherwise a node behind NAT, which we keep dialing in vain, could never connect to us.
-   */
+  /** Chooses the answer to an incoming handshake, following `accept_pending` in OTP's `net_kernel`. */
   #decide(peer: string): AcceptDecision {
     const options = this.#options;
     if (peer === options.name || !options.allow(peer)) return "not_allowed";
@@ -323,18 +306,16 @@ export class Peers implements ConnectionSink {
     const node = internWeakly(peer);
     const state = this.#states.get(node);
     if (state?.t === "up") return "alive";
-    if (state?.isHandshaking !== true) return "ok";
-    // Our own attempt is aborted only after the peer has proved that it knows the cookie.
-    return simultaneousDecision(options.name, peer);
+    return this.#simultaneous.decide(peer, state);
   }
 
-  async #dial(node: Atom, state: Dialing, lostMs = 0): Promise<void> {
+  async #dial(node: Atom, state: Dialing, waitedMs = 0): Promise<void> {
     const options = this.#options;
     this.#dialling++;
     try {
       const { stream, outcome, rest } = await this.#dialler.dial(node.text, {
         signal: state.abort.signal,
-        beforeHandshake: () => this.#giveWay(node, state),
+        beforeHandshake: () => this.#simultaneous.giveWay(node, state),
       });
       if (this.#states.get(node) === state) this.#up(stream, outcome, rest);
       else {
@@ -352,43 +333,13 @@ export class Peers implements ConnectionSink {
         options.logger.info(about, "connection not allowed");
       }
       state.isHandshaking = false;
+      const redial = (totalMs: number): void => void this.#dial(node, state, totalMs);
       if (reason.code !== "HANDSHAKE_NOK") this.#failed(node, state, reason);
-      else if (lostMs >= options.setupTimeoutMs)
-        this.#failed(node, state, this.#blockedBy(node.text, reason));
-      else {
-        // The peer's attempt normally arrives before this timer. If a firewall drops it, we get our turn once it has failed.
-        const retry = (): void => void this.#dial(node, state, lostMs + PRIORITY_RETRY_MS);
-        state.retry = options.clock.after(PRIORITY_RETRY_MS, retry, { keepAlive: true });
-      }
+      else if (!this.#simultaneous.retry(state, waitedMs, redial))
+        this.#failed(node, state, this.#simultaneous.blockedBy(node.text, reason));
     } finally {
       this.#dialling--;
     }
-  }
-
-  /**
-   * Lets an incoming handshake from `node` finish before ours starts. If our name has priority, the peer would drop its attempt for
-   * ours just as we drop ours for the peer's, and no connection would remain.
-   */
-  async #giveWay(node: Atom, state: Dialing): Promise<void> {
-    const { name, clock } = this.#options;
-    const incoming = this.#incoming.get(node);
-    if (incoming !== undefined && simultaneousDecision(name, node.text) === "nok")
-      await pause(clock, GIVE_WAY_MS, incoming.signal);
-    state.abort.signal.throwIfAborted();
-    state.isHandshaking = true;
-  }
-
-  /** Explains why `peer` keeps refusing us in favor of attempts of its own that never arrive, and logs that once. */
-  #blockedBy(peer: string, cause: IsthmusError): IsthmusError {
-    const { name, listens, logger } = this.#options;
-    const reason = `${peer} refuses our connection because it is trying to connect to ${name} itself, and its attempts do not arrive. When two nodes connect at the same time, the name that sorts last wins. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
-    if (this.#blocked.size >= MAX_FAILED) this.#blocked.clear();
-    if (!this.#blocked.has(peer)) logger.warn({ node: name, peer, reason }, "peer cannot connect back");
-    this.#blocked.add(peer);
-    return new IsthmusError(listens ? "NO_CONNECTION" : cause.code, reason, {
-      cause,
-      context: { node: peer, peer },
-    });
   }
 
   #failed(node: Atom, state: Dialing, reason: IsthmusError): void {
@@ -431,7 +382,7 @@ export class Peers implements ConnectionSink {
     const connection = new Connection(stream, outcome, traced(this, stream, outcome, cookies), limits, clock);
     this.#states.set(node, { t: "up", connection });
     this.failed.delete(node.text);
-    this.#blocked.delete(node.text);
+    this.#simultaneous.connected(node.text);
     this.#options.onUp(connection);
     if (before !== undefined && before.t !== "up")
       for (const run of before.waiting) run(connection, undefined);
