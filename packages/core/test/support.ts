@@ -10,10 +10,10 @@ export const FRAMINGS = [
   ["distribution header", HIDDEN_FULL],
 ] as const;
 
-/** One end of a stream in memory. */
+/** One end of an in-memory stream. */
 class End extends Duplex {
   other: End | undefined;
-  /** While true, what is written to this end is not taken. */
+  /** While this is true, writes to this end do not complete. */
   stuck = false;
   #waiting: (() => void) | undefined;
 
@@ -38,7 +38,7 @@ class End extends Duplex {
     this.takeOne();
   }
 
-  /** Takes one chunk while it is stuck. */
+  /** Accepts one chunk even though the stream is stuck. */
   takeOne(): void {
     const pass = this.#waiting;
     this.#waiting = undefined;
@@ -148,7 +148,7 @@ export const leftRef = (...words: number[]): Reference => new Reference(atom("le
 export const name = (text: string): Atom => atom(text);
 export type { Term };
 
-/** Lets everything that is scheduled for this turn and the next ones happen. */
+/** Waits for the work that is scheduled for the next few turns of the event loop. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
 }

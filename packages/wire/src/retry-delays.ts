@@ -10,7 +10,7 @@ export interface RetryDelays {
   afterFailure(failures: number, refused?: boolean): number;
   /** @param quickLosses how many connections in a row closed within `lastingMs` of being opened */
   afterLoss(quickLosses: number): number;
-  /** A connection that is lost sooner than this counts as a quick loss. */
+  /** A connection that closes within this many milliseconds counts towards `quickLosses`. */
   readonly lastingMs: number;
 }
 

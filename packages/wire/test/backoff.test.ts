@@ -9,6 +9,6 @@ it("doubles the upper bound up to maxMs", () => {
   ]);
 });
 
-it("is random in its upper half only", () => {
+it("is a random value in the upper half of the bound", () => {
   expect(backoffDelay(3, options, 0)).toBe(400);
 });

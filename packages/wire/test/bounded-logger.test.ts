@@ -29,7 +29,7 @@ it("one node cannot hide the lines of others, and one line reports how many were
   expect(clock.pending).toBe(0);
 });
 
-it("invented node names use up only the limit of their cluster and message", () => {
+it("made-up node names use up only the limit of their cluster and message", () => {
   for (let i = 0; i < 10_000; i++) logger.info({ cluster: "shop", node: `made_up${i}@h` }, "connected");
   expect(lines).toHaveLength(200);
   logger.info({ cluster: "billing", node: "b@h" }, "connected");
@@ -37,7 +37,7 @@ it("invented node names use up only the limit of their cluster and message", () 
   expect(lines).toHaveLength(202);
 });
 
-it("the address counts before the claimed node name, and text after a colon does not count", () => {
+it("groups lines by address rather than by claimed node name, and ignores text after a colon", () => {
   for (let i = 0; i < 1000; i++) logger.error({ address: "10.0.0.9", peer: `n${i}@h` }, `refused: ${i}`);
   expect(lines).toHaveLength(50);
 });

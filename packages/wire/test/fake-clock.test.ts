@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { FakeClock } from "../../../test/support/fake-clock.ts";
 
-/** A clock, and when a timer of two seconds has run that starts itself again. */
+/** A clock with a repeating two-second timer, and the times at which the timer has fired. */
 function ticking(): { clock: FakeClock; ran: number[] } {
   const clock = new FakeClock();
   const ran: number[] = [];
@@ -21,7 +21,7 @@ it("runs each timer when it is due", () => {
   expect(ran).toEqual([2000, 4000, 6000, 8000]);
 });
 
-it("runs a timer late, and once, after the process has stood", () => {
+it("runs an overdue timer once after the process was suspended", () => {
   const { clock, ran } = ticking();
   clock.stall(8000);
   clock.advance(2000);

@@ -63,7 +63,7 @@ describe.each([2, 4] as const)("FrameSplitter with a length of %i bytes", (lengt
     expect(frames).toEqual(["ff", ...expected]);
   });
 
-  it("refuses a frame that is too long as soon as its length is read", () => {
+  it("refuses a frame that is too large as soon as its length is read", () => {
     const { splitter } = collect(lengthBytes, 10);
     expect(() => splitter.push(frame(lengthBytes, Buffer.alloc(11)).subarray(0, lengthBytes))).toThrow(
       expect.objectContaining({ code: "FRAME_TOO_LARGE", context: { length: 11, limit: 10 } }),
@@ -266,7 +266,7 @@ it("memory for a frame grows with the bytes that have arrived, not with the anno
   const before = process.memoryUsage().arrayBuffers;
   for (const splitter of splitters) splitter.push(Buffer.concat([announced, Buffer.alloc(10)]));
   expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 * length);
-  // and the frame is whole when all of it has come
+  // The frame is still complete once all of it has arrived.
   const [one] = splitters as [FrameSplitter];
   const chunk = Buffer.alloc(1_000_000, 7);
   for (let left = length - 10; left > 0; left -= chunk.length)

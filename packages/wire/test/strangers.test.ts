@@ -3,7 +3,7 @@ import { duplexPair } from "node:stream";
 import { expect, it } from "vitest";
 import { readInTurns, Strangers, takeTurn } from "../src/strangers.ts";
 
-/** At most three, and a clock that stands still until `pass`. */
+/** A limit of three connections, with a clock that advances only when `pass` is called. */
 function start() {
   let now = 0;
   let timers: { readonly at: number; readonly run: () => void }[] = [];
@@ -22,7 +22,7 @@ function start() {
   return { strangers, closed, pass };
 }
 
-it("the oldest make room for new ones, but each has its moment", () => {
+it("the oldest connections are closed for new ones, but each gets a grace period", () => {
   const { strangers, closed, pass } = start();
   for (let i = 0; i < 10; i++) strangers.add(i);
   pass(200);
@@ -36,14 +36,14 @@ it("the oldest make room for new ones, but each has its moment", () => {
   expect(closed).toHaveLength(8);
 });
 
-it("without too many, idle ones stay", () => {
+it("idle connections stay open while the limit is not exceeded", () => {
   const { strangers, closed, pass } = start();
   for (let i = 0; i < 3; i++) strangers.add(i);
   pass(10_000);
   expect(closed).toEqual([]);
 });
 
-it("TLS handshakes of many start one by one, and only for those that have sent something", async () => {
+it("TLS handshakes start one at a time, and only for clients that have sent something", async () => {
   let started = 0;
   for (let i = 0; i < 10; i++) {
     const [near, far] = duplexPair();
@@ -58,7 +58,7 @@ it("TLS handshakes of many start one by one, and only for those that have sent s
   expect(started).toBe(9);
 });
 
-it("many who send much are read in small pieces, one in each turn, and closed after some", async () => {
+it("clients that send a lot are read in small pieces, one per turn, and then closed", async () => {
   let bytes = 0;
   const strangers = Array.from({ length: 10 }, () => {
     const [near, far] = duplexPair();
@@ -74,7 +74,7 @@ it("many who send much are read in small pieces, one in each turn, and closed af
   expect(bytes).toBe(10 * 16 * 1024);
 });
 
-it("a peer that has shown who it is loses nothing, and is read as usual", async () => {
+it("an authenticated peer loses no data, and is read as usual", async () => {
   const [near, far] = duplexPair();
   readInTurns(near);
   const sent = Buffer.from(Array.from({ length: 60_000 }, (_, i) => i % 251));

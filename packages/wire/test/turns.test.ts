@@ -4,7 +4,7 @@ import { endWork, isTurnOver, type Job, runInTurns, runNow, startWork } from "..
 let now = 0;
 beforeEach(async () => {
   const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
-  // what other tests have spent
+  // Reset the time budget that other tests have used.
   endWork(startWork() - 10);
   await new Promise(setImmediate);
   return () => clock.mockRestore();
@@ -38,7 +38,7 @@ describe("jobs", () => {
     ]);
   });
 
-  it("that must wait hold up no other, and run later", async () => {
+  it("that are blocked do not delay other jobs, and run later", async () => {
     const order: string[] = [];
     let isSlow = true;
     runInTurns("a", { ...job(order, "slow", 3, 0), waits: () => isSlow });
@@ -49,7 +49,7 @@ describe("jobs", () => {
     await vi.waitFor(() => expect(order).toEqual(["fast", "other", "slow", "slow", "slow"]));
   });
 
-  it("may be started by others", async () => {
+  it("may be started by other jobs", async () => {
     const order: string[] = [];
     const second = job(order, "second", 1, 0);
     runInTurns("a", {
@@ -62,7 +62,7 @@ describe("jobs", () => {
   });
 });
 
-it("work at once takes no longer than a turn, and is counted once, also within other work", async () => {
+it("immediate work takes at most one turn, and nested work is counted once", async () => {
   const order: string[] = [];
   const start = startWork();
   now += 0.5;

@@ -258,7 +258,7 @@ export class PgScope implements Disposable {
     }
   }
 
-  /** Splits long work across turns of the event loop, and pauses the connection until it is done. */
+  /** Splits long-running work across turns of the event loop, and pauses the connection until it is done. */
   #run(steps: Steps<unknown>, bytes = 0, connection?: Connection): void {
     connection?.pause();
     const step = (): boolean => {

@@ -9,7 +9,7 @@ export interface BeamPair {
   readonly epmd: Epmd;
   readonly beam: Beam;
   readonly node: HiddenNode;
-  /** Another node of ours in the same cluster. */
+  /** Starts another Isthmus node in the same cluster. */
   another(name: string): Promise<HiddenNode>;
   stop(): Promise<void>;
 }

@@ -51,14 +51,14 @@ eachOtp("a BEAM and we", ({ otp }) => {
       expect(await erl("nodes(hidden)")).toBe(`[${js}]`);
     });
 
-    it("of the BEAM's net_kernel reaches us", async () => {
+    it("from the BEAM's net_kernel reaches us", async () => {
       const request = tuple(atom("is_auth"), atom(JS));
       expect(await table.call({ name: "net_kernel", node: BEAM }, request)).toBe(atom("yes"));
     });
   });
 
   describe("our calls to a gen_server", () => {
-    it("are answered, at once and later", async () => {
+    it("are answered, whether the reply is immediate or delayed", async () => {
       expect(await table.call(orders, tuple(atom("add"), 20, 22))).toBe(42);
       expect(await table.call(orders, tuple(atom("later"), 20, atom("x")))).toBe(atom("x"));
     });
@@ -87,7 +87,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       await expect(
         table.call(orders, tuple(atom("later"), 150, atom("late")), { timeoutMs: 50, as: process }),
       ).rejects.toMatchObject({ code: "CALL_TIMEOUT" });
-      // behind the late answer, from the same server
+      // This reply comes from the same server, so it arrives after the late answer.
       await table.call(orders, tuple(atom("later"), 500, atom("x")), { as: process });
       expect(process.mailboxSize).toBe(0);
     });
@@ -144,7 +144,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       expect(seen).toEqual([tuple(atom("a"), 1), tuple(atom("b"), 2)]);
     });
 
-    it("end with the reason when a handler fails, as if the server had crashed, and it lives", async () => {
+    it("fail with the handler's reason, as if the server had crashed, while the server keeps running", async () => {
       serve("failing", {
         call: (request) => {
           if (request === atom("raise")) raise("exit", atom("my_reason"));
@@ -163,7 +163,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
   });
 
   describe("monitors", () => {
-    it("of their processes: reason, name, noproc, and nothing after demonitor", async () => {
+    it("on BEAM processes report the reason, the name or noproc, and nothing after demonitor", async () => {
       const process = spawn();
       const worker = (await table.call(orders, atom("spawn_worker"))) as never;
       const kept = process.monitor(worker);
@@ -184,7 +184,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       expect(process.mailboxSize).toBe(0);
     });
 
-    it("of our processes", async () => {
+    it("on our processes", async () => {
       const process = spawn({ name: "watched" });
       await erl(`M1 = erlang:monitor(process, {watched, ${js}}), M2 = erlang:monitor(process, {watched, ${js}}),
         erlang:demonitor(M2), M3 = erlang:monitor(process, {missing, ${js}}),
@@ -258,7 +258,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     });
   });
 
-  describe("rpc to them", () => {
+  describe("rpc to the BEAM", () => {
     it("returns results and raised errors", async () => {
       const { erpc } = table;
       expect(await erpc.call(BEAM, "lists", "sum", [[1, 2, 3]])).toBe(6);
@@ -301,7 +301,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       expect(await table.call({ name: "rex", node: BEAM }, request)).toEqual([atom("b"), atom("a")]);
     });
 
-    it("casts run", async () => {
+    it("runs casts", async () => {
       table.erpc.cast(BEAM, "erlang", "register", [
         atom("cast_ran"),
         await table.erpc.call(BEAM, "erlang", "whereis", [atom("rex")]),
@@ -370,7 +370,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     });
 
     it("answers badopt for an unknown spawn option", async () => {
-      // the BEAM checks known options itself: an unknown one goes through spawn_request
+      // The BEAM validates the options that it knows, but spawn_request passes an unknown one on to us.
       expect(
         await erl(`R5 = spawn_request(${js}, math, add, [1, 1], [{no_such_option, 1}, monitor]),
           receive {spawn_reply, R5, error, W5} -> W5 after 1000 -> nothing end`).catch(
@@ -405,7 +405,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     await other.stop();
   });
 
-  it("our shutdown is noconnection and nodedown for them", async () => {
+  it("the BEAM sees noconnection and nodedown when we shut down", async () => {
     const other = await pair.another("js2@127.0.0.1");
     other.processes.spawn({ name: "here" });
     await erl(`monitor_node('js2@127.0.0.1', true), ML = erlang:monitor(process, {here, 'js2@127.0.0.1'})`);
@@ -416,7 +416,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     await other.close();
   });
 
-  it("their shutdown is noconnection and nodedown for us", async () => {
+  it("we see noconnection and nodedown when the BEAM shuts down", async () => {
     const name = "mortal@127.0.0.1";
     const mortal = await startBeam({ name, cookie: "monster", epmdPort: pair.epmd.port, otp });
     await mortal.eval("isthmus_probe:orders(orders)");
@@ -455,7 +455,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     }
   });
 
-  it("long messages arrive complete in both directions", async () => {
+  it("large messages arrive complete in both directions", async () => {
     serve("echo", { call: (request) => request });
     expect(await erl(`B = crypto:strong_rand_bytes(1000000), B =:= gen_server:call({echo, ${js}}, B)`)).toBe(
       "true",

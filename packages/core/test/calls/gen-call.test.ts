@@ -71,7 +71,7 @@ describe.each([["local"], ["remote"]])("a call to a %s server", (where) => {
     expect(network.clock.pending).toBe(0);
   });
 
-  it("ends with the reason when the handler fails or returns no term, and the server lives", async () => {
+  it("fails with the reason when the handler throws or returns no term, and the server keeps running", async () => {
     const { network, left, node } = setup();
     const handlers: Record<string, () => unknown> = {
       throws: () => {
@@ -85,7 +85,7 @@ describe.each([["local"], ["remote"]])("a call to a %s server", (where) => {
       null: () => null,
       nothing: () => undefined,
       "nothing later": async () => undefined,
-      // as in Jest, whose promises and errors are no instances of ours
+      // This imitates Jest, whose promises and errors come from another realm.
       "rejects elsewhere": runInNewContext('async () => { throw new Error("db down"); }'),
       works: () => 42,
     };
@@ -234,7 +234,7 @@ describe("a call", () => {
     expect(network.clock.pending).toBe(0);
   });
 
-  it("is rejected with the reason when the node cannot be connected, or is lost", async () => {
+  it("is rejected with the reason when the node cannot be reached, or disconnects", async () => {
     const { network, left, right } = twoNodes();
     right.table.serve("silent", { call: () => new Promise<never>(() => undefined) });
     const silent = { name: "silent", node: RIGHT };
@@ -286,7 +286,7 @@ describe("a call", () => {
         new ImproperList([new ImproperList([atom("alias")], process.alias())], process.alias()),
       "alias",
     ],
-  ] as const)("with the tag %s is answered rightly", async (_name, make, way) => {
+  ] as const)("with the tag %s is answered correctly", async (_name, make, way) => {
     const { network, left, right } = twoNodes();
     const server = adder(right);
     const { got, process } = collector(left);

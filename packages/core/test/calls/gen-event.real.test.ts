@@ -4,7 +4,7 @@ import { eachOtp } from "../../../../test/support/peers.ts";
 import { EventManagers } from "../../src/calls/gen-event.ts";
 import { BEAM, type BeamPair, JS, startBeamPair } from "./beam-pair.ts";
 
-/** A door that opens with a code, and answers some calls late; stdlib has no gen_statem that answers calls. */
+/** A gen_statem for a door with a code lock, which answers some calls late. stdlib has none that we could call instead. */
 const DOOR = `
   -module(door).
   -export([init/1, callback_mode/0, handle_event/4]).
@@ -39,7 +39,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
     const alarm = (id: string): Term => tuple(atom("set_alarm"), tuple(atom(id), [1]));
 
     beforeAll(async () => {
-      // reports of alarms are not what is tested
+      // Silence the alarm reports, which are not under test.
       await erl(
         "logger:set_primary_config(level, none), alarm_handler:start_link(), unlink(whereis(alarm_handler))",
       );
@@ -79,7 +79,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       await expect(aborted).rejects.toThrow("enough");
       await expect(events.whichHandlers(alarms, { signal: abort.signal })).rejects.toThrow("enough");
       expect(pair.node.processes.size).toBe(before);
-      // the answers to both come now, and no caller waits
+      // Both answers arrive now, when no caller is waiting for them.
       await erl("sys:resume(alarm_handler)");
       expect(shown(await events.whichHandlers(alarms))).toBe("[alarm_handler]");
       await erl("sys:suspend(alarm_handler)");
@@ -92,7 +92,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       await ended;
     });
 
-    it("fails a request when the node is lost", async () => {
+    it("fails a request when the node disconnects", async () => {
       const node = await pair.another("short@127.0.0.1");
       await erl("gen_event:start({local, held}), sys:suspend(held)");
       const request = new EventManagers(node.name, node.processes).whichHandlers({
@@ -135,7 +135,7 @@ eachOtp("a BEAM and we", ({ otp }) => {
       expect(shown(await node.call(door, atom("who")))).toBe("{locked,7}");
       const waiting = Promise.all([node.call(door, atom("walk_in")), node.call(door, atom("walk_in"))]);
       expect(await node.call(door, unlock(7))).toBe(atom("ok"));
-      // the first one locked the door again
+      // The first call locked the door again.
       expect(await node.call(door, unlock(7))).toBe(atom("ok"));
       expect(await waiting).toEqual([atom("inside"), atom("inside")]);
     });

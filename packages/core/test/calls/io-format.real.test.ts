@@ -20,7 +20,7 @@ it("prints a list of 100 000 appends", () => {
   expect(formatText("~p", [nested(100_000)])).toHaveLength(600_002);
 });
 
-/** Random terms and formats, the same in each run. */
+/** Generates random terms and formats, which are the same in each run. */
 class Random {
   #seed: number;
 
@@ -65,7 +65,7 @@ class Random {
       () => this.float(),
       () => Buffer.from(this.one(["", "hello world", "Zoë", "tab\there"])),
       () => chars("some text é").slice(0, this.below(12)),
-      // never text: what is printable beyond Latin-1 depends on the option `+pc` of the BEAM
+      // Never generate a printable string here, because what counts as printable beyond Latin-1 depends on the BEAM's `+pc` flag.
       () => Buffer.from([0, ...this.many(40, () => this.below(256))]),
       () => new BitString(Buffer.from([this.below(256), 128]), 1 + this.below(7)),
     ];
@@ -121,7 +121,7 @@ eachOtp("io:format at our group leader", ({ otp, release }) => {
   });
   afterAll(() => pair?.stop());
 
-  it("prints what io_lib:format makes of the same format and terms", async () => {
+  it("prints the same as io_lib:format for the same format and terms", async () => {
     const { erpc } = pair.node.processes;
     const random = new Random(7, release > 25);
     for (let i = 0; i < 500; i++) {

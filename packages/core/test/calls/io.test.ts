@@ -7,7 +7,7 @@ const chars = (text: string): Term => Array.from(text, (char) => char.codePointA
 const ok = atom("ok");
 
 describe("io_lib:format", () => {
-  // expected texts are what OTP 25 gives, but for the space after commas
+  // The expected strings are OTP 25's output, except for the space after commas.
   it.each([
     ["hello~n", [], "hello\n"],
     ["~~ ~c~tc", [65, 0x20ac], "~ A€"],
@@ -148,7 +148,7 @@ describe("the io server", () => {
     expect(got).toEqual([tuple(atom("io_reply"), 1, error(tuple(put, unicode, [])))]);
   });
 
-  it("is the default group leader; text goes to the sink of the table, or is logged", async () => {
+  it("is the default group leader, and its output goes to the io option or the log", async () => {
     const texts: string[] = [];
     const { network, left } = twoNodes(undefined, { io: { write: (text) => void texts.push(text) } });
     const logging = network.node("logging@h", 33);

@@ -61,7 +61,7 @@ it.each<[string, Term, string, string]>([
   expect(right.log).toEqual([{ level, message: "remote function logged", fields: { node: LEFT, text } }]);
 });
 
-it("what no process receives is logged", async () => {
+it("a message that no process receives is logged", async () => {
   const { network, left, right } = twoNodes();
   left.table.cast({ name: "code_server", node: RIGHT }, 1);
   left.table.cast({ name: "rex", node: RIGHT }, 1);
@@ -74,7 +74,7 @@ it("what no process receives is logged", async () => {
   ]);
 });
 
-it("a program can have its own process with such a name", async () => {
+it("a program can register its own process under a built-in server's name", async () => {
   const { network, left, right } = twoNodes();
   right.table.serve("user", { call: () => 1 });
   const answer = left.table.call({ name: "user", node: RIGHT }, 1);

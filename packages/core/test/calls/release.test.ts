@@ -18,7 +18,7 @@ it.each([
   expect(hasFix(version)).toBe(isFixed);
 });
 
-it("priority messages need a later one", () => {
+it("priority messages need a later version", () => {
   const versions = ["16.4", "17.0", "17.0.5", "17.0.6", "17.1", "18.0"];
   expect(versions.filter((version) => hasFix(version, PRIORITIES))).toEqual(["17.0.6", "17.1", "18.0"]);
 });
@@ -39,7 +39,7 @@ it.each([
   expect(signals).toMatchObject({ fragmentsAliases: true, fragmentsPriorities: isFixed });
 });
 
-it("a peer that answers something else than a version does no harm", async () => {
+it("a peer that answers with something other than a version does no harm", async () => {
   const unhandled: unknown[] = [];
   const note = (error: unknown): void => void unhandled.push(error);
   process.on("unhandledRejection", note);

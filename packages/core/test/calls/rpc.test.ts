@@ -54,7 +54,7 @@ describe.each([
     expect([right.table.size, network.clock.pending]).toEqual([before, 0]);
   });
 
-  it("rejects with class, reason and stack of the raised error", async () => {
+  it("rejects with the class, reason and stack of the raised error", async () => {
     const { call } = setup();
     if (throughRex) expect(await call("thrown")).toBe(boom);
     else
@@ -203,7 +203,7 @@ describe("spawn of an exposed function", () => {
     await network.settle();
     expect(right.table.size).toBe(before + 1);
     const { process } = collector(left);
-    // its pid is the one before the next that is made
+    // Pids are assigned in order, so its pid is the one before the next new pid.
     const { node, id, serial, creation } = right.table.spawn().pid;
     process.exitOther(new Pid(node, id - 1, serial, creation), atom("kill"));
     await network.settle();
@@ -250,7 +250,7 @@ describe("rex", () => {
 });
 
 describe("expose", () => {
-  it("refuses invalid function names and names in use; and can be reverted", async () => {
+  it("refuses invalid and duplicate function names, and can be undone", async () => {
     const { network, left, right } = twoNodes();
     const { table } = right;
     for (const key of ["add", "math:add", "math:add/x", "math:add/256", ":add/1", "math:/1"]) {

@@ -37,7 +37,7 @@ eachOtp("a BEAM and we", ({ otp, release }) => {
       expect(await erl("element(1, sys:get_status(orders))")).toBe("status");
     });
 
-    it("terminate", async () => {
+    it("terminate the process", async () => {
       await erl("isthmus_probe:orders(doomed)");
       const watcher = table.spawn();
       watcher.monitor({ name: "doomed", node: BEAM });
@@ -116,7 +116,7 @@ eachOtp("a BEAM and we", ({ otp, release }) => {
       self.exit();
     });
 
-    it("are refused when the node is lost", async () => {
+    it("are refused when the node disconnects", async () => {
       await expect(table.spawnOn("missing@127.0.0.1", "timer", "sleep", [1])).rejects.toMatchObject({
         code: "NODE_NOT_REGISTERED",
       });

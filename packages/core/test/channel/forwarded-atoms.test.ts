@@ -11,7 +11,7 @@ const [a1, b1, bridge] = ["a1@h", "b1@h", "bridge@h"].map((name) => atom(name)) 
 const sender = (id: number, node = a1) => new Pid(node, id, 0, 1);
 const name = atom("orders");
 
-/** What a bridge does with messages of one connection for another, without a bridge. */
+/** Forwards messages from one connection to another, as a bridge does. */
 function relay(flags = HIDDEN_FULL) {
   const [input, output] = [new TermWriter(), new TermWriter()];
   const from = new SignalWriter(input, HIDDEN_FULL, () => undefined);
@@ -43,7 +43,7 @@ function relay(flags = HIDDEN_FULL) {
   return {
     from,
     to,
-    /** Forwards what was sent. */
+    /** Forwards everything that has been sent so far. */
     forward: () =>
       read(first, from, ({ bytes, bodyStart, bodyEnd, atomRefs, from: by }) => {
         const out = new TermWriter();
@@ -55,7 +55,7 @@ function relay(flags = HIDDEN_FULL) {
         };
         to.sendName(sender((by as Pid).id, bridge), name, body);
       }),
-    /** What has arrived, and its bytes. */
+    /** The messages that have arrived, and their bytes. */
     received: () => {
       const messages: Term[] = [];
       const bytes = read(second, to, (signal) => {
@@ -69,8 +69,8 @@ function relay(flags = HIDDEN_FULL) {
 
 const body = (term: Term) => new TermBody().of(term);
 
-describe("atoms that came as references", () => {
-  it("are forwarded as references, and those of the sender's control message stay behind", () => {
+describe("atoms that arrived as cache references", () => {
+  it("are forwarded as references, without the atoms of the sender's control message", () => {
     const { from, forward, received } = relay();
     for (let i = 0; i < 2; i++) {
       from.sendName(sender(1), atom("exported_as"), body(tuple(atom("new"), sender(7), atom("new"))));
@@ -82,7 +82,7 @@ describe("atoms that came as references", () => {
     }
   });
 
-  it("arrive when there are more than a cache can hold, also behind long messages of the same sender", () => {
+  it("arrive when there are more than a cache can hold, also behind large messages of the same sender", () => {
     const { from, forward, received, to } = relay();
     const sent: Term[] = [];
     for (let i = 0; i < 40; i++) {
@@ -91,7 +91,7 @@ describe("atoms that came as references", () => {
       sent.push([i, ...atoms, length]);
       from.sendName(sender(i % 3), name, body([i, ...atoms, Buffer.alloc(length)]));
     }
-    // fragments come when their message is complete
+    // A fragmented message is delivered only once it is complete.
     while (from.frames.pending) from.frames.nextFragment();
     forward();
     const messages: Term[] = [];
@@ -114,7 +114,7 @@ describe("atoms that came as references", () => {
   });
 });
 
-it("keys of a map are compared as atoms, whatever brought them", () => {
+it("keys of a map are compared as atoms, however they were encoded", () => {
   const refs = [atom("key"), atom("n@h"), atom("key")];
   const text = (utf8: string) => Buffer.concat([Buffer.of(119, utf8.length), Buffer.from(utf8)]);
   const pidOf = (node: Buffer) => Buffer.concat([Buffer.of(88), node, Buffer.alloc(12, 1)]);

@@ -10,7 +10,7 @@ const MEGABYTE = 1024 * 1024;
 
 eachOtp("long messages in fragments without an atom cache", ({ otp }) => {
   let pair: BeamPair;
-  /** Lengths of messages that were too long. */
+  /** The sizes of the messages that were too large. */
   const tooLong: number[] = [];
   const router: SignalRouter = {
     route: (_connection, signal: Signal) => {
@@ -36,7 +36,7 @@ eachOtp("long messages in fragments without an atom cache", ({ otp }) => {
   const send = (from: string, megabytes: number) =>
     `spawn(fun() -> {sink, '${JS}'} ! {${from}, binary:copy(<<7>>, ${megabytes} * 1048576)} end)`;
 
-  it("of a BEAM let the messages of its other processes pass", async () => {
+  it("from a BEAM let the messages of its other processes pass", async () => {
     const got: string[] = [];
     const sink = pair.node.spawn({
       name: "sink",
@@ -46,7 +46,7 @@ eachOtp("long messages in fragments without an atom cache", ({ otp }) => {
         got.push(`${from} ${data.length / MEGABYTE}`);
       },
     });
-    // its queue fills up, so that the senders take turns
+    // The BEAM's send queue fills up, which makes its senders take turns.
     connection().pause();
     await pair.beam.eval(
       `${send("1", 15)}, timer:sleep(500), ${send("2", 14)}, timer:sleep(100), ${send("3", 0)}`,
@@ -58,7 +58,7 @@ eachOtp("long messages in fragments without an atom cache", ({ otp }) => {
     sink.exit();
   });
 
-  it("of ours let the messages of other processes pass, but not those of the same process", async () => {
+  it("from our node let the messages of other processes pass, but not those of the same process", async () => {
     const [one, two] = [pair.node.spawn(), pair.node.spawn()];
     await pair.beam.eval(`register(sink, spawn(fun Loop() -> receive
       {From, N, Data} -> persistent_term:put(got, persistent_term:get(got, []) ++ [{N, byte_size(Data), erlang:md5(Data)}]),
@@ -79,7 +79,7 @@ eachOtp("long messages in fragments without an atom cache", ({ otp }) => {
     for (const process of [one, two, three]) process.exit();
   });
 
-  it("are reported with their first bytes when they are too long, and the connection stays", async () => {
+  it("are reported with their first bytes when they are too large, and the connection stays open", async () => {
     await pair.beam.eval(`${send("1", 20)}, ${send("2", 17)}`);
     await expect.poll(() => [...tooLong].sort()).toEqual([17 * MEGABYTE + 9, 20 * MEGABYTE + 9]);
     expect(await pair.beam.eval(`net_adm:ping('${JS}')`)).toBe("pong");

@@ -11,7 +11,7 @@ import { SignalWriter } from "../../src/channel/signal-writer.ts";
 const failure = (code: string) => expect.objectContaining({ code });
 const kib = (n: number, fill = 1) => Buffer.alloc(n * 1024, fill);
 
-/** Gets each fragment in one part. */
+/** Passes each fragment in one piece. */
 class Whole extends Fragments {
   first(id: bigint, count: bigint, part: Buffer, atomRefs: readonly Atom[]) {
     this.startFirst(id, count, part.length, atomRefs);
@@ -24,7 +24,7 @@ class Whole extends Fragments {
 }
 
 describe("a fragmented message", () => {
-  it("is complete with its last fragment, in memory of its own", () => {
+  it("is complete with its last fragment, and has its own buffer", () => {
     const fragments = new Whole();
     const refs = [atom("a")];
     const parts = [kib(64, 1), kib(64, 2), kib(1, 3), Buffer.alloc(0), Buffer.from([4])];
@@ -34,7 +34,7 @@ describe("a fragmented message", () => {
     expect(whole?.bytes.equals(Buffer.concat(parts))).toBe(true);
     expect(whole?.atomRefs).toBe(refs);
     for (const { buffer } of parts) expect(whole?.bytes.buffer).not.toBe(buffer);
-    // the number is free again
+    // The sequence ID can be used again.
     expect(fragments.first(7n, 2n, parts[0]!, refs)).toBeUndefined();
   });
 
@@ -111,7 +111,7 @@ describe("a fragmented message", () => {
     const long = fragments.next(1n, 1n, kib(9, 3));
     expect(long?.bytes).toEqual(Buffer.concat([kib(40, 1), kib(24, 2)]));
     expect(long?.missingBytes).toBe((40 + 3 * 60 + 9 - 64) * 1024);
-    // what was skipped has made room; now another holds nearly all of it
+    // Skipping freed the memory, and another message now uses nearly all of it.
     fragments.first(2n, 3n, kib(190), []);
     fragments.first(3n, 2n, kib(150, 4), []);
     const crowdedOut = fragments.next(3n, 1n, kib(1));
@@ -174,7 +174,7 @@ describe("a first fragment that spans chunks", () => {
   });
 });
 
-describe("when there is no more room", () => {
+describe("when the memory budget is used up", () => {
   const LIMIT = 1024 * 1024;
   const start = (limit = LIMIT) => {
     const room = new FragmentRoom(limit);
@@ -204,7 +204,7 @@ describe("when there is no more room", () => {
     expect([closed, room.usage]).toEqual([[], 0]);
   });
 
-  it("a message that holds little stays, however slowly it comes", () => {
+  it("a message that uses little memory is kept, however slowly it arrives", () => {
     const { closed, connect } = start();
     const slow = connect("slow");
     slow.first(1n, 2n, kib(64), []);
@@ -225,7 +225,7 @@ describe("when there is no more room", () => {
     expect(room.usage).toBe(0);
   });
 
-  it("invented nodes of one address have one share, and cannot keep it by short fragments", () => {
+  it("made-up nodes at one address share a budget, and cannot hold on to it with tiny fragments", () => {
     const { room, closed, connect } = start();
     const names = ["one", "two", "three", "four"];
     const invented = names.map((name) => connect(name, "10.0.0.66"));
@@ -257,7 +257,7 @@ describe("when there is no more room", () => {
     expect([closed, room.usage]).toEqual([["flood"], 0]);
   });
 
-  it("connections with the longest atom caches are closed, and no others", () => {
+  it("only the connections with the largest atom caches are closed", () => {
     const room = new FragmentRoom(4 * LIMIT);
     const closed: string[] = [];
     const fill = (name: string, characters: number) => {
@@ -291,7 +291,7 @@ describe("when there is no more room", () => {
   });
 });
 
-it("no further long messages are received while too many are being processed", () => {
+it("no further large messages are received while too many are being processed", () => {
   const room = new FragmentRoom(1000);
   const resumed: string[] = [];
   room.countBusy(300);

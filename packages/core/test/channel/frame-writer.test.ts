@@ -14,7 +14,7 @@ const PLAIN = FLAG.SEND_SENDER | FLAG.EXIT_PAYLOAD;
 const pid = (id: number, node = "a@h") => new Pid(atom(node), id, 0, 1);
 const to = pid(9, "b@h");
 
-/** A writer, and a reader of what it has sent. */
+/** A frame writer, and a reader for its output. */
 function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
   const out = new TermWriter({ attachBytes });
   const signals = new SignalWriter(out, flags, () => undefined);
@@ -26,7 +26,7 @@ function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
     frames.take(parts);
     return Buffer.concat(parts);
   };
-  /** Reads what is ready. */
+  /** Reads the frames that are ready to send. */
   const sent = (): { from: number; message: Term }[] => {
     const got: { from: number; message: Term }[] = [];
     for (let bytes = taken(); bytes.length > 0; ) {
@@ -42,7 +42,7 @@ function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
     }
     return got;
   };
-  /** Reads what is ready. Each message is a number, or a tuple with one first. */
+  /** Reads the frames that are ready to send. Each message is a number, or a tuple that starts with one. */
   const numbers = (): Term[] => {
     const got: Term[] = [];
     for (let bytes = taken(); bytes.length > 0; ) {
@@ -60,7 +60,7 @@ function channel(flags = FLAGS, attachBytes = Number.POSITIVE_INFINITY) {
   return { signals, frames, out, taken, sent, numbers };
 }
 
-/** Binaries as text that is quick to compare. */
+/** Converts binaries to strings, which are faster to compare. */
 const brief = (term: Term): Term =>
   term instanceof Uint8Array ? `${term.length}:${createHash("md5").update(term).digest("hex")}` : term;
 const body = (term: Term) => new TermBody().of(term);
@@ -81,7 +81,7 @@ describe("the atom cache of outgoing messages", () => {
       expect(second.includes(text)).toBe(false);
     }
     expect(second.length).toBeLessThan(first.length);
-    // the header: count, a nibble of flags for each and one more, the slots
+    // The header holds the count, a flag nibble for each atom plus one more, and the slots.
     expect([first[6], first[7]! & 0x88, first[8]! & 0xf8]).toEqual([3, 0x88, 0x08]);
     expect([second[6], second[7]! & 0x88, second[8]! & 0xf8]).toEqual([3, 0, 0]);
     expect(second[6 + 1 + 2 + 3]).toBe(104);
@@ -136,7 +136,7 @@ describe("the atom cache of outgoing messages", () => {
   });
 });
 
-describe("long messages", () => {
+describe("large messages", () => {
   const long = (text: string) => Buffer.alloc(300_000, text);
 
   it("let the signals of other processes pass, but not those of the same process", () => {
@@ -156,7 +156,7 @@ describe("long messages", () => {
     expect(frames.bytes).toBe(0);
   });
 
-  it("can be dropped, with all that waits behind them", () => {
+  it("can be dropped, with everything that is queued behind them", () => {
     const { signals, frames } = channel();
     signals.send(pid(1), to, body(long("1")));
     signals.send(pid(1), to, body(atom("one")));
@@ -183,7 +183,7 @@ describe("long messages", () => {
     const of = (creation: number, id = 1) => new Pid(atom("a@h"), id, 0, creation);
     const ref = new Reference(atom("b@h"), 1, [1, 2, 3]);
 
-    /** Numbers of the messages, in the order in which they arrive, with `act` in between. */
+    /** Returns the message numbers in order of arrival, and calls `act` in between. */
     function order(act: (signals: SignalWriter) => void): Term[] {
       const { signals, frames, numbers } = channel();
       signals.send(of(7), to, body(tuple(0, long("0"))));
@@ -194,7 +194,7 @@ describe("long messages", () => {
     }
     const end = atom("fragments");
 
-    it("a signal waits for a long message of its node, and later signals of that node wait for both", () => {
+    it("a signal waits for a large message of its node, and later signals of that node wait for both", () => {
       const sent = order((signals) => {
         signals.send(7, to, body(1));
         signals.send(of(7, 2), to, body(2));
@@ -204,7 +204,7 @@ describe("long messages", () => {
       expect(sent).toEqual([3, 4, end, 0, 1, 2]);
     });
 
-    it("a long message behind such a signal holds up only its own process", () => {
+    it("a large message behind such a signal holds up only its own process", () => {
       const sent = order((signals) => {
         signals.send(7, to, body(1));
         signals.send(of(7, 2), to, body(tuple(2, long("2"))));
@@ -216,7 +216,7 @@ describe("long messages", () => {
       expect(sent).toEqual([end, 0, 1, 4, 2, 3, 5, 6]);
     });
 
-    it("a long signal is fragmented, too", () => {
+    it("a large signal is fragmented, too", () => {
       const sent = order((signals) => {
         signals.send(8, to, body(tuple(1, long("1"))));
         signals.send(of(8), to, body(2));
@@ -237,7 +237,7 @@ describe("long messages", () => {
       expect(sent).toEqual([3, 4, 5, 6, end, 0, 1, 2]);
     });
 
-    it("a spawn reply overtakes a long message", () => {
+    it("a spawn reply overtakes a large message", () => {
       const { signals, frames, taken } = channel();
       signals.send(of(7), to, body(long("0")));
       taken();
@@ -260,7 +260,7 @@ describe("long messages", () => {
       expect(order((signals) => signals.send(undefined, to, body(1)))).toEqual([0, 1, end]);
     });
 
-    it("send what waits behind them in small steps", () => {
+    it("send the signals queued behind them in small steps", () => {
       const { signals, frames, numbers } = channel();
       for (let id = 1; id <= 3; id++) signals.send(of(7, id), to, body(tuple(0, long("0"))));
       const expected: number[] = [];
@@ -279,7 +279,7 @@ describe("long messages", () => {
       expect(got.sort((a, b) => Number(a) - Number(b))).toEqual(expected);
     });
 
-    it("do not look again at what waits, however many are sent before it", () => {
+    it("do not rescan queued signals, however many messages are sent first", () => {
       const { signals, frames, numbers } = channel();
       let looks = 0;
       const expected: number[] = [];
@@ -332,7 +332,7 @@ describe("long messages", () => {
             else if (kind === "node") signals.send(creation, to, message);
             else signals.down(atom("orders"), to, ref, message, kind === "end" ? creation : undefined);
             got.push(...numbers());
-            // what waits behind a signal of its node is sent in steps
+            // Signals that are queued behind one from their node are sent in steps.
             const isBehind = sends
               .slice(0, n)
               .some((one) => one.kind === "node" && one.creation === creation);
@@ -397,7 +397,7 @@ describe("long messages", () => {
     ],
     ["a message to a pid", FLAG.ALIAS, (signals) => signals.send(pid(1), to, LONG), true],
   ])("%s comes in one frame or in fragments", (_name, flag, send, isFragmented) => {
-    // alone, and behind another long message of the same process
+    // alone, and behind another large message of the same process
     for (const first of [false, true]) {
       const { signals, frames, taken } = channel(FLAGS | flag);
       const told: string[] = [];
@@ -432,7 +432,7 @@ describe("long messages", () => {
     });
     fc.assert(
       fc.property(fc.array(send, { maxLength: 40 }), fc.constantFrom(FLAGS, PLAIN), (sends, flags) => {
-        // from 1000 bytes on binaries are not copied on their way out
+        // Binaries of 1000 bytes or more are sent without being copied.
         const { signals, frames, sent } = channel(flags, sends.length % 2 === 0 ? 1000 : undefined);
         const got: { from: number; message: Term }[] = [];
         const expected: { from: number; message: Term }[] = [];
@@ -441,7 +441,7 @@ describe("long messages", () => {
           expected.push({ from, message: tuple(n, atom(`atom${fresh}`), brief(bytes)) });
           signals.send(pid(from), to, body(tuple(n, atom(`atom${fresh}`), bytes)));
           for (let i = 0; i < fragments && frames.pending; i++) {
-            // as a connection does: what was written first, then a fragment
+            // Like a connection, take the ready bytes first and then a fragment.
             got.push(...sent());
             frames.nextFragment();
           }

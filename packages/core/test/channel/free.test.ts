@@ -47,7 +47,7 @@ function start(
   return made;
 }
 
-it("forwards long messages between sockets unchanged, and frees each when it is sent", async () => {
+it("forwards large messages between sockets unchanged, and frees each when it is sent", async () => {
   const [[source, relayIn], [relayOut, sink]] = [await sockets(), await sockets()];
   const relayed: Buffer[] = [];
   const received: number[] = [];
@@ -61,7 +61,7 @@ it("forwards long messages between sockets unchanged, and frees each when it is 
     relayed.push(bytes);
   });
   start(sink, "right@h", ({ bytes, bodyStart, bodyEnd }) => {
-    // every byte of a message has its number, and a short one follows each
+    // Each message is filled with its own number, and followed by a small message.
     const number = bytes[bodyEnd - 1]!;
     if (bodyEnd - bodyStart > 1000)
       expect(bytes.subarray(bodyStart + 5, bodyEnd).every((byte) => byte === number)).toBe(true);
@@ -69,7 +69,7 @@ it("forwards long messages between sockets unchanged, and frees each when it is 
   });
   for (let i = 0; i < COUNT; i++) {
     sender.signals.send(leftPid(1), rightPid(2), new TermBody().of(Buffer.alloc(300_000 + i * 7000, i)));
-    // whole within a received chunk, and sent on without a copy
+    // This message fits in one received chunk, so it is forwarded without a copy.
     sender.signals.send(leftPid(1), rightPid(2), new TermBody().of(Buffer.alloc(40_000, i)));
     sender.signals.send(leftPid(1), rightPid(2), new TermBody().of(tuple(1, i)));
   }
@@ -80,7 +80,7 @@ it("forwards long messages between sockets unchanged, and frees each when it is 
   for (const socket of [source, relayIn, relayOut, sink]) socket.destroy();
 });
 
-it("keeps what a receiver keeps, while connections that pause and close read into the same buffer", async () => {
+it("retained messages stay intact while connections that pause and close share the read buffer", async () => {
   const ends = await Promise.all(Array.from({ length: 4 }, sockets));
   const lengths = [3, 500, 5000, 40_000, 300_000, 1_200_000];
   const kept = ends.map((): Buffer[] => []);

@@ -89,7 +89,7 @@ describe.each(whole)("recorded stream %s", (_name, stream) => {
       if (frame.layer !== "dist") continue;
       const bytes = Buffer.from(frame.b64!, "base64");
       const signal = readers[frame.dir].read(bytes, 0, bytes.length);
-      // the operation stands on the frame that completes the message
+      // The recording lists the opcode with the frame that completes the message.
       expect(signal?.op).toEqual(frame.op ?? undefined);
       if (signal === undefined) continue;
       signals++;

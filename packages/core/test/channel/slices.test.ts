@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { FragmentRoom } from "../../src/channel/fragments.ts";
 import { addJob } from "../../src/channel/slices.ts";
 
-it("work of several clusters takes turns, however much one of them has", async () => {
+it("clusters take turns, however much work one of them has", async () => {
   const [shop, ads] = [new FragmentRoom(1e9), new FragmentRoom(1e9)];
   const order: string[] = [];
   const add = (cluster: string, room: FragmentRoom): void => {

@@ -13,7 +13,7 @@ const FULL = FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.SEND_SENDER;
 const to = new Pid(atom("b@h"), 9, 0, 1);
 const digest = (bytes: Uint8Array) => createHash("md5").update(bytes).digest("hex");
 
-/** The bytes of a connection on which messages with binaries of these sizes go out. */
+/** The bytes that a connection sends for messages with binaries of these sizes. */
 function written(sizes: readonly number[], flags: bigint): Buffer {
   const out = new TermWriter();
   const writer = new SignalWriter(out, flags, () => undefined);
@@ -27,7 +27,7 @@ function written(sizes: readonly number[], flags: bigint): Buffer {
   return Buffer.concat(parts);
 }
 
-/** The messages in the bytes, which arrive in chunks that end where `cuts` say. */
+/** Decodes the messages in the bytes, after splitting them into chunks at `cuts`. */
 function read(bytes: Buffer, cuts: readonly number[], flags: bigint): string[] {
   const reader = new FrameReader(atom("a@h"), flags);
   const terms = new TermReader();
@@ -51,7 +51,7 @@ function read(bytes: Buffer, cuts: readonly number[], flags: bigint): string[] {
   });
   let at = 0;
   for (const cut of [...cuts].sort((a, b) => a - b)) {
-    // memory of its own, as each chunk of a socket has
+    // Give each chunk its own buffer, as a socket does.
     splitter.push(Buffer.from(bytes.subarray(at, Math.max(at, cut))));
     at = Math.max(at, cut);
   }
@@ -86,7 +86,7 @@ it("messages are decoded the same wherever their bytes are cut", () => {
   );
 });
 
-it("also byte by byte", () => {
+it("messages are decoded the same when they arrive byte by byte", () => {
   const bytes = written([3, 70_000, 5], FULL);
   const every = Array.from({ length: 2000 }, (_, i) => bytes.length - 2000 + i);
   const early = Array.from({ length: 2000 }, (_, i) => i);

@@ -33,7 +33,7 @@ describe("the trace token of a signal", () => {
     expect(withToken(encoded(none))?.tokenEnd).toBe(0);
   });
 
-  // a BEAM crashes over the first, and does not look at the others
+  // A BEAM crashes on the first of these, and does not check the others.
   it.each<[string, Term]>([
     ["an integer", 18],
     ["a list", [1, 2]],

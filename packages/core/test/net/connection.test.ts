@@ -100,7 +100,7 @@ describe.each(FRAMINGS)("a connection with %s framing", (_name, flags) => {
     expect(left.closeReason?.code).toBe("FRAME_MALFORMED");
   });
 
-  it("blames no peer for an error of its own", async () => {
+  it("does not blame the peer for an internal error", async () => {
     const { left, seenRight } = connectedPair(flags);
     const bug = new RangeError("out of range");
     seenRight.signals.push = () => {
@@ -141,7 +141,7 @@ describe.each([
       seenRight.signals
         .filter(({ from: sender }) => (sender as Pid).id === pid.id)
         .map(({ body: got, tooLong }) => tooLong ?? (Buffer.isBuffer(got) ? got.length : got));
-    // a binary has five bytes before it
+    // A binary has a five-byte header.
     const expected = [150_000, atom("after 150000"), 200_006, atom("after 200001"), 1_000_005];
     expect(of(from)).toEqual([...expected, atom("after 1000000")]);
     expect(of(other)).toEqual([150_000, 200_001, 1_000_000].map((size) => atom(`beside ${size}`)));
@@ -152,7 +152,7 @@ describe.each([
     const mfa = { module: atom("m"), function: atom("f"), arity: 0 };
     left.signals.spawnRequest(leftRef(1), leftPid(1), leftPid(1), mfa, body(Buffer.alloc(300_000)), body([]));
     await settle();
-    // with fragments, the first must have all of it
+    // With fragments, the first fragment must contain the whole control message.
     expect(seenRight.closed.map(({ code }) => code)).toEqual([
       flags & FLAG.FRAGMENTS ? "FRAME_MALFORMED" : "ETF_TRUNCATED",
     ]);
@@ -167,7 +167,7 @@ describe.each([
   });
 });
 
-it("a peer without monitors gets none", async () => {
+it("no monitors are sent to a peer that does not support them", async () => {
   for (const missing of [FLAG.DIST_MONITOR, FLAG.DIST_MONITOR_NAME]) {
     const { left, seenRight } = connectedPair(HIDDEN_PASS_THROUGH & ~missing);
     left.signals.monitor(leftPid(1), atom("orders"), leftRef(1));
@@ -181,7 +181,7 @@ it("a peer without monitors gets none", async () => {
   expect(connectedPair(HIDDEN_PASS_THROUGH).left.signals.monitors).toBe(true);
 });
 
-it("a peer has pids of its creation; a bridge of any creation, and some foreign nodes of creation 0", () => {
+it("a peer's pids have its creation, except for bridges (any creation) and some non-BEAM nodes (creation 0)", () => {
   const has = (flags: bigint) =>
     [22, 0, 5].map((creation) => connectedPair(flags).left.hasCreation(creation));
   expect(has(HIDDEN_FULL)).toEqual([true, false, false]);
@@ -189,7 +189,7 @@ it("a peer has pids of its creation; a bridge of any creation, and some foreign 
   expect(has(HIDDEN_FULL | FLAG.BRIDGE)).toEqual([true, true, true]);
 });
 
-it("uses the old messages for a foreign node without the new ones", async () => {
+it("uses the old control messages for a node that does not support the new ones", async () => {
   const flags = HIDDEN_PASS_THROUGH & ~(FLAG.UNLINK_ID | FLAG.EXIT_PAYLOAD | FLAG.SEND_SENDER | FLAG.ALIAS);
   const { left, seenRight } = connectedPair(flags);
   left.signals.send(leftPid(1), rightPid(2), body(1));
@@ -238,7 +238,7 @@ describe("ticks", () => {
       await settle();
     }
     expect(seenRight.closed).toEqual([]);
-    // both ends answer, and come to rest
+    // Both ends answer ticks, but they do not keep answering each other.
     const before = written;
     await settle();
     expect([written - before, written <= 40, left.closeReason]).toEqual([0, true, undefined]);
@@ -252,7 +252,7 @@ describe("ticks", () => {
   });
 });
 
-it("a pause stops what has arrived already also within one that does not", async () => {
+it("an immediate pause holds back received signals, even during a pause that does not", async () => {
   const { left, right, seenRight } = connectedPair(HIDDEN_PASS_THROUGH);
   const { signals } = seenRight;
   const push = signals.push.bind(signals);
@@ -269,7 +269,7 @@ it("a pause stops what has arrived already also within one that does not", async
   expect(signals.map(({ body: got }) => got)).toEqual([0, 1, 2, 3]);
 });
 
-it("a pause also stops what has arrived already, and loses none of it", async () => {
+it("a pause also holds back signals that have already arrived, and loses none", async () => {
   const { left, right, seenRight } = connectedPair(HIDDEN_FULL);
   const { signals } = seenRight;
   const push = signals.push.bind(signals);
@@ -327,20 +327,20 @@ describe("a peer that does not read", () => {
     await fill(left, rightPid(1), 4);
     left.signals.send(leftPid(2), rightPid(1), body(Buffer.alloc(2_000_000)));
     await settle();
-    // what waits now is mostly one message
+    // The backlog is now mostly one message.
     await fill(left, rightPid(1), 6);
     expect(left.backlog).toBeGreaterThan(2_100_000);
     expect(seenLeft.closed).toEqual([]);
     leftEnd.unstick();
     await expect.poll(() => seenRight.signals.length).toBe(11);
     expect(left.backlog).toBe(0);
-    // the long message does not count for what comes later
+    // The large message no longer raises the limit for later messages.
     leftEnd.stuck = true;
     await fill(left, rightPid(1), 20);
     expect(seenLeft.closed.map(({ code }) => code)).toEqual(["BACKLOG_EXCEEDED"]);
   });
 
-  it("is disconnected when all that share a room have too much data waiting, and it has most", async () => {
+  it("is disconnected when a shared backlog budget is exceeded and it uses the most", async () => {
     const limits = {
       highWaterBytes: 50_000,
       maxBacklogBytes: 400_000,
@@ -438,7 +438,7 @@ it("data that was sent before close arrives, and closed is called once", async (
   expect(seenRight.closed.map(({ code }) => code)).toEqual(["CONNECTION_CLOSED"]);
 });
 
-describe.each(FRAMINGS)("a long binary with %s framing", (_name, flags) => {
+describe.each(FRAMINGS)("a large binary with %s framing", (_name, flags) => {
   const long = (size = 300_000) => Buffer.alloc(size, "every byte has its place");
 
   it("is given to the stream without a copy, and a short one is copied", async () => {
@@ -474,7 +474,7 @@ describe.each(FRAMINGS)("a long binary with %s framing", (_name, flags) => {
     expect(seenRight.signals.map(({ body: got }) => (got as Buffer).equals(long()))).toEqual([true]);
   });
 
-  it("arrives when the connection is closed right after; a body that cannot be encoded leaves nothing", async () => {
+  it("arrives even if the connection is closed right after, and a body that cannot be encoded writes nothing", async () => {
     const { left, seenRight } = connectedPair(flags);
     left.signals.send(leftPid(1), rightPid(2), body(1));
     const unsent = body(tuple(long(), Number.NaN));

@@ -6,7 +6,7 @@ import { type SignalWriter, TermBody } from "../../src/channel/index.ts";
 import { Connection, DEFAULT_CONNECTION_LIMITS } from "../../src/net/connection.ts";
 import { leftPid, rightPid, settle } from "../support.ts";
 
-describe("a connection that gathers", () => {
+describe("a connection with gatherMs", () => {
   let wire: Duplex;
   let receiver: Connection;
   let seen = 0;
@@ -73,7 +73,7 @@ describe("a connection that gathers", () => {
     for (let left = 3; left > 0; left--) {
       vi.advanceTimersByTime(1);
       await settle();
-      // a socket would have put them together
+      // A socket would have merged these chunks.
       expect(seen).toBe(20 - left);
     }
   });

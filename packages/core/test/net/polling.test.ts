@@ -25,7 +25,7 @@ async function pollsAfterMessage(): Promise<[number, number]> {
   };
   await turns();
   const before = polled();
-  // a little more than 0.2: a sum is not exact
+  // Slightly more than 0.2 ms, because floating-point sums are not exact.
   now += 0.201;
   await turns();
   return [before, polled() - before];

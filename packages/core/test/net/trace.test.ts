@@ -37,7 +37,7 @@ it("ISTHMUS_TRACE=signals prints each signal on both ends, decoded, one line eac
   for (const line of lines) expect(line.indexOf("\n")).toBe(line.length - 1);
 });
 
-it("prints no cookie, and a few hundred characters of a long message", async () => {
+it("prints no cookie, and a few hundred characters of a large message", async () => {
   vi.stubEnv("ISTHMUS_TRACE", "signals");
   const hidden = [atom("oat's"), "the cookie is oat's!", Buffer.from("\u0000oat's")];
   const lines = await linesOfACall([...hidden, "x".repeat(10_000)]);

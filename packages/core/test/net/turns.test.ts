@@ -50,7 +50,7 @@ class Busy {
     return new Promise((resolve) => far.once("data", resolve));
   }
 
-  /** A connection that has much to read. */
+  /** A connection with a lot of data to read. */
   async flooded(cluster: string, room: FragmentRoom, between?: () => void, bytes = 20_000) {
     const chunk = await this.chunk(1, bytes);
     const [own, wire] = duplexPair();
@@ -61,7 +61,7 @@ class Busy {
   }
 }
 
-/** Stops the time until the end of the test. @returns what lets some milliseconds pass */
+/** Freezes the clock until the end of the test. @returns a function that advances it by some milliseconds */
 function stoppedClock(): (ms: number) => void {
   let now = performance.now();
   const clock = vi.spyOn(performance, "now").mockImplementation(() => now);
@@ -71,7 +71,7 @@ function stoppedClock(): (ms: number) => void {
   };
 }
 
-describe("connections that have much to read", () => {
+describe("connections with a lot of data to read", () => {
   it("take turns by cluster, however many one cluster has", async () => {
     const busy = new Busy();
     const [shop, billing] = [new FragmentRoom(1e6), new FragmentRoom(1e6)];
@@ -82,7 +82,7 @@ describe("connections that have much to read", () => {
     expect(busy.seen.lastIndexOf("billing")).toBeLessThan(2 * CHUNKS + 2);
   });
 
-  it("take turns also with short chunks, and the shortest come first", async () => {
+  it("take turns with small chunks too, and the smallest are read first", async () => {
     const pass = stoppedClock();
     const busy = new Busy();
     busy.process = () => pass(1);
@@ -113,7 +113,7 @@ describe("connections that have much to read", () => {
     await expect.poll(() => busy.seen.length).toBe(1000);
   });
 
-  it("do not wait for ever behind the short chunks of others", async () => {
+  it("are not starved by the small chunks of other connections", async () => {
     const pass = stoppedClock();
     const busy = new Busy();
     busy.process = () => pass(0.4);
@@ -144,7 +144,7 @@ describe("connections that have much to read", () => {
     expect(busy.seen).toHaveLength(CHUNKS);
   });
 
-  it("do not wait for those that are closed", async () => {
+  it("do not wait for closed connections", async () => {
     const busy = new Busy();
     const shop = new FragmentRoom(1e6);
     const all = await Promise.all(["closed", "open", "closed", "open"].map((one) => busy.flooded(one, shop)));

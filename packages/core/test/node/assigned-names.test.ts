@@ -3,7 +3,7 @@ import { AssignedNames } from "../../src/node/assigned-names.ts";
 
 const none = (): boolean => false;
 
-it("uses a name again for the same host, with the next creation", () => {
+it("reuses a name for the same host, with the next creation", () => {
   const names = new AssignedNames();
   const [first, second] = [names.take("a.shop", none), names.take("a.shop", none)];
   expect(first.named).toMatch(/^[0-9A-Z]+@a\.shop$/);
@@ -14,7 +14,7 @@ it("uses a name again for the same host, with the next creation", () => {
   expect(names.take("a.shop", none)).toMatchObject({ named: first.named, creation: first.creation + 1 });
 });
 
-it("does not assign the name of a node that came back under it", () => {
+it("does not assign a name that a node has reconnected under", () => {
   const names = new AssignedNames();
   const first = names.take("a", none);
   names.connected(first);

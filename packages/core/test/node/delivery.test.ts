@@ -17,7 +17,7 @@ it("a message that is sent before drain arrives, also at a node that is not conn
   expect(await orders.receive()).toBe(atom("hello"));
 });
 
-it("who awaits writable loses nothing, however much is sent while the node is being connected", async () => {
+it("a sender that awaits writable loses nothing, however much it sends while connecting", async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   let seen = 0;
@@ -32,7 +32,7 @@ it("who awaits writable loses nothing, however much is sent while the node is be
   await all;
 });
 
-it("one mistake has one error: from connect, call, erpc and flushed", async () => {
+it("connect, call, erpc and flushed report the same error for the same mistake", async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const log: unknown[] = [];
@@ -61,7 +61,7 @@ it("one mistake has one error: from connect, call, erpc and flushed", async () =
   }
 });
 
-it("a long message lets other code run, and those behind it wait", async () => {
+it("a large message lets other code run, and later messages wait for it", async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   const order: unknown[] = [];
@@ -87,7 +87,7 @@ it("a long message lets other code run, and those behind it wait", async () => {
   expect(order).toEqual([long, atom("sink"), long, atom("copies")]);
 });
 
-it("a long message that is not valid costs its connection, and one beyond a limit only itself", async () => {
+it("an invalid large message closes its connection, but one over a limit is only dropped", async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1", { processes: { terms: { maxDepth: 100 } } });
   shop.serve("orders", { call: () => 1 });
@@ -114,7 +114,7 @@ it("flushed fails when the connection ends while data waits", async () => {
   await expect(node.flushed()).rejects.toMatchObject({ code: "CONNECTION_CLOSED" });
 });
 
-it("without an epmd the error names the ways to do without, and to start one", async () => {
+it("if epmd is not running, the error explains how to start one or do without it", async () => {
   const epmd = { host: "127.0.0.1", port: await freePort() };
   const listen = { host: "127.0.0.1" };
   await expect(startNode({ name: "js@127.0.0.1", cookie: "c", epmd, listen })).rejects.toMatchObject({
@@ -125,7 +125,7 @@ it("without an epmd the error names the ways to do without, and to start one", a
   await caller.close();
 });
 
-it("a connection that is lost during a call is its cause", async () => {
+it("a call that fails because of a disconnect has the disconnect as its cause", async () => {
   await using cluster = new TestCluster();
   const shop = await cluster.start("shop1");
   shop.serve("orders", { call: () => new Promise<never>(() => undefined) });
@@ -148,7 +148,7 @@ it('a slow reader holds up the connection with mailboxOverflow "pause", and gets
     most = Math.max(most, events.mailboxSize);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
-  // what had been read from the socket before it was paused
+  // This data was read from the socket before it was paused.
   expect(most).toBeLessThan(12);
 });
 

@@ -24,7 +24,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       try {
         expect(node.name).toMatch(/^[0-9A-Z]+@127\.0\.0\.1$/);
         expect(node.port).toBeUndefined();
-        // the other node knows it a little later
+        // The other node registers the connection slightly later.
         await expect.poll(() => pair.beam.eval(`lists:member('${node.name}', nodes(hidden))`)).toBe("true");
         expect(await pair.beam.eval(`lists:member('${node.name}', nodes())`)).toBe("false");
         const answer = await node.call({ name: "orders", node: BEAM }, tuple(atom("echo"), 1));
@@ -43,7 +43,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       }
     });
 
-    it("is another one when someone else got it after the connection was lost", async () => {
+    it("changes if another node took it while we were disconnected", async () => {
       const options = {
         name: { from: BEAM },
         cookie: "monster",
@@ -69,7 +69,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
       expect(server.pid.node.text).toBe(first.name);
       expect(await pair.beam.eval(`gen_server:call({adder, '${first.name}'}, 41)`)).toBe("42");
       expect(await first.call("adder", 1)).toBe(2);
-      // a group has pids, so it is joined again
+      // Our pids have changed, so we join the group again.
       expect(groups.members(atom("adders"))).toEqual([]);
       groups.join(atom("adders"), server);
       await expect
@@ -107,7 +107,7 @@ eachOtp("a node named by a BEAM", ({ otp }) => {
         expect(node.nodes()).toMatchObject([
           { node: expect.stringMatching(/^[0-9A-Z]+@127\.0\.0\.1$/), hidden: true },
         ]);
-        // the next one gets the same name, so that other nodes do not gather atoms
+        // The next node gets the same name, so that other nodes do not accumulate atoms.
         const [before] = node.nodes();
         await unnamed.eval(`erlang:disconnect_node('${node.name}')`);
         await expect.poll(() => node.nodes()).toEqual([]);

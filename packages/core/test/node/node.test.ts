@@ -18,7 +18,7 @@ afterEach(async () => {
 
 const ports = new Map<string, { host: string; port: number }>();
 
-/** A node without epmd, that finds the others of this file. */
+/** Starts a node that finds the other nodes in this file without epmd. */
 async function start(name: string, options: Partial<NodeOptions> = {}): Promise<HiddenNode> {
   const resolver: NodeOptions["resolver"] = (wanted, how) =>
     staticResolver(Object.fromEntries(ports))(wanted, how);
@@ -35,7 +35,7 @@ async function start(name: string, options: Partial<NodeOptions> = {}): Promise<
   return node;
 }
 
-it("a visible node without a router is refused: global of other nodes would wait for it", async () => {
+it("a visible node without a router is refused, because global on other nodes would wait for it", async () => {
   const visible = start("a@127.0.0.1", { flags: HIDDEN_FULL | FLAG.PUBLISHED });
   await expect(visible).rejects.toMatchObject({
     code: "OPTION_INVALID",
@@ -203,12 +203,12 @@ it("disconnects a peer that reads nothing for stallMs, and reports the reason", 
   b.connection(atom(a.name))!.pause();
   const reasons: string[] = [];
   a.onNodeEvent((event) => void (event.type === "down" && reasons.push(event.reason.code)));
-  // more than the buffers of the system hold
+  // This is more than the operating system's buffers can hold.
   a.send({ name: "sink", node: b.name }, Buffer.alloc(50_000_000));
   await expect.poll(() => reasons).toEqual(["PEER_STALLED"]);
 });
 
-it("no sender waits for a lost connection", async () => {
+it("senders stop waiting when the connection closes", async () => {
   const a = await start("a@127.0.0.1");
   const b = await start("b@127.0.0.1");
   await a.connect(b.name);
@@ -222,7 +222,7 @@ it("no sender waits for a lost connection", async () => {
   await waiting;
 });
 
-it("drains: data that was sent arrives before the connection is closed", async () => {
+it("drain delivers the sent data before it closes the connection", async () => {
   const a = await start("a@127.0.0.1");
   const b = await start("b@127.0.0.1");
   let bytes = 0;

@@ -28,7 +28,7 @@ it("refused connections without a cookie do not flood the log", async () => {
   expect(lines).toEqual(Array(50).fill("incoming connection refused"));
 });
 
-it("a node that may not connect yet is no warning", async () => {
+it("no warning is logged for a node that is not allowed to connect yet", async () => {
   const lines: string[] = [];
   const note =
     (level: string) =>
@@ -53,7 +53,7 @@ it("a node that may not connect yet is no warning", async () => {
   }
 });
 
-it("probes of the port are no warning, with or without TLS", async () => {
+it("no warning is logged for port probes, with or without TLS", async () => {
   const lines: string[] = [];
   const note = (level: string) => (): void => void lines.push(level);
   const logger = { ...silentLogger, debug: note("debug"), info: note("info"), warn: note("warn") };

@@ -30,7 +30,7 @@ eachOtp("two nodes with one name", ({ otp }) => {
   const answers = async (node: HiddenNode): Promise<void> =>
     expect(await node.call({ name: "orders", node: BEAM }, tuple(atom("echo"), 1))).toBe(1);
 
-  it("the second one gets an error each time, and the first one a warning once; it stays connected", async () => {
+  it("the second node gets an error each time, and the first stays connected and gets one warning", async () => {
     const names: unknown[] = [];
     const route: SignalRouter["route"] = (_, { to }) => {
       if (to instanceof Atom) names.push(to.text);
@@ -45,7 +45,7 @@ eachOtp("two nodes with one name", ({ otp }) => {
     expect(names.filter((name) => name === "logger_proxy")).toHaveLength(1);
   });
 
-  it("one that replaces the other is not replaced in turn, and the other gets the error", async () => {
+  it("a node that replaces the other is not replaced in turn, and the other gets the error", async () => {
     await using first = await start();
     await first.connect(BEAM);
     await using second = await start({ replaces: () => true });
@@ -55,13 +55,13 @@ eachOtp("two nodes with one name", ({ otp }) => {
     await answers(second);
   });
 
-  it("one that does not answer is replaced", async () => {
+  it("a node that does not answer is replaced", async () => {
     await using hung = await start({ router: { ...IDLE, route: () => true } }); // takes all signals
     await hung.connect(BEAM);
     await using next = await start();
     await next.connect(BEAM);
     await answers(next);
-    // what asked for the old one must not end the new connection
+    // The check for the old node must not close the new connection.
     await pair.beam.eval("timer:sleep(2500)");
     expect(next.nodes()).toMatchObject([{ node: BEAM }]);
   });

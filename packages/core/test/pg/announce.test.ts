@@ -8,7 +8,7 @@ import { pgNode, pids, setup } from "./pg-node.ts";
 const A = atom("a");
 const STRANGER = new Pid(atom("far@h"), 7, 1, 12);
 
-/** A scope each on two nodes, and a process that the left node stands behind. */
+/** Two nodes with a scope each, and a process that the left node announces. */
 async function announcing() {
   const all = await setup();
   const other = startPg(pgNode(all.right), { clock: all.network.clock });

@@ -75,7 +75,7 @@ it("members, events and counts agree with a plain list of memberships, for any o
   );
 });
 
-it("a name costs its source the memory of its elements, not their bytes", () => {
+it("a group name is charged for the memory of its elements, not for their encoded size", () => {
   const groups = new Groups(() => undefined);
   const source = new MemberSource("n@h", new SourceLimits(10, 10_000));
   const name = (elements: number): string => groupKey(Array<Term>(elements).fill(tuple()));
@@ -83,7 +83,7 @@ it("a name costs its source the memory of its elements, not their bytes", () => 
   expect([...groups.keys()]).toEqual([name(100)]);
 });
 
-it("many sources that use up their limits leave the next ones a hundredth", () => {
+it("after many sources have used up their limits, later sources get a hundredth", () => {
   const groups = new Groups(() => undefined);
   const limits = new SourceLimits(200, 10_000);
   const sources = Array.from({ length: 11 }, (_, i) => new MemberSource(`n${i}@h`, limits));

@@ -43,7 +43,7 @@ describe("a monitor", () => {
     expect(await events.next()).toEqual({ done: true, value: undefined });
   });
 
-  it("is closed when its loop is left", async () => {
+  it("is closed when its for-await loop exits", async () => {
     const { left, pg } = await setup();
     const monitor = pg.monitor(A);
     pg.join(A, left.table.spawn());

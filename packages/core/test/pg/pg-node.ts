@@ -6,7 +6,7 @@ import { type PgScope, startPg } from "../../src/pg/pg-scope.ts";
 import type { PgNode } from "../../src/pg/scope-peers.ts";
 import { LEFT, type Network, RIGHT, type TestNode, twoNodes } from "../process/network.ts";
 
-/** A node in memory as pg sees it; `up` reports a new connection. */
+/** An in-memory node with the interface that pg needs. `up` reports a new connection. */
 export interface UnitNode extends PgNode {
   up(node: string): void;
 }
@@ -48,7 +48,7 @@ export async function setup(options: PgOptions = {}): Promise<Setup> {
   return { network, left, right, node, pg };
 }
 
-/** Pids of a process in any order, as text. */
+/** Sorts and formats pids, so that their order does not matter. */
 export const pids = (all: readonly Pid[]): string => inspectTerm([...all].sort(compareTermsExact));
 
 export const shown = (term: Term): string => inspectTerm(term, { compact: true });

@@ -116,7 +116,7 @@ describe("a PubSub server", () => {
     expect(heard).toEqual([]);
   });
 
-  it("needs the name of its scope and a valid pool size; a failed start leaves nothing", async () => {
+  it("needs the name of its scope and a valid pool size, and a failed start leaves nothing behind", async () => {
     const { network, left } = twoNodes();
     const node = pgNode(left);
     const before = left.table.size;

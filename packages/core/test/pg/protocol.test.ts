@@ -7,7 +7,7 @@ const A = atom("a");
 const cast = (content: Term): Term => tuple(atom("$gen_cast"), content);
 const term = (text: string): Term => parseTerm(text);
 
-/** A scope process on the right node that does what the test says, and keeps the messages that it gets. */
+/** A scripted scope process on the right node, which records the messages that it receives. */
 async function withPeer(): Promise<
   Setup & {
     readonly self: Pid;
@@ -39,7 +39,7 @@ describe("messages to a scope process of OTP 25 to 28", () => {
     expect(got).toEqual([tuple(atom("discover"), self)]);
   });
 
-  it("are sync after it has asked, then joins and leaves; none before", async () => {
+  it("are a sync once it has asked, then joins and leaves, and nothing before", async () => {
     const { left, network, pg, self, peer, got, say } = await withPeer();
     const [one, two] = [left.table.spawn(), left.table.spawn()];
     got.length = 0;
@@ -59,7 +59,7 @@ describe("messages to a scope process of OTP 25 to 28", () => {
     await network.settle();
     expect(got).toEqual([
       tuple(atom("join"), self, A, [one.pid]),
-      // the second leave of `two` had nothing to take back
+      // The second leave of `two` had no membership to remove.
       tuple(atom("leave"), self, [one.pid, two.pid], [A]),
     ]);
     got.length = 0;
@@ -81,7 +81,7 @@ describe("messages to a scope process of OTP 25 to 28", () => {
     expect(got).toEqual([sync, tuple(atom("discover"), self)]);
   });
 
-  it("wait after many members, and are then one answer, or only what has changed in the end", async () => {
+  it("are delayed after many members, and then merged into one sync or the net changes", async () => {
     const { network, left, pg, self, peer, got, say } = await withPeer();
     const { pid } = left.table.spawn();
     const [b, c] = [Buffer.from("b"), Buffer.from("c")];
@@ -163,7 +163,7 @@ describe("a message with many groups", () => {
     expect(pg.groups()).toHaveLength(MANY - 1);
   });
 
-  it("leaves nothing behind when its node is lost before it is read", async () => {
+  it("leaves nothing behind when its node disconnects before it is read", async () => {
     const { network, right, left, pg, peer } = await withPeer();
     right.table.spawn().send(pg.process.pid, cast(tuple(atom("sync"), peer, rooms(peer))));
     while (network.pending.length > 0) network.step(network.pending[0]!);
@@ -176,7 +176,7 @@ describe("a message with many groups", () => {
 });
 
 describe("pg", () => {
-  it("asks a node without a scope, or without an answer, again and again", async () => {
+  it("keeps asking a node that has no scope or does not answer", async () => {
     const { network, peer, self, got, say } = await withPeer();
     got.length = 0;
     const ask = tuple(atom("discover"), self);

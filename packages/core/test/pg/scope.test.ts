@@ -15,7 +15,7 @@ async function twoScopes() {
 }
 
 describe("members", () => {
-  it("are those of all nodes; local members those of this node", async () => {
+  it("include all nodes, while local members are only this node's", async () => {
     const { network, left, right, pg, other } = await twoScopes();
     const [mine, theirs] = [left.table.spawn(), right.table.spawn()];
     pg.join(A, mine);
@@ -237,7 +237,7 @@ describe("limits", () => {
     expect(pg.groups()).toEqual([A]);
   });
 
-  it("of plain names leave out other names, and keep those beside them", async () => {
+  it("for plain names ignore other names, and keep the plain ones in the same message", async () => {
     const { network, right, pg } = await setup({ plainNames: true });
     const other = startPg(pgNode(right), { clock: network.clock });
     const member = right.table.spawn();

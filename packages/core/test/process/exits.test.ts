@@ -121,14 +121,14 @@ describe("code that throws", () => {
     expect(reason).toEqual(expected);
   });
 
-  it("may throw values that are not errors, and texts that are not UTF-8", async () => {
+  it("may throw values that are not errors, and strings that are not valid Unicode", async () => {
     const { reason } = await reasonOf(() => {
       throw `half a surrogate pair: \ud800`;
     });
     expect(reason).toEqual(tuple(atom("js_error"), Buffer.from("half a surrogate pair: \ufffd")));
   });
 
-  it("a reason that cannot be encoded is replaced by a text", async () => {
+  it("a reason that cannot be encoded is replaced with an error message", async () => {
     const { reason } = await reasonOf(() => raise("exit", { no: "term" } as unknown as Term));
     expect(reason).toMatchObject({ elements: [atom("js_error"), expect.anything()] });
   });
@@ -180,7 +180,7 @@ describe("an old incarnation of this node", () => {
     const { network, left, right } = twoNodes();
     const { got, process } = collector(left, { trapExit: true });
     const living = collector(right, { trapExit: true });
-    // the same numbers as a living process, another creation
+    // This pid has the same numbers as a live process, but another creation.
     const old = new Pid(atom(RIGHT), living.process.pid.id, living.process.pid.serial, 21);
     process.link(old);
     const ref = process.monitor(old);

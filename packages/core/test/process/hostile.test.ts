@@ -16,7 +16,7 @@ function setup() {
   nodes.network.connect(LEFT, RIGHT);
   const connection = nodes.right.connections.get(left) as Connection;
   const reader = new FrameReader(left, HIDDEN_PASS_THROUGH);
-  /** Lets a control message, and what stands behind it, arrive at the right node. */
+  /** Delivers a control message and its payload to the right node. */
   const arrive = (control: Term, ...rest: Buffer[]): void => {
     const frame = Buffer.concat([Buffer.from([112]), encode(control), ...rest]);
     const signal = reader.read(frame, 0, frame.length);
@@ -42,7 +42,7 @@ describe("a body that cannot be decoded", () => {
     expect([process.alive, got]).toEqual([true, [1]]);
   });
 
-  it("costs one message if it has a term that only later releases have", async () => {
+  it("drops only that message if it has a term from a later OTP release", async () => {
     const { arrive, right: node, network } = setup();
     const { process, got } = collector(node, { trapExit: true });
     const later = Buffer.from([131, 104, 1, 200, 1]);
@@ -121,7 +121,7 @@ describe("a body that cannot be decoded", () => {
       expect(await waiting).toBe(2);
     });
 
-    it("costs a message without a caller, which is logged", async () => {
+    it("drops and logs a message that has no caller", async () => {
       const { network, small, other } = limited();
       const { process, got } = collector(small);
       other.table.send(process, long);
@@ -213,7 +213,7 @@ describe("UNLINK_ID", () => {
     const seen: unknown[] = [];
     asking.table.signal = (_connection, one) => void seen.push([one.op, one.unlinkId, one.from, one.to]);
     arrive(tuple(35, 7, from, to));
-    // from an old incarnation of the peer, which would take the answer for a protocol error
+    // This comes from an old incarnation of the peer, which would treat the answer as a protocol error.
     arrive(tuple(35, 8, new Pid(left, 1, 0, 10), to));
     await network.settle();
     expect(seen).toEqual([[36, 7, to, from]]);

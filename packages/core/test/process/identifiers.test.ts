@@ -11,7 +11,7 @@ import {
 const node = atom("n@h");
 
 describe("pid numbers", () => {
-  it("stay within 15 bits of id and 13 of serial, are never 0, and start again at the end", () => {
+  it("stay within 15 bits of ID and 13 bits of serial, are never 0, and wrap around", () => {
     const numbers = new PidNumbers();
     let taken = true;
     // as if all but the last few were taken

@@ -135,10 +135,10 @@ describe("two ends of a link", () => {
         const has = (process: Process, peer: Pid): boolean => (process as LocalProcess).links.has(peer);
         const linked = has(a, b.pid);
         expect(has(b, a.pid)).toBe(linked);
-        // nothing is left in unlinking
+        // No link is left in the unlinking state.
         expect((a as LocalProcess).relations.size).toBe(linked ? 1 : 0);
         expect((b as LocalProcess).relations.size).toBe(linked ? 1 : 0);
-        // and it is a link: the other is notified of the end of one if and only if there is one
+        // The link works: when one process exits, the other is notified if and only if they are linked.
         const [first, second, seen] = leftEnds ? [a, b, got.right] : [b, a, got.left];
         first.exit(atom("end"));
         await network.settle();

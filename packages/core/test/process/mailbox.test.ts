@@ -41,7 +41,7 @@ describe("receive", () => {
     expect(process.mailboxSize).toBe(1);
   });
 
-  it("fails after its time limit, when aborted, and when the process exits; and leaves nothing", async () => {
+  it("fails on timeout, on abort and when the process exits, and leaves nothing behind", async () => {
     const { network, left } = twoNodes();
     const process = left.table.spawn();
     await expect(process.receive({ timeoutMs: 0 })).rejects.toMatchObject({ code: "RECEIVE_TIMEOUT" });
@@ -60,7 +60,7 @@ describe("receive", () => {
     expect(network.clock.pending).toBe(0);
   });
 
-  it("fails alone when its match throws", async () => {
+  it("fails only the receive whose match throws", async () => {
     const { network, left } = twoNodes();
     const process = left.table.spawn();
     const broken = process.receive({

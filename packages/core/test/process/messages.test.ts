@@ -35,7 +35,7 @@ describe.each([
     };
     for (let n = 0; n < 10; n++) send(n);
     expect(left.awaited).toEqual([RIGHT]);
-    // the program is notified of the connection before what waits for it has gone out
+    // The program is told about the connection before the queued messages have been sent.
     network.onOpen = () => send(10);
     network.connect(LEFT, RIGHT);
     for (let n = 11; n < 20; n++) send(n);
@@ -43,7 +43,7 @@ describe.each([
     expect(got).toEqual(expected);
   });
 
-  it("longer than a fragment arrive complete", async () => {
+  it("larger than a fragment arrive complete", async () => {
     const { network, left, right } = twoNodes(flags);
     const { got, process } = collector(right);
     const big = Buffer.alloc(300_000, 7);
@@ -161,7 +161,7 @@ describe("messages", () => {
     const backing = (list: Term[]): number => ((list[0] as Term[])[0] as Buffer).buffer.byteLength;
     expect(views.got).toEqual([payload]);
     expect(copies.got).toEqual([payload]);
-    // an allocation of its own, or a slice of Node's pool
+    // The copy is either its own allocation or a slice of Node's buffer pool.
     expect(backing(copies.got)).toBeLessThanOrEqual(Buffer.poolSize);
   });
 });
@@ -248,7 +248,7 @@ describe("a process that has exited", () => {
   });
 });
 
-it("an answer that has arrived in time is not late because decoding it takes long", async () => {
+it("a call does not time out while an answer that arrived in time is being decoded", async () => {
   const { network, left, right } = twoNodes();
   const rows = Array.from({ length: 300_000 }, (_, id) => tuple(id, 1.5));
   right.table.serve("orders", { call: () => rows });
@@ -267,7 +267,7 @@ it("an answer that has arrived in time is not late because decoding it takes lon
   expect(times).toBe(1);
 });
 
-it("an answer that has not arrived in time is late, however many long messages of others arrive", async () => {
+it("a call without an answer times out, however many other large messages arrive", async () => {
   const { network, left, right } = twoNodes();
   const { process } = collector(left);
   right.table.serve("orders", { call: () => new Promise<Term>(() => undefined) });
@@ -293,7 +293,7 @@ it("an answer that has not arrived in time is late, however many long messages o
   expect(code).toBe("CALL_TIMEOUT");
 });
 
-describe("a long message whose connection is lost while it is decoded", () => {
+describe("a large message whose connection is lost while it is decoded", () => {
   it.each([
     ["arrives", false],
     ["is lost if its node is connected again: it would come after later ones", true],

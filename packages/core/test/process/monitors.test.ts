@@ -264,7 +264,7 @@ describe("when the connection is lost", () => {
     expect(events).toEqual(["begin 1", "end", "down"]);
   });
 
-  it("and cannot be made: the same", async () => {
+  it("the same happens when connecting fails", async () => {
     const { network, left } = twoNodes();
     network.refused.add(RIGHT);
     const { got, process } = collector(left, { trapExit: true });
@@ -323,7 +323,7 @@ describe("a peer with too many links and monitors", () => {
     expect(right.violations).toEqual([]);
   });
 
-  it("may have few when other nodes have made too many", async () => {
+  it("gets a lower limit when all nodes together have too many", async () => {
     const { network } = twoNodes();
     const limited = network.node("limited@h", 33, { maxRelationsPerNode: 100 });
     const target = limited.table.spawn();
@@ -338,7 +338,7 @@ describe("a peer with too many links and monitors", () => {
     expect(await monitor("other@h", 2)).toBe(1);
   });
 
-  it("may make any number one after the other", async () => {
+  it("may create any number if it removes them again", async () => {
     const { network, left } = twoNodes();
     const limited = network.node("limited@h", 33, { maxRelationsPerNode: 10 });
     const target = limited.table.spawn();

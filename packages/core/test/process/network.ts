@@ -26,7 +26,7 @@ type Waiter = Parameters<ProcessContext["whenConnected"]>[1];
 const UNREACHABLE = new IsthmusError("EPMD_UNREACHABLE", "There is no epmd.");
 const CUT = new IsthmusError("CONNECTION_CLOSED", "The connection was cut.");
 
-/** A node in memory: a process table and its connections. */
+/** An in-memory node, which is a process table and its connections. */
 export class TestNode implements ProcessContext {
   readonly self: Atom;
   readonly creation: number;
@@ -34,7 +34,7 @@ export class TestNode implements ProcessContext {
   readonly logger: Logger;
   readonly log: LogLine[] = [];
   readonly table: ProcessTable;
-  /** Errors with which connections were closed because of what arrived here. */
+  /** The errors with which this node closed connections because of signals that it received. */
   readonly violations: Error[] = [];
   readonly connections = new Map<Atom, Connection>();
   readonly #network: Network;
@@ -69,7 +69,7 @@ export class TestNode implements ProcessContext {
     }
   }
 
-  /** Nodes that a connection is awaited to. */
+  /** The nodes that this node is waiting to connect to. */
   get awaited(): string[] {
     return Array.from(this.#waiting.keys(), (node) => node.text);
   }
@@ -89,14 +89,14 @@ export class Network {
   readonly clock = new FakeClock();
   /** Nodes that cannot be connected to. */
   readonly refused = new Set<string>();
-  /** Whether a signal to a node makes the connection at once. */
+  /** Whether a signal to a node opens the connection immediately. */
   autoConnect = true;
   /** Called when a connection is open and its waiting senders are not yet notified. */
   onOpen: () => void = () => undefined;
   readonly flags: bigint;
   readonly #nodes = new Map<string, TestNode>();
   readonly #wires = new Map<string, Wire>();
-  /** Directions that their receiver does not read now. */
+  /** The directions whose receiver is not reading at the moment. */
   readonly #paused = new Set<string>();
 
   constructor(flags: bigint = HIDDEN_FULL) {
@@ -119,12 +119,12 @@ export class Network {
     b.settleWaiting(a.self, b.connections.get(a.self));
   }
 
-  /** The attempts to connect from `left` to `right` fail. */
+  /** Makes the pending attempts to connect from `left` to `right` fail. */
   fail(left: string, right: string): void {
     this.#get(left).settleWaiting(this.#get(right).self, undefined);
   }
 
-  /** The connection breaks; what is on its way is lost. */
+  /** Breaks the connection, and drops the frames in flight. */
   disconnect(left: string, right: string): void {
     const a = this.#get(left);
     const b = this.#get(right);
@@ -139,21 +139,21 @@ export class Network {
     b.table.connectionLost(a.self, CUT);
   }
 
-  /** Directions in which something is on its way, as "from to". */
+  /** The directions with frames in flight, each as "from to". */
   get pending(): string[] {
     return [...this.#wires]
       .filter(([name, { frames }]) => frames.length > 0 && !this.#paused.has(name))
       .map(([name]) => name);
   }
 
-  /** Lets the next frame of one direction arrive. */
+  /** Delivers the next frame in one direction. */
   step(direction: string): void {
     const wire = this.#wires.get(direction);
     const frame = wire?.frames.shift();
     if (frame !== undefined) wire?.deliver(frame);
   }
 
-  /** Lets everything arrive, local signals included, until nothing is under way any more. */
+  /** Delivers all frames and local signals, until nothing is in flight. */
   async settle(): Promise<void> {
     for (let quiet = 0; quiet < 3; ) {
       const [direction] = this.pending;
@@ -209,7 +209,7 @@ export class Network {
         bytes = bytes.subarray(end);
       }
     });
-    // of a connection, processes know these fields only
+    // Processes use only these fields of a connection.
     const back = `${to.self.text} ${from.self.text}`;
     const connection: Pick<
       Connection,
@@ -239,7 +239,7 @@ export function twoNodes(
   return { network, left: network.node(LEFT, 11, options), right: network.node(RIGHT, 22, options) };
 }
 
-/** A process that keeps what it gets. */
+/** A process that records the messages that it receives. */
 export function collector(
   node: TestNode,
   options: Omit<SpawnOptions, "onMessage"> = {},

@@ -63,7 +63,7 @@ describe("relations of every kind", () => {
   });
 });
 
-it("a process keeps nothing of a lost node", async () => {
+it("a process keeps no relations with a disconnected node", async () => {
   const { network, left, right } = twoNodes();
   const ours = collector(left, { name: "ours", trapExit: true }).process as LocalProcess;
   const peer = collector(right, { name: "theirs", trapExit: true }).process;

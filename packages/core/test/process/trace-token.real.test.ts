@@ -7,12 +7,12 @@ eachOtp("seq_trace through us", ({ otp }) => {
   let pair: BeamPair;
   beforeAll(async () => {
     pair = await startBeamPair(otp);
-    // a BEAM loses the token of a message for which it must connect first
+    // A BEAM drops the token of a message if it has to connect first.
     await pair.node.connect(BEAM);
   });
   afterAll(() => pair?.stop());
 
-  /** A process there traces a message to `to`, and tells the token that it has after our answer. */
+  /** Has a BEAM process send a traced message to `to`, and report its token after our answer. */
   const traced = (to: string) => `isthmus_probe:traced({order, 17}, ${to})`;
 
   it("a handler's answer has the label of the message, with a higher serial", async () => {
@@ -53,7 +53,7 @@ eachOtp("seq_trace through us", ({ otp }) => {
     server.exit();
   });
 
-  it("a trace that we start is seen there; exits are part of it", async () => {
+  it("a trace that we start reaches the BEAM, and includes exits", async () => {
     await pair.beam.eval(`spawn(fun() -> register(watcher, self()), process_flag(trap_exit, true),
       receive {From, link} -> link(From), From ! linked end,
       receive {'EXIT', _, bye} -> persistent_term:put(seen, seq_trace:get_token()) end end)`);
