@@ -1,8 +1,7 @@
 #!/bin/bash
 # moto-tree.sh DIR
-#
-# A runnable moto (a mock of AWS: EC2, Auto Scaling, ECS, IAM/STS, ...) in DIR, from Debian trixie's python3-moto
-# and its closure, unpacked, not installed; DIR/bin/moto_server starts it. Needs patchelf. Idempotent.
+# Unpacks moto, a mock of the AWS APIs, and its dependencies from Debian trixie into DIR, without installing them.
+# It needs patchelf, and does nothing if DIR is already complete. Start the server like this:
 #   DIR/bin/moto_server -H 127.0.0.1 -p 15000
 set -euo pipefail
 dir=${1:?usage: moto-tree.sh DIR}; mirror=${MIRROR:-$(apt-get update --print-uris | sed -n "s#^'\(.*\)/dists/.*#\1#p" | grep -v security | sed -n 1p)}; suite=trixie

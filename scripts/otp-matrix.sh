@@ -1,39 +1,34 @@
 #!/bin/bash
 # otp-matrix.sh VERSION [DIR] [extra package ...]
-#
-# Makes a runnable Erlang/OTP of another major release in DIR, next to whatever the host has, from Debian's
-# own packages: no chroot, no debootstrap, nothing installed on the host but patchelf.
+# Builds a runnable copy of an Erlang/OTP release in DIR from Debian's packages, without installing it and without a chroot.
+# The host needs only patchelf.
 #
 #   VERSION   25 (bookworm)  27 (trixie)  29 (forky, else sid), or SUITE:NAME as in "sid:29"
 #   DIR       default ${ISTHMUS_OTP_DIR:-$HOME/.cache/isthmus/otp}/VERSION ; DIR/bin then has erl, erlc, escript, epmd,
 #             erl_call (and elixir, iex, mix when "elixir" is given as an extra package)
-#   extras    more packages of that suite, e.g.  elixir  erlang-dev  rabbitmq-server  ejabberd ; what is neither
-#             erlang-*, elixir nor a library keeps its own paths under DIR/extra (e.g. DIR/extra/usr/lib/rabbitmq)
-#
-# How: apt with lists and state of its own resolves the closure of the erlang packages in that suite; only the
-# erlang*/elixir packages and the shared libraries (lib*, zlib1g) are downloaded (apt checks their hashes
-# against the suite's signed Release) and unpacked with dpkg -x; then each dynamic ELF file is pointed at the
-# suite's own ld.so and libraries with patchelf, so the programs run on the host's kernel, files, /etc/hosts and
-# network without a chroot.
-#
-# Idempotent: a finished DIR is left as it is (DIR/.otp-matrix holds what was made). DIR cannot be moved afterwards
-# (its paths are in the files). Environment:
+#   extras    more packages from that suite, such as elixir, erlang-dev, rabbitmq-server or ejabberd.
+#             RabbitMQ is put into DIR/extra/usr/lib/rabbitmq.
+# The script runs apt with its own lists and state to resolve the dependencies in that suite. It downloads and unpacks only
+# Erlang, Elixir and shared libraries, which apt verifies against the suite's signed Release file. Then patchelf points each
+# dynamically linked file at the suite's own ld.so and libraries.
+# The script does nothing if DIR/.otp-matrix shows that DIR is already complete. You cannot move DIR afterwards, because
+# its files contain absolute paths. Environment variables:
 #   OTP_MATRIX_CACHE  where downloaded .debs are kept (default: the folder "downloads" beside DIR)
-#   MIRROR            default: the first site of the apt sources in use
+#   MIRROR            the Debian mirror (default: the first one in the host's apt sources)
 set -euo pipefail
 
 version=${1:?usage: otp-matrix.sh VERSION [DIR] [extra package ...]}
 dir=${2:-${ISTHMUS_OTP_DIR:-$HOME/.cache/isthmus/otp}/${version#*:}}
 shift $(($# < 2 ? $# : 2))
 extras=("$@")
-# the sources as configured, whether or not their lists were ever fetched
+# --print-uris shows the configured sources even if their lists were never fetched.
 mirror=${MIRROR:-$(apt-get update --print-uris | sed -n "s#^'\(.*\)/dists/.*#\1#p" | grep -v security | sed -n 1p)}
 cache=${OTP_MATRIX_CACHE:-$(dirname "$dir")/downloads}
 
 case $version in
   25) suites=bookworm ;;
   27) suites=trixie ;;
-  29) suites='forky sid' ;;   # both move on: a package can be gone from the pool while the list still names it
+  29) suites='forky sid' ;;   # These suites change often, so a listed package may already be gone from the mirror.
   *:*) suites=${version%%:*} version=${version#*:} ;;
   *) echo "otp-matrix: no Debian suite with OTP $version (have 25 27 29, or SUITE:NAME)" >&2; exit 2 ;;
 esac
@@ -57,7 +52,7 @@ tmp=$dir.tmp.$$
 rm -rf "$tmp" && mkdir -p "$tmp"
 trap 'rm -rf "$tmp"' EXIT
 
-# an apt of its own for a suite: lists, status and cache apart from the host's
+# Downloads and unpacks a suite's packages, using apt lists, status and cache that are separate from the host's.
 fetch_suite() {
   local suite=$1 apt_root=$cache/$1 name extra file deb
   mkdir -p "$apt_root/lists/partial" "$apt_root/cache/archives/partial" "$apt_root/parts" "$apt_root/debs"
@@ -76,7 +71,7 @@ fetch_suite() {
 
   local wanted=() plan offered
   plan=$(apt-get "${options[@]}" install --simulate "${packages[@]}") || return 1
-  # testing and unstable move on to the next release
+  # Debian testing and unstable may already have a newer OTP release.
   offered=$(sed -n 's/^Inst erlang-base (\([0-9]*:\)\{0,1\}\([0-9]*\)\..*/\2/p' <<<"$plan")
   [ "$offered" = "$version" ] || { echo "otp-matrix: $suite has OTP ${offered:-none}, not $version" >&2; return 1; }
   while read -r name; do
@@ -89,7 +84,7 @@ fetch_suite() {
   [ ${#wanted[@]} -gt 0 ] || { echo "otp-matrix: apt found nothing to install in $suite" >&2; return 1; }
 
   (cd "$apt_root/debs" && apt-get "${options[@]}" download "${wanted[@]}") || { rm -f "$apt_root/updated"; return 1; }
-  # one layout for packages made before and after the merging of /usr (lib -> usr/lib)
+  # Unpack the packages, without documentation and configuration.
   while read -r _ file _; do
     deb=$apt_root/debs/$file
     dpkg-deb --fsys-tarfile "$deb" | tar -x -C "$tmp" --exclude='./usr/share/doc' --exclude='./usr/share/man' \
@@ -106,16 +101,16 @@ for suite in $suites; do
   echo "otp-matrix: $suite failed" >&2
   rm -rf "$tmp" && mkdir -p "$tmp"
 done
-[ -n "$fetched" ] || { echo "otp-matrix: OTP $version is not to be had" >&2; exit 1; }
+[ -n "$fetched" ] || { echo "otp-matrix: OTP $version could not be downloaded from any of these suites: $suites" >&2; exit 1; }
 flock -u 9
 
-# one folder with every shared library of the closure
+# Collect all shared libraries in one folder.
 mkdir -p "$tmp/lib-all"
 for folder in "$tmp"/lib/*-linux-gnu "$tmp"/usr/lib/*-linux-gnu; do
   [ ! -d "$folder" ] || find "$folder" -maxdepth 1 \( -name '*.so' -o -name '*.so.*' \) -exec cp -a -t "$tmp/lib-all" {} +
 done
 loader=$(basename "$(find "$tmp/lib-all" -name 'ld-linux*.so.*' | head -n1)")
-[ -n "$loader" ] || { echo "otp-matrix: no ld.so in the closure" >&2; exit 1; }
+[ -n "$loader" ] || { echo "otp-matrix: the downloaded packages contain no ld.so" >&2; exit 1; }
 
 mv "$tmp/usr/lib/erlang" "$tmp/erlang"
 [ -d "$tmp/usr/lib/elixir" ] && mv "$tmp/usr/lib/elixir" "$tmp/elixir"
@@ -129,7 +124,7 @@ fi
 rm -rf "$tmp/usr" "$tmp/lib" "$tmp/lib64"
 mv "$tmp/lib-all" "$tmp/lib"
 
-# every dynamic ELF of OTP: the suite's loader and libraries (DT_RPATH, so dlopen of NSS modules obeys it too)
+# Point OTP's executables and libraries at the suite's loader and libraries. DT_RPATH is used because it also applies to dlopen.
 find "$tmp/erlang" -type f \( -perm -u+x -o -name '*.so' \) | while read -r file; do
   [ "$(head -c4 "$file" | od -An -tx1 | tr -d ' \n')" = 7f454c46 ] || continue
   if patchelf --print-interpreter "$file" >/dev/null 2>&1; then
@@ -138,7 +133,7 @@ find "$tmp/erlang" -type f \( -perm -u+x -o -name '*.so' \) | while read -r file
   patchelf --force-rpath --set-rpath "$dir/lib" "$file"
 done
 
-# scripts: the new root in place of /usr/lib/erlang
+# Replace /usr/lib/erlang with the new location in OTP's scripts.
 grep -rlIF /usr/lib/erlang "$tmp/erlang/bin" "$tmp"/erlang/erts-*/bin "$tmp/erlang/releases" 2>/dev/null |
   xargs -r sed -i "s#/usr/lib/erlang#$dir/erlang#g"
 

@@ -1,5 +1,5 @@
-// Packs every package as it would be published, installs the tarballs with npm in a folder of their own, and uses them
-// as a user would: it imports and requires each entry, runs the CLI, and tries other runtimes, compilers, Jest and a bundler.
+// Smoke test of the packed packages. It installs the tarballs with npm in a temporary project, imports and requires each entry point,
+// and runs the CLI. It also tries other runtimes, other TypeScript versions, Jest and a bundler.
 import {
   existsSync,
   mkdirSync,
@@ -24,7 +24,7 @@ const runtimes = [
   ["bun", 1],
   ["deno", 2, "run", "--allow-all"],
 ];
-/** Releases of TypeScript that compile a program with `module: commonjs`. The first one knows `main`, but not `exports`. */
+/** Releases of TypeScript that compile a program with `module: commonjs`. In that mode, the first one ignores `exports`. */
 const compilers = ["5.9.3", "6.0.3", "7.1.2"];
 const tools = ["jest@30", "ts-jest@29", "esbuild@0.28", "@types/node@22"];
 
@@ -53,8 +53,8 @@ await main(async () => {
   }
 });
 
-// every @isthmus package comes from its tarball, whichever package asks for it; optional peers are installed too,
-// so that the entries which need them can be loaded
+// The overrides make every @isthmus dependency come from its tarball. Optional peer dependencies are installed too,
+// because some entry points need them.
 async function install(folder, packages) {
   const dependencies = Object.assign({}, ...packages.map(({ manifest }) => manifest.peerDependencies));
   const overrides = {};
@@ -62,7 +62,7 @@ async function install(folder, packages) {
     dependencies[name] = `file:${tarball}`;
     overrides[name] = `$${name}`;
   }
-  const manifest = { name: "stranger", private: true, dependencies, overrides };
+  const manifest = { name: "smoke-test", private: true, dependencies, overrides };
   mkdirSync(join(folder, "app"));
   writeFileSync(join(folder, "app", "package.json"), JSON.stringify(manifest));
   const args = [
@@ -76,7 +76,7 @@ async function install(folder, packages) {
   await must("npm", args, { cwd: join(folder, "app"), env: cleanEnvironment() });
 }
 
-/** Files that package.json names and the tarball lacks. */
+/** Reports the files that package.json refers to but that are missing from the tarball. */
 function missingFiles(folder, { name, source, manifest }) {
   const installed = join(folder, "app", "node_modules", name);
   const named = [
@@ -151,7 +151,7 @@ async function runCommands(folder, packages) {
   return problems;
 }
 
-/** Imports every entry on another runtime, and has two nodes of ours call each other there. */
+/** Imports every entry point on another runtime, and makes a call between two Isthmus nodes there. */
 async function runOn([name, release, ...leading], folder, packages) {
   const home = join(folder, `${name}-${release}`);
   await installIn(home, [`${name}@${release}`]);
@@ -221,7 +221,7 @@ async function useTools(folder, packages) {
   const config = JSON.parse(/```json\n(\{\s*"transform"[\s\S]*?)```/.exec(guide)[1]);
   const preset = JSON.stringify(config).replaceAll('"ts-jest"', JSON.stringify(tool("ts-jest")));
   writeFileSync(join(app, "jest.config.json"), preset);
-  // Jest has a realm of its own: promises and objects from Node.js are not instances of its classes
+  // Jest runs tests in a separate realm, where promises and objects from Node.js fail `instanceof` checks.
   const call = `const { setTimeout } = require("node:timers/promises");
 const { connect } = require("@isthmus/client");
 const { TestCluster } = require("@isthmus/core/testing");
@@ -267,7 +267,7 @@ async function installIn(home, names) {
   await must("npm", args, { cwd: home, env: cleanEnvironment() });
 }
 
-/** All that a program can import. `isthmus` has the other packages, too. */
+/** All entry points, including the libraries that `isthmus` re-exports, such as `isthmus/core`. */
 function importable(packages) {
   const entries = packages.flatMap(({ manifest }) => entriesOf(manifest)).map(({ name }) => name);
   const libraries = entries.filter((one) => /^@isthmus\/(?!.*\/internal$)/.test(one));

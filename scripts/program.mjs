@@ -33,7 +33,9 @@ const possible = Object.keys(RUNTIMES).filter((one) => one.startsWith("macos") =
 await main(async () => {
   const given = process.argv.slice(2);
   if (!Object.hasOwn(RUNTIMES, here))
-    throw new StepFailed(`This needs ${possible.join(" or ")}, not ${here}.`);
+    throw new StepFailed(
+      `The binary can only be built on ${possible.join(" or ")}, but this system is ${here}.`,
+    );
   const unknown = given.find((one) => !possible.includes(one));
   if (unknown !== undefined)
     throw new StepFailed(

@@ -70,7 +70,7 @@ function notesOf(version) {
   return `${section.slice(section.indexOf("\n")).trim()}\n`;
 }
 
-/** One file for each architecture, for `docker load` and `podman load`. The images stay in buildah's storage, to be pushed from there. */
+/** Writes an image archive for each architecture, for `docker load`. The images also stay in buildah's storage, so the workflow can push them. */
 async function makeImages(version) {
   const must = async (title, ...args) => {
     if (!(await quietStep(title, "buildah", args, { cwd: root })))
@@ -78,7 +78,7 @@ async function makeImages(version) {
   };
   for (const architecture of ["amd64", "arm64"]) {
     const image = `isthmus:${version}-${architecture}`;
-    // OCI's own format has no health check
+    // Use the Docker format, because the OCI format cannot store a health check.
     const options = [
       "--format=docker",
       `--platform=linux/${architecture}`,

@@ -1,5 +1,5 @@
 // `npm start`: installs and builds what the two-cluster demo needs, and then runs it.
-// The demo runs in this process, so signals and its exit status are its own.
+// The demo runs in this process, so it receives signals directly and sets the exit status.
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { otpInPath } from "./lib/ensure-otp.mjs";
@@ -13,8 +13,8 @@ async function prepare() {
   const release = await otpInPath();
   console.log(
     release === undefined
-      ? "No erl in PATH: the nodes of both clusters are made with this library."
-      : `Erlang/OTP ${release} in PATH: the nodes of both clusters are real BEAM nodes.`,
+      ? "erl is not in PATH, so Node.js nodes will stand in for the BEAM nodes."
+      : `Erlang/OTP ${release} is in PATH, so the demo uses real BEAM nodes.`,
   );
 }
 

@@ -1,7 +1,7 @@
-// `npm test`: dependencies, lint, types, unit tests, and the tests with real BEAM nodes that matter most (vitest.config.ts
-// lists them). The last line is the summary "N passed, N failed, N skipped".
-//   npm test -- --unit          the unit tests only: needs no Erlang
-//   npm test -- --all           all tests: services, other OTP releases, faults, attacks; and the packed packages
+// `npm test`: installs the dependencies, and runs the linter, the type checker, the unit tests and the most important tests
+// with BEAM nodes, which vitest.config.ts lists. The last line of output is "N passed, N failed, N skipped".
+//   npm test -- --unit          only the unit tests, which need no Erlang
+//   npm test -- --all           also services, other OTP releases, faults, attacks and the packed packages
 //   npm test -- --nightly       also the slow tests (*.nightly.test.ts), and many more random inputs and histories
 //   npm test -- ARGUMENT ...    passed on to vitest, for instance a file name or -t NAME
 import { randomUUID } from "node:crypto";
@@ -23,7 +23,7 @@ const vitestArgs = wanted.filter((arg) => !["--unit", "--all", "--nightly"].incl
 const unitOnly = wanted.includes("--unit");
 const nightly = wanted.includes("--nightly");
 const all = nightly || wanted.includes("--all");
-/** If more files than this fail, a busy machine is not the cause, and they are not retried. */
+/** Failed files are retried only up to this number. More failures than that are not caused by a busy machine. */
 const MAX_UNSTEADY_FILES = 5;
 
 await main(async () => {
@@ -62,7 +62,7 @@ async function ensurePeers() {
   return { ...(await ensureOtp()), ...(await ensureServices()), ISTHMUS_REQUIRE_PEERS: "1" };
 }
 
-/** Lint and types. @returns {Promise<string[]>} what failed */
+/** Runs the linter and the type checker. @returns {Promise<string[]>} the steps that failed */
 async function check() {
   const problems = [];
   const options = { cwd: root };

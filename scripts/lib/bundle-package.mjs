@@ -11,8 +11,8 @@ const OPTIONAL = ["@aws-sdk/client-ec2", "bufferutil", "nats", "pg", "pg-native"
  * Types stay as they are. Libraries import their third-party dependencies, while the CLI includes them.
  * @param source the package in this workspace, compiled
  * @param folder the package to be published, whose modules are replaced
- * @param entries names in its folder `dist`, without extension, and the modules that they are made of
- * @param alone whether other packages of this workspace are in it, too. Otherwise they are imported, so that a class exists once
+ * @param entries maps each output name in `dist`, without extension, to its entry module
+ * @param alone whether to include our other packages in the bundle instead of importing them
  */
 export async function bundlePackage({ source, manifest, folder, entries, alone }) {
   const library = { entryPoints: entries, outdir: "dist", packages: "external" };

@@ -1,13 +1,13 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { quietStep, run, StepFailed } from "./run.mjs";
 
-/** A BEAM node. */
+/** The packages and programs needed to run a BEAM node. */
 const beam = {
   packages: ["erlang-base", "erlang-crypto"],
   programs: ["erl", "erlc", "epmd"],
 };
 
-/** All peers of the tests. */
+/** The packages and programs that the full test suite needs. */
 const allPeers = {
   packages: [
     ...beam.packages,
@@ -66,9 +66,9 @@ export function isDebian() {
 }
 
 /**
- * Installs what is missing, as root; otherwise fails with the command to run. No service is started: the tests run
- * their own. On other systems it only looks for the programs, because the names of packages differ.
- * @param {{ all: boolean }} wanted everything, or only what a BEAM node needs
+ * Installs the missing packages without starting their services. If the user is not root, it fails and prints the command to run.
+ * On systems other than Debian, it only checks that the programs are in PATH.
+ * @param {{ all: boolean }} wanted `all` is false if only a BEAM node is needed
  */
 export async function ensureDebianPackages({ all }) {
   const { packages, programs } = all ? allPeers : beam;
@@ -92,7 +92,7 @@ export async function ensureDebianPackages({ all }) {
   if (!ok) throw new StepFailed("The Debian packages that the tests need could not be installed.");
 }
 
-/** Runs `install` while no package may start a service. */
+/** Runs `install` with a policy that stops packages from starting their services. */
 async function withoutServices(install) {
   if (existsSync(servicePolicy)) return install();
   writeFileSync(servicePolicy, "#!/bin/sh\nexit 101\n", { mode: 0o755 });

@@ -5,7 +5,7 @@ import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, run, StepFailed } from "./run.mjs";
 
-/** The OTP releases to test besides the one in PATH. The tests fail only if a core release is missing. */
+/** The OTP releases to test besides the one in PATH. A missing release fails the run if `core` is set, and is skipped otherwise. */
 const releases = [
   { release: 27, core: true },
   { release: 29, core: false },
@@ -25,8 +25,8 @@ export async function requireOtpInPath() {
 }
 
 /**
- * Makes sure that the other Erlang/OTP releases for the tests are there. A folder named by `ISTHMUS_OTP_<release>`
- * is taken as it is; otherwise the release is made from Debian's packages, once.
+ * Provides the other Erlang/OTP releases for the tests. It uses the folder in `ISTHMUS_OTP_<release>` if that is set.
+ * Otherwise it builds the release from Debian's packages and caches it.
  * @returns {Promise<Record<string, string>>} the `ISTHMUS_OTP_<release>` variables for the tests
  */
 export async function ensureOtp() {
@@ -62,7 +62,7 @@ async function otpRelease(erl) {
   return status === 0 ? Number(stdout) : undefined;
 }
 
-/** The environment less what would change how an Erlang node starts. */
+/** The environment without the variables that would change how an Erlang node starts. */
 export function withoutErlangVariables(env) {
   return Object.fromEntries(
     Object.entries(env).filter(([name]) => !/^(ERL_|ERLC_|ELIXIR_|RELEASE_)/.test(name)),

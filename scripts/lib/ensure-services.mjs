@@ -5,14 +5,14 @@ import { isDebian } from "./ensure-debian-packages.mjs";
 import { root } from "./root.mjs";
 import { quietStep, StepFailed } from "./run.mjs";
 
-/** Programs that Debian has only in another release, or not at all. Each is put in a folder, once; nothing is installed. */
+/** Servers and tools that Debian 12 lacks. Each is unpacked once into a cache folder, and nothing is installed. */
 const services = [
   {
     name: "consul",
     program: "usr/bin/consul",
     make: ["bash", "scripts/deb-tree.sh", "bullseye", "FOLDER", "consul"],
   },
-  // a later one than Debian 12 has; its command runs in the folder
+  // A newer systemd than Debian 12 has. Its libraries are included, because the tests run it inside this folder.
   {
     name: "systemd",
     program: "usr/bin/systemd-analyze",
@@ -35,7 +35,7 @@ const services = [
     make: "micromamba create -y -p FOLDER -c conda-forge nomad=1.11".split(" "),
     optional: true,
   },
-  // a viewer that has the receiver of the OpenTelemetry Collector
+  // otel-tui is a trace viewer that embeds the OpenTelemetry Collector's receiver.
   {
     name: "collector",
     program: "bin/otel-tui",
@@ -45,9 +45,9 @@ const services = [
 ];
 
 /**
- * Makes sure that these programs are there; moto is a mock of AWS. A folder named by a variable such as `ISTHMUS_CONSUL` is taken as
- * it is. The optional ones need `micromamba`, and their tests are skipped without them.
- * @returns {Promise<Record<string, string>>} these variables for the tests
+ * Provides the programs above. If a variable such as `ISTHMUS_CONSUL` names a folder, that folder is used instead.
+ * The optional programs need `micromamba`, and their tests are skipped if they are missing.
+ * @returns {Promise<Record<string, string>>} the environment variables that tell the tests where each program is
  */
 export async function ensureServices() {
   const folders = {};

@@ -14,7 +14,7 @@ export function requireNode() {
   throw new StepFailed(`Isthmus needs Node.js 20.19 or newer; this is ${process.versions.node}.`);
 }
 
-/** Installs the dependencies exactly as the lockfile has them; does nothing when that was done already. */
+/** Installs the dependencies from the lockfile, unless they are already installed. */
 export async function ensureInstalled() {
   requireNode();
   const wanted = manifestDigest();

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /**
- * Ends the processes which still carry `marker` ("NAME=value") in their environment; needs Linux's /proc and
- * finds nothing elsewhere. Processes that are about to end by themselves get three seconds.
- * @returns {Promise<string[]>} a line for each one that had to be ended
+ * Kills the processes that have `marker` ("NAME=value") in their environment, after giving them three seconds to exit.
+ * It reads /proc, so it finds nothing on systems other than Linux.
+ * @returns {Promise<string[]>} the pid and command line of each killed process
  */
 export async function endLeftovers(marker) {
   const deadline = Date.now() + 3000;
@@ -14,7 +14,7 @@ export async function endLeftovers(marker) {
     try {
       process.kill(pid, "SIGKILL");
     } catch {
-      // it ended in between
+      // The process has exited in the meantime.
     }
     return line;
   });

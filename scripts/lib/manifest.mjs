@@ -25,7 +25,7 @@ export function entriesOf({ name, exports }) {
     .map(([entry, { default: file }]) => ({ name: posix.join(name, entry), file: posix.normalize(file) }));
 }
 
-/** The compiled file that `@isthmus/NAME/ENTRY` means in this workspace. */
+/** Resolves `@isthmus/NAME/ENTRY` to its compiled file in this workspace. */
 export function compiledFile(entry) {
   const home = join(root, "packages", entry.split("/")[1]);
   return join(home, entriesOf(readManifest(home)).find(({ name }) => name === entry).file);

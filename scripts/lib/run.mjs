@@ -1,19 +1,19 @@
-// Child processes and the one line that each step prints.
+// Helpers for the scripts: running child processes, and reporting each step on one line.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 
 const passedSignals = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/** Seconds since `started` (a `performance.now()`), for people. */
+/** Formats the time since `started`, a value of `performance.now()`, as "1.2 s". */
 export function secondsSince(started) {
   return `${((performance.now() - started) / 1000).toFixed(1)} s`;
 }
 
 /**
- * Runs a program without standard input. `quiet` collects what it prints instead of showing it. A signal to this
- * process goes to the program, and ends this process when the program has ended.
- * @returns {Promise<{ status: number, stdout: string, output: string }>} output is both streams together; status
- *   127 when the program cannot be started, 128 + the signal's number when a signal ended it
+ * Runs a program without standard input. `quiet` collects its output instead of showing it.
+ * If this process gets a signal, it passes the signal on, and exits once the program has exited.
+ * @returns {Promise<{ status: number, stdout: string, output: string }>} `output` is stdout and stderr together. As in a shell,
+ *   `status` is 127 if the program cannot be started, and 128 plus the signal number if a signal killed it.
  */
 export function run(command, args, { cwd, env = process.env, quiet = false } = {}) {
   return new Promise((resolve) => {
@@ -47,7 +47,7 @@ export function run(command, args, { cwd, env = process.env, quiet = false } = {
 }
 
 /**
- * Runs a program as a named step: one line with the time it took, and its output only when it failed.
+ * Runs a program and prints one line with `title` and the time it took. The program's output is shown only if it fails.
  * @returns {Promise<boolean>} whether it succeeded
  */
 export async function quietStep(title, command, args, options = {}) {

@@ -5,8 +5,8 @@ import { pathToFileURL } from "node:url";
 import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
 
 /**
- * The libraries that recognise their objects by class: values, nodes and processes, cookies, terms, errors. The others take plain
- * objects and work across copies anyway. Sharing them would load every strategy and its optional packages at once.
+ * The libraries that recognise their objects with `instanceof`, and so must share their classes. The other libraries use plain
+ * objects. They are left out, because sharing a library loads all its entry points, including those that need optional packages.
  */
 const SHARED = ["client", "core", "dist-handshake", "etf", "wire"].map(folderOf);
 
@@ -18,7 +18,7 @@ const SHARED = ["client", "core", "dist-handshake", "etf", "wire"].map(folderOf)
  */
 export function shareClasses({ alone }) {
   const setup = ({ onLoad, onResolve }) => {
-    // Only imports that enter a library go through the shared copy.
+    // Imports from outside a library get the shared copy. Imports within the library are left alone.
     const shared = (path, importer = "") => {
       const home = SHARED.find((one) => path.startsWith(`${one}/`));
       return home === undefined || importer.startsWith(`${home}/`)
@@ -51,7 +51,7 @@ export const copy = (globalThis[Symbol.for(${JSON.stringify(key)})] ??= { ${memb
   return { name: "shared classes", setup };
 }
 
-/** Covers a library's dependencies too, because its classes are bound to theirs. */
+/** Hashes a library's compiled code. The hash covers our packages that it depends on, because its classes refer to theirs. */
 function hashOf(name) {
   const hash = createHash("sha256");
   for (const one of withDependencies(name)) {

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 
 /**
  * Records flaky test files, which failed and then passed on a retry, in a JSON object that maps each path to the reason.
- * @param {string} list its path
+ * @param {string} list the path of the JSON file
  * @param {{ file: string, reason: string }[]} found
  * @returns {{ file: string, reason: string }[]} the files that were already listed, which fail the run
  */

@@ -77,9 +77,9 @@ function writeLibraries({ source, folder }) {
 /**
  * Copies the type declarations of our other packages into `folder`, and points all imports at the copies.
  *
- * TypeScript takes two declarations of a class with private members for different types, unless both lie below a `node_modules` in
- * packages of the same name and version. So the copies are laid out like that, and an `Atom` or a node of one self-contained package
- * type-checks as an argument of another.
+ * TypeScript treats two declarations of a class with private members as different types. The exception is when both are below a
+ * `node_modules` folder, in packages with the same name and version. The copies use that layout, so that an `Atom` from one
+ * self-contained package can be passed to another.
  */
 function includeDeclarations(folder, declarations, names) {
   const included = join(folder, "dist", declarations, "@isthmus");

@@ -73,7 +73,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     title: "`erpc:call/2` with a closure",
     code: "X = 2, erpc:call(N, fun() -> {X, node()} end)",
-    why: "the same",
+    why: "a closure has no name that a rule could allow",
   },
   {
     title: "`rpc:sbcast/3`",
@@ -108,7 +108,7 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     title: "the order of pids",
     code: "Ps = [gen_server:call({orders, N}, spawn_worker) || _ <- lists:seq(1, 9)], lists:sort(Ps) =:= gen_server:call({orders, N}, {echo, Ps})",
-    why: "pids of another cluster have other numbers",
+    why: "proxy pids sort differently from the originals",
   },
   {
     title: "`sys:get_state/1`, `sys:replace_state/2`",
@@ -117,28 +117,28 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     title: "`supervisor:which_children/1`",
     code: "length(supervisor:which_children({kernel_sup, N})) > 0",
-    why: "`kernel_sup` is a name of OTP; your own supervisors work",
+    why: "`*` in a rule does not match OTP's own supervisors, but yours work",
   },
   { title: "observer's functions", code: "is_list(rpc:call(N, observer_backend, sys_info, []))" },
   {
     title: "Mnesia: a table on both nodes",
     code: "ok = mnesia:start(), ok = rpc:call(N, mnesia, start, []), {ok, _} = mnesia:change_config(extra_db_nodes, [N]), {atomic, ok} = mnesia:create_table(t, [{ram_copies, [node(), N]}]), {atomic, ok} = mnesia:transaction(fun() -> mnesia:write({t, 1, 2}) end), rpc:call(N, mnesia, dirty_read, [t, 1])",
-    why: "its servers have names of OTP",
+    why: "`*` in a rule does not match Mnesia's servers",
   },
   {
     title: "`pg` groups",
     code: "{ok, _} = pg:start(pg), {orders, N} ! x, rpc:call(N, pg, start, [pg]), rpc:call(N, pg, join, [g, element(1, gen_server:call({orders, N}, whoami))]), timer:sleep(300), length(pg:get_members(g))",
-    why: "`pg` ignores hidden nodes: use [`groups`][groups]",
+    why: "`pg` ignores hidden nodes, so use [`groups`][groups]",
   },
-  { title: "`nodes/0`", code: "nodes()", why: "mirrors are hidden nodes: see `nodes(hidden)`" },
+  { title: "`nodes/0`", code: "nodes()", why: "mirrors are hidden nodes, so use `nodes(hidden)`" },
   {
     title: "`net_kernel:monitor_nodes/1`",
     code: "net_kernel:monitor_nodes(true), disconnect_node(N), receive {nodedown, N} -> down after 1000 -> lost end",
-    why: "the same: use the option `{node_type, all}`",
+    why: "mirrors are hidden nodes, so use the option `{node_type, all}`",
   },
   {
     title: "`global:register_name/2`",
     code: "global:sync(), yes = global:register_name(g, self()), timer:sleep(200), rpc:call(N, global, whereis_name, [g]) =:= self()",
-    why: "the same: use a route",
+    why: "`global` ignores hidden nodes, so use a route",
   },
 ];
