@@ -59,7 +59,7 @@ defmodule Isthmus do
     {:noreply, state}
   end
 
-  # A crash of the binary must not use up the restarts of your supervisor.
+  # Restart the binary here, so that its crashes do not count toward your supervisor's restart limit.
   def handle_info({_port, {:exit_status, status}}, state) do
     delay = if now() - state.started > @max_delay, do: 1, else: state.delay
     Logger.error("isthmus stopped (status #{status}), and starts again in #{delay} s")
@@ -84,7 +84,7 @@ defmodule Isthmus do
         _ -> []
       end
 
-    # Without RELEASE_COMMAND, `isthmus form` knows that it was not started from env.sh.
+    # Unset RELEASE_COMMAND, or `isthmus form` would assume that it was started from env.sh.
     [{~c"NODE_HOST", String.to_charlist(host)}, {~c"RELEASE_COMMAND", false} | port]
   end
 

@@ -4,5 +4,5 @@ node:
 topologies:
   machine:
     strategy: epmd
-    # the same file for both nodes: each ignores its own name
+    # Both nodes can use this file, because each skips its own name.
     config: { hosts: [one@127.0.0.1, two@127.0.0.1] }

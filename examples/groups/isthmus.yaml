@@ -1,4 +1,4 @@
-# Exports process groups between two clusters, and mirrors nodes of billing in the shop.
+# Exports process groups between two clusters, and gives billing's nodes mirrors in the shop.
 clusters:
   shop:
     node: bridge@127.0.0.1
@@ -29,7 +29,7 @@ mirrors:
   - { from: shop, to: billing, nodes: "billing*", as: "{name}_over_there@127.0.0.1" }
 
 policy:
-  # groups allow messages by pid; names need a rule
+  # Group members can be reached by pid without a rule, but a registered name on a mirror needs one.
   - { action: allow, from: shop, to: billing, names: orders }
 
 admin: { listen: { port: "${ADMIN_PORT:-4390}" } }

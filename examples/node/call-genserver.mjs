@@ -14,7 +14,7 @@ const orders = { name: "orders", node: peer };
 // sends {add, 20, 22}; the first call connects to the node
 console.log("add:", await node.call(orders, tuple(atom("add"), 20, 22)));
 
-// terms are lossless: atoms, tuples, maps, big integers, binaries
+// Atoms, tuples, maps, big integers and binaries all come back unchanged.
 const term = tuple(atom("order"), "book", new Map([[atom("price"), 2n ** 70n]]), [1, 2.5]);
 console.log("echo:", inspectTerm(await node.call(orders, tuple(atom("echo"), term))));
 

@@ -1,4 +1,4 @@
-// Monitors a registered process of a BEAM node, and the node, until Ctrl-C.
+// Monitors a BEAM node and one of its registered processes, until you press Ctrl-C.
 //   COOKIE=secret node remote-monitor.mjs shop1@127.0.0.1 orders
 import { setTimeout as sleep } from "node:timers/promises";
 import { startNode } from "@isthmus/core";
@@ -22,7 +22,7 @@ const ended = () =>
 
 for (;;) {
   const reason = ended();
-  // without the process the monitor reports "noproc" or "noconnection" at once
+  // If the process or its node is missing, the monitor fires at once. So 500 ms of silence means that the process is running.
   if ((await Promise.race([reason, sleep(500)])) === undefined) {
     console.log(`${name} is there`);
     console.log(`${name} has ended: ${await reason}`);

@@ -2,7 +2,7 @@
 //   COOKIE=secret node serve-genserver.mjs js@127.0.0.1
 //   1> gen_server:call({counter, 'js@127.0.0.1'}, {add, 5}).
 //   iex> GenServer.call({:counter, :"js@127.0.0.1"}, {:add, 5})
-// Needs an epmd on this host; a running BEAM node has started one. Cast `stop` to stop the server.
+// It needs an epmd on this host, which any BEAM node starts. Cast `stop` to stop the server.
 import { setTimeout as sleep } from "node:timers/promises";
 import { raise, startNode } from "@isthmus/core";
 import { atom, inspectTerm } from "@isthmus/etf";
@@ -17,14 +17,14 @@ let count = 0;
 const server = node.serve("counter", {
   call(request) {
     if (request === atom("get")) return count;
-    // a promise is answered later; other requests are served meanwhile
+    // Return a promise to reply later. The server handles other requests in the meantime.
     if (request === atom("get_later")) return sleep(50).then(() => count);
     const [what, number] = request.elements ?? [];
     if (what === atom("add") && Number.isInteger(number)) {
       count += number;
       return count;
     }
-    // the caller exits with this reason; the server lives
+    // The caller exits with this reason, and the server keeps running.
     return raise("exit", atom("bad_request"));
   },
   cast(message) {
@@ -35,7 +35,7 @@ const server = node.serve("counter", {
   },
 });
 
-// functions for rpc:call and :erpc.call; other nodes cannot call any other function
+// Other nodes can call only the functions that you expose, with :rpc.call or :erpc.call.
 node.processes.expose({ "counter:double/1": (number) => Number(number) * 2 });
 node.onNodeEvent(({ type, node: name }) => console.log(type, name));
 

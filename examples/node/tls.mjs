@@ -1,5 +1,5 @@
-// Uses distribution over TLS, like `erl -proto_dist inet_tls -ssl_dist_optfile dist.conf`: both nodes check the certificate of the
-// other. CERTS is a folder with ca.pem, node.pem and node.key.
+// Uses distribution over TLS, like `erl -proto_dist inet_tls -ssl_dist_optfile dist.conf`.
+// Each node verifies the other's certificate. CERTS is a folder with ca.pem, node.pem and node.key.
 //   COOKIE=secret CERTS=certs node tls.mjs shop1@127.0.0.1
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ const node = await startNode({
 node.serve("echo", { call: (request) => request });
 console.log("add:", await node.call({ name: "orders", node: peer }, tuple(atom("add"), 20, 22)));
 
-// a function on their node calls our server, over the same connection
+// Make the BEAM node call our server, over the same connection.
 const call = [tuple(atom("echo"), atom(node.name)), atom("hello")];
 console.log("they got:", (await node.processes.erpc.call(peer, "gen_server", "call", call)).text);
 await node.close();

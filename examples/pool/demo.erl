@@ -8,7 +8,7 @@ billing() ->
         Serve()
     end)).
 
-%% Twenty callers, and a report of "Answered Failed Bridges" ten times a second.
+%% Starts twenty callers, and prints the numbers of answered calls, failed calls and bridges ten times a second.
 shop() ->
     ok = isthmus_pool:await(orders, infinity),
     Counters = counters:new(2, []),

@@ -1,13 +1,13 @@
 # The Elixir node for pubsub.mjs: a server `Chat.PubSub`, and a subscriber that answers.
 #   elixir --name chat@127.0.0.1 --cookie secret chat.exs
 #
-# Chat.PubSub implements the protocol of Phoenix.PubSub 2 with its adapter PG2, and needs no package from Hex. In a Phoenix
+# Chat.PubSub implements the protocol of Phoenix.PubSub 2 with its default adapter, so it needs no Hex package. In a Phoenix
 # application use `{Phoenix.PubSub, name: Chat.PubSub}` and `Phoenix.PubSub.broadcast/3` instead.
 
 defmodule Chat.PubSub do
   use GenServer
 
-  # The adapter's worker has this name on each node, and is in the group of this name.
+  # On each node, the adapter's worker registers this name and joins the pg group with the same name.
   @worker Chat.PubSub.Adapter
 
   def start do
@@ -67,5 +67,5 @@ end
 
 {:ok, _} = Chat.PubSub.start()
 {:ok, _} = Chat.Host.start()
-# the registry is linked to this process
+# Keep this process alive, because the registry is linked to it.
 Process.sleep(:infinity)

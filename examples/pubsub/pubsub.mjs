@@ -1,8 +1,8 @@
 // Subscribes to a topic of Phoenix.PubSub, or broadcasts on it.
 //   node pubsub.mjs NODE SERVER TOPIC           prints what is broadcast on the topic, until Ctrl-C
-//   node pubsub.mjs NODE SERVER TOPIC TEXT      broadcasts {:say, "js", TEXT}, prints the next message of another, and ends
-// such as: COOKIE=secret node pubsub.mjs chat@127.0.0.1 Chat.PubSub room:lobby "hello"
-// COOKIE is the cookie of the cluster, ERL_EPMD_PORT the port of its epmd. See README.md.
+//   node pubsub.mjs NODE SERVER TOPIC TEXT      broadcasts {:say, "js", TEXT}, prints the first answer, and exits
+// For example: COOKIE=secret node pubsub.mjs chat@127.0.0.1 Chat.PubSub room:lobby "hello"
+// Set ERL_EPMD_PORT if epmd does not use the default port. See README.md.
 import { startNode, startPhoenixPubSub } from "@isthmus/core";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 
@@ -18,7 +18,7 @@ const node = await startNode({ name: `js_pubsub_${process.pid}@${host}`, cookie 
 const pubsub = startPhoenixPubSub(node, { name: server });
 process.once("SIGINT", () => node.close());
 
-// we are a subscriber, too, and ignore our own broadcasts
+// This program also receives its own broadcast, so remember the message in order to skip it.
 const mine = tuple(atom("say"), "js", text ?? "");
 const received = new Promise((resolve) => {
   pubsub.subscribe(topic, ({ message }) => {
@@ -31,7 +31,7 @@ const received = new Promise((resolve) => {
 await node.connect(peer);
 console.log(`connected to ${peer}`);
 if (text !== undefined) {
-  // wait until the process groups of the node are known
+  // Wait until the node has announced its PubSub server, or the broadcast would reach nobody.
   while (!pubsub.nodes().includes(peer)) await new Promise((resolve) => setTimeout(resolve, 20));
   pubsub.broadcast(topic, mine);
   await received;

@@ -23,7 +23,7 @@ defmodule Shop.Orders do
 
   def handle_call({:place, %{"item" => item, "customer" => customer}}, _from, orders) do
     order = %__MODULE__{id: length(orders) + 1, item: item, customer: customer}
-    # the mailer is a program in JavaScript
+    # The mailer is mailer.mjs, which runs in Node.js.
     GenServer.cast({Shop.Mailer, :"mailer@127.0.0.1"}, {:placed, order})
     Phoenix.PubSub.broadcast(Shop.PubSub, "orders", {:placed, order})
     {:reply, {:ok, order}, [order | orders]}

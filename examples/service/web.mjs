@@ -13,7 +13,7 @@ const routes = {
   "GET /orders": async () => orders.call("list"),
   "POST /orders": async (request) => {
     const order = JSON.parse(await text(request));
-    // a message without a clause would end the GenServer
+    // Validate the input, because a message that matches no clause would crash the GenServer.
     if (typeof order?.item !== "string" || typeof order.customer !== "string") throw new SyntaxError();
     ok(await stock.call("take", order.item));
     return ok(await orders.call("place", stringKeys(order)));
@@ -27,7 +27,7 @@ const send = (event, data) => {
 };
 
 async function follow() {
-  // after a gap, browsers load the list of orders again
+  // If events may have been missed, tell the browsers to reload the orders.
   const events = shop.subscribe("Shop.PubSub", "orders", { onGap: () => send("reload", {}) });
   for await (const [event, order] of events) send(event, order);
 }
@@ -54,7 +54,7 @@ const server = createServer(async (request, response) => {
     else if (isTemporary(error)) answer(503, { error: "Try again in a moment." });
     else {
       console.error(error);
-      answer(500, { error: "Something is wrong here." });
+      answer(500, { error: "Internal server error." });
     }
   }
 });

@@ -11,7 +11,7 @@ clusters:
   billing: { site: south }
 
 routes:
-  # without node: the bridge of south chooses it
+  # This route has no `node`, because the south bridge chooses the node.
   - { from: shop, to: billing, name: orders }
   - { from: billing, to: shop, name: orders, node: shop1@127.0.0.1 }
 

@@ -1,5 +1,5 @@
-# Site south has billing, and accepts the connection of site north. Both sites configure both clusters and both routes: a signal
-# crosses only if both sites allow it.
+# Site south has billing, and accepts the connection from site north.
+# Both files list both routes, because a signal crosses only if both sites allow it.
 clusters:
   billing:
     node: bridge@127.0.0.1

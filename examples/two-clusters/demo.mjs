@@ -1,7 +1,7 @@
-// Two clusters with different cookies, each with an epmd of its own, linked by `isthmus run isthmus.yaml`.
+// Two clusters with different cookies, each with its own epmd, linked by `isthmus run isthmus.yaml`.
 //   node demo.mjs          repeats its checks every five seconds until Ctrl-C
-//   node demo.mjs --once   runs its checks once; status 1 if one fails
-// The nodes are BEAM nodes if `erl` is in the PATH, otherwise nodes of @isthmus/core with its embedded epmd.
+//   node demo.mjs --once   runs its checks once, and exits with status 1 if any fails
+// The nodes are BEAM nodes if `erl` is in the PATH. Otherwise Node.js nodes stand in for them.
 import { spawn, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ const work = mkdtempSync(join(tmpdir(), "isthmus-demo-"));
 const children = [];
 let failures = 0;
 
-// Side, command, expected answer as an Erlang term, description. `$N` is the number of the order.
+// Each check has a cluster, a command, the expected answer as an Erlang term, and a description. `$N` stands for the order number.
 const ROUND = [
   ["shop", "ping_direct", "pang", "shop1 pings billing1 directly: the clusters are not connected"],
   ["shop", "ping_bridge", "pong", "shop1 pings the bridge"],
@@ -33,10 +33,10 @@ const ROUND = [
     "shop",
     "message_to_pid",
     "{hello,'billing1@127.0.0.1'}",
-    "billing1 sends to a pid of shop1 that it got in a message",
+    "shop1 sends its pid, and billing1 sends a message to that pid",
   ],
-  ["shop", "monitor", "{'DOWN',out_of_paper}", "shop1 monitors a process of billing1, which ends"],
-  ["shop", "refused_name", "{exit,noproc}", "a registered name of billing1 that no route exports"],
+  ["shop", "monitor", "{'DOWN',out_of_paper}", "shop1 monitors a process on billing1, which then exits"],
+  ["shop", "refused_name", "{exit,noproc}", "shop1 calls a process on billing1 that no route exports"],
   ["shop", "refused_rpc", "{badrpc,undef}", "rpc:call('bridge@127.0.0.1', os, cmd, [\"id\"])"],
   ["shop", "nodes", "{[],['bridge@127.0.0.1']}", "nodes() and nodes(hidden) of shop1"],
   ["billing", "nodes", "{[],['bridge@127.0.0.1']}", "nodes() and nodes(hidden) of billing1"],
@@ -114,7 +114,7 @@ async function startBeam(role, name, cookie, epmdPort) {
   const env = { ...process.env, ERL_EPMD_PORT: String(epmdPort), DEMO_ROLE: role };
   track(spawn("epmd", ["-address", "127.0.0.1", "-port", String(epmdPort)], { stdio: "ignore", env }));
   await listening(epmdPort);
-  // +Bi: Ctrl-C in the terminal must not open the menu of the BEAM
+  // +Bi stops Ctrl-C from opening the BEAM's break menu.
   const args = ["+Bi", "-noshell", "-name", name, "-setcookie", cookie, "-start_epmd", "false"];
   args.push("-kernel", "inet_dist_use_interface", "{127,0,0,1}", "-pa", work, "-s", "demo", "start");
   return conversation(spawn("erl", args, { env, stdio: ["pipe", "pipe", "inherit"] }), name);
@@ -258,7 +258,7 @@ async function listening(port) {
     if (up) return;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
-  throw new Error(`epmd does not listen on port ${port}`);
+  throw new Error(`epmd did not start on port ${port}`);
 }
 
 function heading(text) {

@@ -14,8 +14,8 @@ clusters:
     epmd: { port: "${BILLING_EPMD_PORT}" }
     discovery: { strategy: epmd, hosts: [billing1@127.0.0.1] }
 
-# Without a route nothing crosses. With this one
+# Nothing crosses without a route. With this route, the shop can reach the process `orders` on billing1:
 #   gen_server:call({orders, 'bridge@127.0.0.1'}, Request)
-# in the shop reaches the process `orders` on billing1. Answers, pids, monitors and links work, too.
+# Replies, pids, monitors and links work too.
 routes:
   - { from: shop, to: billing, name: orders, node: billing1@127.0.0.1 }

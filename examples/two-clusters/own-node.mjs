@@ -1,4 +1,4 @@
-// One node of the demo without `erl`: the same commands and answers as demo.erl, by a node of @isthmus/core.
+// Replaces demo.erl when Erlang is not installed. It answers the same commands, using a node from @isthmus/core.
 import { createInterface } from "node:readline";
 import { startNode } from "@isthmus/core";
 import { ensureEpmdServer } from "@isthmus/epmd-client";

@@ -7,20 +7,20 @@ import { ProbeChannel } from "./probe-channel.ts";
 export interface BeamOptions {
   /** Full node name, such as "a1@127.0.0.1". */
   readonly name: string;
-  /** Without it the node reads `.erlang.cookie` in the folder `HOME` of `env`. */
+  /** If left out, the node reads `.erlang.cookie` from the `HOME` folder that `env` sets. */
   readonly cookie?: string | undefined;
-  /** Port of the epmd, on loopback, that the node uses; it does not start one itself. */
+  /** The port of a running epmd on loopback. The node does not start its own. */
   readonly epmdPort: number;
   /** Default: the Erlang/OTP in PATH. */
   readonly otp?: OtpRelease | undefined;
-  /** `-hidden`. */
+  /** Starts the node with `-hidden`. */
   readonly hidden?: boolean | undefined;
-  /** `-sname` in place of `-name`. */
+  /** Starts the node with `-sname` instead of `-name`. */
   readonly shortNames?: boolean | undefined;
   /** More arguments for `erl`, such as ["-kernel", "net_ticktime", "4"]. */
   readonly args?: readonly string[] | undefined;
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Milliseconds that the start may take; default 45 000. */
+  /** How long to wait for the node to start. Default: 45 seconds. */
   readonly startTimeoutMs?: number | undefined;
 }
 
@@ -33,27 +33,27 @@ export interface Beam {
   readonly running: boolean;
   /** Everything it printed, up to a mebibyte. */
   readonly output: string;
-  /** Settles when it has ended, however that came. */
+  /** Resolves when the node has exited, for any reason. */
   readonly exited: Promise<unknown>;
   /**
-   * Evaluates Erlang expressions in one process of the node, the same for all calls, with bindings that stay.
-   * Calls wait for each other. The mailbox belongs to the expressions.
+   * Evaluates Erlang expressions on the node, one call at a time. As in a shell, all calls run in the same process and share
+   * their variable bindings. The harness leaves that process's mailbox alone.
    * @param expression "A = 1, B = A + 1"; the final dot may be left out
-   * @returns the last value printed with ~0tp: one line
-   * @throws EvaluationError with the reason; also when `timeoutMs` (default 30 000) is over, and then the process is
-   *   replaced by a new one which has the bindings of before
+   * @returns the value of the last expression, formatted on one line with ~0tp
+   * @throws EvaluationError if the expression fails or exceeds `timeoutMs` (default 30 seconds). After a timeout, a new
+   *   process takes over the bindings.
    */
   eval(expression: string, options?: { readonly timeoutMs?: number | undefined }): Promise<string>;
-  /** SIGSTOP: when this settles nothing is answered any more, though connections stay open, until `resume`. */
+  /** Freezes the node with SIGSTOP until `resume`. Its connections stay open. */
   pause(): Promise<void>;
   resume(): void;
-  /** Ends it at once by its pid and waits for that; `eval("init:stop()")` is the orderly way. Any number of times. */
+  /** Stops the node at once and waits for it to exit. Safe to call twice. For an orderly shutdown, use `eval("init:stop()")`. */
   stop(): Promise<void>;
-  /** SIGKILL, and waits. */
+  /** Sends SIGKILL and waits for the node to exit. */
   kill(): Promise<void>;
 }
 
-/** An expression had no value. */
+/** Thrown when an expression fails, times out, or its node goes down. */
 export class EvaluationError extends Error {
   override readonly name = "EvaluationError";
   /** "class:reason" as in "error:{badmatch,2}", "syntax:...", "evaluator_died:reason", "timeout" or "nodedown". */
@@ -84,11 +84,12 @@ export async function startBeam(options: BeamOptions): Promise<Beam> {
 function commandLine(options: BeamOptions, ebin: string): string[] {
   return [
     "-noinput",
-    ...[options.shortNames ? "-sname" : "-name", options.name],
+    options.shortNames ? "-sname" : "-name",
+    options.name,
     ...(options.cookie === undefined ? [] : ["-setcookie", options.cookie]),
     ...["-kernel", "inet_dist_use_interface", "{127,0,0,1}"],
     ...["-start_epmd", "false"],
-    // many nodes share few cores: schedulers do not spin while they wait
+    // Turn off busy waiting, because many nodes share a few cores.
     ...["+sbwt", "none", "+sbwtdcpu", "none", "+sbwtdio", "none", "+pc", "unicode"],
     ...(options.hidden ? ["-hidden"] : []),
     ...["-pa", ebin, "-s", "isthmus_probe"],
@@ -97,7 +98,7 @@ function commandLine(options: BeamOptions, ebin: string): string[] {
 }
 
 function environment(options: BeamOptions): Record<string, string> {
-  // a home without anyone's .erlang and .erlang.cookie
+  // Use a separate home folder, so that the user's .erlang and .erlang.cookie have no effect.
   const home = fileURLToPath(new URL("../../.test-cache/home", import.meta.url));
   mkdirSync(home, { recursive: true });
   return {

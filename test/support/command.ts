@@ -5,8 +5,8 @@ import { build } from "esbuild";
 const home = fileURLToPath(new URL("../../packages/isthmus", import.meta.url));
 
 /**
- * The command `isthmus` as one file, made of the sources as they are now: it needs no compiled packages, and starts quicker than they do.
- * It finds the files of its package as they do. @returns its path
+ * Bundles the CLI from the current sources into one file, which needs no build and starts faster than the compiled packages.
+ * @returns the path of the bundle
  */
 export async function compileCommand(): Promise<string> {
   const { outputFiles } = await build({
@@ -19,7 +19,7 @@ export async function compileCommand(): Promise<string> {
     conditions: ["@isthmus/source"],
     logLevel: "warning",
     external: ["@aws-sdk/client-ec2", "bufferutil", "nats", "pg", "pg-native", "utf-8-validate"],
-    // for the CommonJS in it
+    // Bundled CommonJS dependencies need `require`.
     banner: {
       js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
     },
@@ -40,7 +40,7 @@ export async function compileCommand(): Promise<string> {
     ],
   });
   const file = `${home}/node_modules/.isthmus.mjs`;
-  // others may run it while it is written
+  // Write and then rename, because other test files may be running the bundle.
   writeFileSync(`${file}.${process.pid}`, outputFiles[0]!.contents);
   renameSync(`${file}.${process.pid}`, file);
   return file;

@@ -5,13 +5,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** A service instance as Consul's agent takes it: `{ ID, Name, Address, Port, Tags, Meta, Check }`. */
+/** A service instance in the format of Consul's agent API: `{ ID, Name, Address, Port, Tags, Meta, Check }`. */
 export type ServiceEntry = Readonly<Record<string, unknown>> & { readonly Name: string };
 
 /** A real Consul server and agent in one, on loopback, that refuses clients without a token. It keeps nothing on disk. */
 export interface Consul {
   readonly url: string;
-  /** May do everything. */
+  /** A token with all permissions. */
   readonly token: string;
   readonly output: string;
   /** A request with the token; `path` starts after `/v1`. @returns the JSON. @throws for a status other than 2xx */
@@ -20,17 +20,17 @@ export interface Consul {
   deregister(id: string): Promise<void>;
   /** @returns a token with these rules, such as `service_prefix "" { policy = "read" }` */
   tokenWith(rules: string): Promise<string>;
-  /** Makes this and another datacenter know each other. */
+  /** Joins this datacenter with another one. */
   join(other: Consul): Promise<void>;
-  /** Ends it, keeping its ports. Any number of times. */
+  /** Stops Consul. `start` will reuse the same ports. Safe to call twice. */
   stop(): Promise<void>;
-  /** Starts it again: it has forgotten everything but its token. */
+  /** Starts Consul again, with the same token and no data. */
   start(): Promise<void>;
 }
 
 const ROOT_TOKEN = "0b7e1c2a-5c1b-4f3e-9a55-2f6a1de0c001";
 
-/** Starts Consul and waits until it leads itself. @throws if it is not there, or with its output */
+/** Starts Consul and waits until it is the leader. @throws if it is not installed or does not start */
 export async function startConsul({
   datacenter = "dc1",
 }: {
@@ -83,7 +83,7 @@ class RunningConsul implements Consul {
   }
 
   async start(): Promise<void> {
-    // meanwhile someone's outgoing connection may have taken one of the ports, for a while
+    // Retry, because an outgoing connection may be using one of the ports for a moment.
     for (const end = Date.now() + 30_000; ; await sleep(200)) {
       const child = await this.#launch();
       if (await this.#ready(child)) return;
@@ -154,7 +154,7 @@ class RunningConsul implements Consul {
 
   async #ready(child: OwnedProcess): Promise<boolean> {
     for (const end = Date.now() + 30_000; child.running && Date.now() < end; await sleep(20)) {
-      // a leader may not yet know the token
+      // A new leader may not accept the token yet.
       const known = await this.request("GET", "/catalog/nodes").catch(() => undefined);
       if (Array.isArray(known) && known.length > 0) return true;
     }

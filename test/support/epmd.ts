@@ -13,10 +13,10 @@ export interface Epmd {
   readonly port: number;
   readonly pid: number;
   readonly output: string;
-  /** SIGSTOP and SIGCONT: it accepts connections, for the kernel does, but answers nothing in between. */
+  /** Freezes epmd until `resume`. The kernel still accepts connections, but they get no answer. */
   pause(): Promise<void>;
   resume(): void;
-  /** Ends it by its pid and waits for that. Any number of times. */
+  /** Stops epmd and waits for it to exit. Safe to call twice. */
   stop(): Promise<void>;
   kill(): Promise<void>;
 }
@@ -30,7 +30,7 @@ export async function startEpmd({
   readonly port?: number | undefined;
 } = {}): Promise<Epmd> {
   const { epmd } = requireOtp(otp);
-  // someone else may take a free port before epmd does
+  // Retry, because another process may take the free port first.
   for (let attempt = 1; ; attempt++) {
     const chosen = port ?? (await freePort());
     const args = ["-address", "127.0.0.1", "-port", String(chosen)];
@@ -70,10 +70,10 @@ export async function freePort(): Promise<number> {
   return address.port;
 }
 
-// NAMES_REQ is answered with epmd's own port; a program that is not this epmd would say something else
+// epmd answers NAMES_REQ with its own port number, which distinguishes it from other programs.
 async function answers(child: OwnedProcess, port: number): Promise<boolean> {
   for (const end = Date.now() + 30_000; child.running && Date.now() < end; await sleep(10)) {
-    // on a taken port the first epmd has answered us, and the second one is about to give up
+    // If the port was taken, the answer came from another epmd. So also check that our process owns the socket.
     if ((await namesPort(port)) === port && isListener(child.pid, port)) return true;
   }
   await child.kill();
@@ -93,7 +93,7 @@ function namesPort(port: number): Promise<number | undefined> {
   });
 }
 
-/** Whether this process has the socket that listens on the port, by Linux's /proc; elsewhere we cannot know. */
+/** Whether the process owns the socket that listens on the port. This can only be checked on Linux, through /proc. */
 function isListener(pid: number, port: number): boolean {
   if (!existsSync("/proc/self/fd")) return true;
   try {
@@ -105,7 +105,7 @@ function isListener(pid: number, port: number): boolean {
     const folder = `/proc/${pid}/fd`;
     return readdirSync(folder).some((name) => sockets.includes(readlinkSync(`${folder}/${name}`)));
   } catch {
-    // it has ended, or closed one of its files meanwhile: the caller looks again
+    // The process has exited or closed a file in the meantime. The caller will retry.
     return false;
   }
 }

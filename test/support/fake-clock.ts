@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@isthmus/wire";
 
-/** A clock that stands until a test moves it. */
+/** A clock that moves only when a test advances it. */
 export class FakeClock implements Clock {
   #now = 0;
   #timers: { at: number; run: () => void }[] = [];
@@ -24,7 +24,7 @@ export class FakeClock implements Clock {
     };
   }
 
-  /** Runs each timer when it is due, also those that others start on the way. */
+  /** Advances the time and runs each timer when it is due, including timers that are started along the way. */
   advance(ms: number): void {
     const end = this.#now + ms;
     for (;;) {
@@ -37,7 +37,7 @@ export class FakeClock implements Clock {
     this.#now = end;
   }
 
-  /** The process stands for this time: timers that are due by then run late, each once. */
+  /** Simulates a blocked event loop. The time jumps ahead, and then each overdue timer runs once. */
   stall(ms: number): void {
     this.#now += ms;
     this.advance(0);

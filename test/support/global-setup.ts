@@ -25,7 +25,7 @@ export async function setup(project: TestProject): Promise<void> {
   project.provide("otpPeers", await Promise.all(peers));
 }
 
-/** Compiles test/erlang, unless these sources were compiled before by this release. @throws with erlc's words */
+/** Compiles test/erlang, unless the result for this release is cached. @throws with erlc's output */
 async function compile({ erlc, release }: Omit<Otp, "ebin">): Promise<string> {
   const files = readdirSync(sources)
     .filter((name) => name.endsWith(".erl"))
@@ -43,7 +43,7 @@ async function compile({ erlc, release }: Omit<Otp, "ebin">): Promise<string> {
     renameSync(work, ebin);
   } catch (error) {
     rmSync(work, { recursive: true, force: true });
-    // another run may have been quicker
+    // This is not an error if a parallel run has already created the folder.
     if (!existsSync(ebin)) {
       const { stdout, stderr } = error as { stdout?: string; stderr?: string };
       throw new Error(`test/erlang does not compile on OTP ${release}:\n${stdout}${stderr}`, {

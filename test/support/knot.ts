@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** A change of a zone: records as in a zone file, relative to the zone's name. */
+/** A change to a DNS zone. Records use zone file syntax, with names relative to the zone. */
 export interface ZoneChange {
   /** `"nodes 5 A 127.0.0.2"`: owner, TTL, type, data. A TTL holds for the whole set of records. */
   readonly set?: readonly string[];
@@ -25,17 +25,17 @@ export interface Knot {
   readonly server: string;
   readonly pid: number;
   readonly output: string;
-  /** Makes a change of the zone as one transaction; when this settles it is served. @throws when a record to unset is not there */
+  /** Applies a change in one transaction, and resolves once it is being served. @throws if a record in `unset` does not exist */
   change(change: ZoneChange): Promise<void>;
-  /** SIGSTOP and SIGCONT: queries stay unanswered in between. */
+  /** Freezes the server until `resume`, so that queries get no answer. */
   pause(): Promise<void>;
   resume(): void;
-  /** Stops it, and keeps the port for the next `start`, which restores the first zone. */
+  /** Stops the server. `start` will reuse the port and restore the initial records. */
   stop(): Promise<void>;
   start(): Promise<void>;
 }
 
-/** Starts knotd with `zone` and `records` in it. @throws if it is not installed, or with its output */
+/** Starts knotd with `zone` and `records` in it. @throws if it is not installed or does not start */
 export async function startKnot({
   zone = "beam.test",
   records = [],
@@ -44,7 +44,7 @@ export async function startKnot({
   readonly records?: readonly string[];
 } = {}): Promise<Knot> {
   const programs = { knotd: requireProgram("knotd"), knotc: requireProgram("knotc") };
-  // someone else may take a free port before knotd does
+  // Retry, because another process may take the free port first.
   for (let attempt = 1; ; attempt++) {
     const server = new RunningKnot(zone, records, await freePort(), programs);
     try {
@@ -129,12 +129,12 @@ class RunningKnot implements Knot {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** Its control socket answers with the loaded zone, and its port is open. */
+  /** Whether the server has loaded the zone and opened its port. */
   async #serves(): Promise<boolean> {
     try {
       await this.#control("zone-read", this.zone, "@", "SOA");
     } catch {
-      // not yet; the caller asks again until its time is over
+      // The server is not ready yet. The caller will retry.
       return false;
     }
     return accepts(this.host, this.port);
@@ -145,7 +145,7 @@ class RunningKnot implements Knot {
   }
 }
 
-/** The first words one by one, the rest as one: SRV data has spaces in it. */
+/** Splits a record into `count` fields. The last field keeps its spaces, which SRV data needs. */
 function fields(record: string, count: number): string[] {
   const words = record.split(" ");
   return [...words.slice(0, count - 1), words.slice(count - 1).join(" ")].filter((word) => word !== "");
@@ -194,7 +194,7 @@ function requireProgram(name: string): string {
         return false;
       }
     });
-  if (path === undefined) throw new Error(`${name} is not there: install the package knot`);
+  if (path === undefined) throw new Error(`${name} was not found. Install the package knot.`);
   return path;
 }
 

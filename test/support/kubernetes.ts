@@ -13,13 +13,13 @@ export type ApiObject = Readonly<Record<string, unknown>> & {
   readonly metadata: { readonly name: string };
 };
 
-/** A real Kubernetes API server with an etcd of its own, on loopback. It is without nodes, controllers and scheduler. */
+/** A real Kubernetes API server with its own etcd, on loopback. It has no nodes, controllers or scheduler. */
 export interface Kubernetes {
   readonly url: string;
   readonly port: number;
-  /** The authority of its certificate, which is for 127.0.0.1. */
+  /** The CA of the server's certificate, which is valid for 127.0.0.1. */
   readonly ca: string;
-  /** May do everything. */
+  /** A token with all permissions. */
   readonly token: string;
   readonly output: string;
   /** A request as an administrator. @returns the JSON. @throws for a status other than 2xx */
@@ -33,16 +33,16 @@ export interface Kubernetes {
     namespace: string,
     name: string,
   ): Promise<{ readonly spec: Readonly<Record<string, unknown>> } | undefined>;
-  /** A program of its folder, such as `kubectl` or the scheduler, as an administrator. */
+  /** Runs another Kubernetes program, such as `kubectl` or the scheduler, as an administrator. */
   run(program: string, args: readonly string[]): Promise<OwnedProcess>;
-  /** Ends the API server, at once; what it keeps stays. Any number of times. */
+  /** Stops the API server at once, and keeps its data. Safe to call twice. */
   stop(): Promise<void>;
   /** Starts it again on its port. */
   start(): Promise<void>;
-  /** Stops it without its connections, which then hang, and continues it. */
+  /** Freezes the API server until `resume`. Its connections stay open and hang. */
   pause(): Promise<void>;
   resume(): void;
-  /** Ends all and forgets all. */
+  /** Stops all processes and deletes their data. */
   remove(): Promise<void>;
 }
 
@@ -53,10 +53,10 @@ const PLURALS: Readonly<Record<string, string>> = {
   Lease: "/apis/coordination.k8s.io/v1/namespaces/NS/leases",
 };
 
-/** Whether the tests that need it are skipped: where it is not installed. */
+/** True if Kubernetes is not installed, in which case the tests that need it are skipped. */
 export const kubernetesMissing: boolean = process.env["ISTHMUS_KUBERNETES"] === "none";
 
-/** Starts it and waits until it is ready. @throws if it is not there, or with its output */
+/** Starts the API server and waits until it is ready. @throws if it is not installed or does not start */
 export async function startKubernetes(): Promise<Kubernetes> {
   const programs = requireKubernetes();
   const folder = mkdtempSync(join(tmpdir(), "isthmus-kubernetes-"));
@@ -189,7 +189,8 @@ class RunningKubernetes implements Kubernetes {
 
   async create(namespace: string, object: ApiObject): Promise<void> {
     const path = PLURALS[object.kind];
-    if (path === undefined) throw new Error(`This does not create objects of the kind ${object.kind}.`);
+    if (path === undefined)
+      throw new Error(`The test harness cannot create objects of the kind ${object.kind}.`);
     await this.request("POST", path.replace("NS", namespace), object);
   }
 
@@ -221,9 +222,11 @@ class RunningKubernetes implements Kubernetes {
       server: this.url,
       "certificate-authority-data": Buffer.from(this.ca).toString("base64"),
     };
-    // JSON is YAML
+    // A kubeconfig is YAML, so it can be written as JSON.
     const configuration = {
-      ...{ apiVersion: "v1", kind: "Config", "current-context": "this" },
+      apiVersion: "v1",
+      kind: "Config",
+      "current-context": "this",
       clusters: [{ name: "this", cluster }],
       users: [{ name: "this", user: { token: this.token } }],
       contexts: [{ name: "this", context: { cluster: "this", user: "this" } }],
@@ -233,7 +236,7 @@ class RunningKubernetes implements Kubernetes {
     return OwnedProcess.start(program, join(this.#programs, program), all, {});
   }
 
-  /** Ready, and the namespace is there that it makes after that. */
+  /** Whether the server is ready and has created its initial namespace, which happens slightly later. */
   async #isReady(): Promise<boolean> {
     const answers = await Promise.all(
       ["/readyz", "/api/v1/namespaces/default"].map((path) =>

@@ -5,18 +5,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** A real moto server, which plays AWS, on loopback. */
+/** A real moto server, which mocks the AWS APIs, on loopback. */
 export interface Moto {
   readonly url: string;
   readonly output: string;
-  /** Ends it. Any number of times. */
+  /** Stops the server. Safe to call twice. */
   stop(): Promise<void>;
 }
 
-/** Starts moto and waits until it answers. @throws if it is not there, or with its output */
+/** Starts moto and waits until it answers. @throws if it is not installed or does not start */
 export async function startMoto(): Promise<Moto> {
   const program = requireMoto();
-  // someone else may take a free port before moto does
+  // Retry, because another process may take the free port first.
   for (let attempt = 1; ; attempt++) {
     const port = await freePort();
     const url = `http://127.0.0.1:${port}`;

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** Who may do what: subjects, with wildcards. */
+/** A NATS user and the subjects that it may use. Subjects can have wildcards. */
 export interface NatsUser {
   readonly user: string;
   readonly password: string;
@@ -14,7 +14,7 @@ export interface NatsUser {
   readonly subscribe?: readonly string[];
 }
 
-/** PEM of what a server shows; with `ca` a client must show a certificate of that authority. */
+/** The server's certificate and key, as PEM. With `ca`, clients must present a certificate from that CA. */
 export interface NatsTls {
   readonly cert: string;
   readonly key: string;
@@ -27,17 +27,17 @@ export interface Nats {
   /** `nats://127.0.0.1:port`. */
   readonly url: string;
   readonly output: string;
-  /** SIGSTOP and SIGCONT: connections stay, nothing moves in between. */
+  /** Freezes the server until `resume`. Its connections stay open. */
   pause(): Promise<void>;
   resume(): void;
-  /** Ends it at once by its pid, keeping the port for a `start`. Any number of times. */
+  /** Kills the server. `start` will reuse the same port. Safe to call twice. */
   kill(): Promise<void>;
   start(): Promise<void>;
   /** Stops it, and removes its files. */
   stop(): Promise<void>;
 }
 
-/** Starts nats-server and waits until it answers. @throws if it is not installed, or with its output */
+/** Starts nats-server and waits until it answers. @throws if it is not installed or does not start */
 export async function startNats(
   options: {
     readonly token?: string;
@@ -77,7 +77,7 @@ class RunningNats implements Nats {
 
   async start(): Promise<void> {
     const args = ["-a", "127.0.0.1", "-p", String(this.port), "-c", this.#file];
-    // meanwhile someone's outgoing connection may have taken the port, for a while
+    // Retry, because an outgoing connection may be using the port for a moment.
     for (const end = Date.now() + 30_000; ; await sleep(200)) {
       const child = await OwnedProcess.start(`nats-server on port ${this.port}`, this.#program, args, {});
       this.#child = child;
@@ -143,11 +143,11 @@ export function requireNats(): string {
         return false;
       }
     });
-  if (path === undefined) throw new Error("nats-server is not there: install the package nats-server");
+  if (path === undefined) throw new Error("nats-server was not found. Install the package nats-server.");
   return path;
 }
 
-/** It sends INFO to each client, which distinguishes it from other servers on the port. */
+/** Waits for the INFO greeting, which distinguishes NATS from any other server on the port. */
 async function answers(child: OwnedProcess, port: number): Promise<boolean> {
   for (const end = Date.now() + 30_000; child.running && Date.now() < end; await sleep(10)) {
     if (await saysInfo(port)) return child.running;

@@ -8,7 +8,7 @@ import { owned } from "./tidy.ts";
 export interface NetworkOptions {
   /** How many hosts there are, 1 to 99. */
   readonly hosts: number;
-  /** First three numbers of the addresses. Networks do not see each other, so all may have the same. Default "10.77.0". */
+  /** The first three octets of the addresses. Networks are isolated, so they can share a prefix. Default "10.77.0". */
   readonly prefix?: string | undefined;
   /** More names in every host's /etc/hosts, name to address. */
   readonly names?: Readonly<Record<string, string>> | undefined;
@@ -18,7 +18,7 @@ export interface NetworkOptions {
 
 /** A host of a {@link Network}: a network namespace with `lo`, and `eth0` on the common bridge. */
 export interface NetworkHost {
-  /** "h1.test", "h2.test"...; every host of the network knows it, and the short "h1", by /etc/hosts. */
+  /** "h1.test", "h2.test" and so on. Every host's /etc/hosts has this name and its short form, such as "h1". */
   readonly name: string;
   /** "10.77.0.11" for h1.test, "10.77.0.12" for h2.test... */
   readonly address: string;
@@ -33,27 +33,27 @@ export interface NetworkHost {
     args: readonly string[],
     env?: Readonly<Record<string, string>>,
   ): Promise<OwnedProcess>;
-  /** Runs a program on this host to its end. @returns what it printed @throws with that if its status is not 0 */
+  /** Runs a program on this host and waits for it. @returns its output @throws if the exit status is not 0 */
   run(command: string, ...args: readonly string[]): Promise<string>;
-  /** Takes the bridge's end of the link down, without closing connections. Until `plug`. */
+  /** Simulates an unplugged cable until `plug` is called. Connections are not closed. */
   unplug(): Promise<void>;
   plug(): Promise<void>;
   /** Removes the interface and creates it again with the same addresses. Sockets on the old one are not closed. */
   replaceLink(): Promise<void>;
 }
 
-/** Hosts on one private network of this machine. The machine's own interfaces and routes have no part in it. */
+/** Hosts on one private network of this machine. The machine's own interfaces and routes are not touched. */
 export interface Network {
   readonly hosts: readonly NetworkHost[];
-  /** Drops every packet between hosts of different groups; a host in no group is not touched. Until `heal`. */
+  /** Drops all packets between hosts of different groups, until `heal` is called. Hosts in no group are not affected. */
   partition(...groups: readonly (readonly NetworkHost[])[]): Promise<void>;
   /** Ends every partition and plugs every host in. */
   heal(): Promise<void>;
-  /** Ends every process on the hosts and removes them. Any number of times; else at the end of the test file. */
+  /** Stops all processes on the hosts and removes the hosts. Safe to call twice. It also runs at the end of the test file. */
   stop(): Promise<void>;
 }
 
-/** Why no network can be made here; undefined when one can. */
+/** Returns the reason why this machine cannot create networks, or undefined if it can. */
 export function networksMissing(): string | undefined {
   if (process.platform !== "linux") return "network namespaces are a thing of Linux";
   for (const [program, flag] of [
@@ -68,8 +68,8 @@ export function networksMissing(): string | undefined {
 }
 
 /**
- * `describe` for tests that need a network. Where none can be made there is a test that says why: failing when peers
- * are required, else skipped.
+ * `describe` for tests that need a network. If networks cannot be created, it adds one test that gives the reason.
+ * That test fails if peers are required, and is skipped otherwise.
  */
 export function describeNetwork(title: string, body: () => void): void {
   const missing = networksMissing();
@@ -124,7 +124,7 @@ class NamespaceNetwork implements Network {
   async make(): Promise<void> {
     const namespaces = [this.#switch, ...this.hosts.map(({ namespace }) => namespace)];
     await ip([], ...namespaces.map((name) => `netns add ${name}`));
-    // without snooping a bridge passes multicast on to every port, as a plain switch does
+    // With snooping off, the Linux bridge forwards multicast to every port, like a simple switch.
     await ip(["-n", this.#switch], "link add br0 type bridge mcast_snooping 0", "link set br0 up");
     await Promise.all(this.hosts.map((host) => host.link()));
   }
@@ -160,7 +160,7 @@ class NamespaceHost implements NetworkHost {
   readonly address: string;
   readonly address6: string;
   readonly namespace: string;
-  /** The bridge's end of our link. */
+  /** The name of this host's port on the Linux bridge. */
   readonly #port: string;
   readonly #switch: string;
   readonly #files: Readonly<Record<string, string>>;
@@ -226,7 +226,7 @@ class NamespaceHost implements NetworkHost {
       `addr add ${this.address}/24 brd + dev eth0`,
       `addr add ${this.address6}/64 dev eth0 nodad`,
       "link set eth0 up",
-      // there is no default route: these say where multicast and the broadcast to all go
+      // There is no default route, so multicast and broadcast need their own routes.
       "route add 224.0.0.0/4 dev eth0",
       "route add 255.255.255.255/32 dev eth0",
     );
@@ -244,12 +244,16 @@ class NamespaceHost implements NetworkHost {
   /** Drops what comes from and goes to these hosts; everything else passes. */
   async refuse(hosts: readonly NetworkHost[]): Promise<void> {
     const rules = hosts.flatMap(({ address, address6 }) => [
-      ...[`in ip saddr ${address}`, `in ip6 saddr ${address6}`],
-      ...[`out ip daddr ${address}`, `out ip6 daddr ${address6}`],
+      `in ip saddr ${address}`,
+      `in ip6 saddr ${address6}`,
+      `out ip daddr ${address}`,
+      `out ip6 daddr ${address6}`,
     ]);
     const script = [
-      // added first, so that there is one to delete
-      ...["add table inet refused", "delete table inet refused", "add table inet refused"],
+      // Add the table before deleting it, because deleting a missing table fails.
+      "add table inet refused",
+      "delete table inet refused",
+      "add table inet refused",
       "add chain inet refused in { type filter hook input priority 0; }",
       "add chain inet refused out { type filter hook output priority 0; }",
       ...rules.map((rule) => `add rule inet refused ${rule} drop`),
@@ -259,27 +263,37 @@ class NamespaceHost implements NetworkHost {
 
   async end(): Promise<void> {
     await Promise.all([...this.#processes].map((child) => child.stop()));
-    // what they left behind, such as an epmd: the namespace has no other processes
+    // Kill any remaining processes in the namespace, such as an epmd that a node started.
     const pids = await output(["ip", "netns", "pids", this.namespace]).catch(() => "");
     for (const pid of pids.split(/\s+/).filter((text) => text !== "")) {
       try {
         process.kill(Number(pid), "SIGKILL");
       } catch {
-        // it has just ended
+        // The process has already exited.
       }
     }
   }
 
-  // The files are bound over the machine's in the mount namespace that `ip netns exec` makes for the one process, and
-  // have no name any more when it starts. So nothing is written to /etc/netns, and nothing is left behind.
+  // `ip netns exec` gives each process its own mount namespace. We bind-mount temporary files over the machine's files there,
+  // and unlink them before the program starts. So nothing is written to /etc/netns, and nothing is left behind.
   #inside(command: string, args: readonly string[]): string[] {
     const script =
       'while [ "$1" != -- ]; do f=$(mktemp) && printf %s "$2" >"$f" && chmod 644 "$f" && ' +
       'mount --bind "$f" "$1" || exit 125; rm "$f"; shift 2; done; shift; exec "$@"';
     const files = Object.entries(this.#files).flat();
     return [
-      ...["ip", "netns", "exec", this.namespace],
-      ...["sh", "-c", script, "sh", ...files, "--", command, ...args],
+      "ip",
+      "netns",
+      "exec",
+      this.namespace,
+      "sh",
+      "-c",
+      script,
+      "sh",
+      ...files,
+      "--",
+      command,
+      ...args,
     ];
   }
 }

@@ -3,14 +3,14 @@ import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 
-/** 25 stands for the one in PATH, which may be newer; the others are found by `ISTHMUS_OTP_<release>`. */
+/** 25 means the release in PATH, which may really be newer. The others are found through `ISTHMUS_OTP_<release>`. */
 export type OtpRelease = 25 | 27 | 29;
 
-/** An Erlang/OTP that is there. */
+/** An installed Erlang/OTP release. */
 export interface Otp {
   /** The release that was asked for. */
   readonly otp: OtpRelease;
-  /** The release that it says it is. */
+  /** The release that the installation reports. */
   readonly release: number;
   readonly erl: string;
   readonly erlc: string;
@@ -19,7 +19,7 @@ export interface Otp {
   readonly ebin: string;
 }
 
-/** An Erlang/OTP, or the sentence that says why it is missing. */
+/** An installed Erlang/OTP release, or the reason why it is missing. */
 export type OtpPeer = Otp | { readonly otp: OtpRelease; readonly missing: string };
 
 /** Looks for an Erlang/OTP and asks it for its release. */

@@ -13,7 +13,7 @@ export interface Exit {
 const KEPT_OUTPUT = 1 << 20;
 const GRACE_MS = 20_000;
 
-/** A child process that is known by its pid and ends at the latest with the test file that started it. */
+/** A child process that is stopped automatically when the test file that started it ends. */
 export class OwnedProcess {
   readonly pid: number;
   readonly title: string;
@@ -59,7 +59,7 @@ export class OwnedProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** What it printed, both streams together; the last mebibyte of it. */
+  /** The last MiB of the process's stdout and stderr. */
   get output(): string {
     return this.#output;
   }
@@ -68,7 +68,7 @@ export class OwnedProcess {
     if (this.running) process.kill(this.pid, signal);
   }
 
-  /** SIGSTOP, and waits until each of its threads has stopped: right after the signal some still run. */
+  /** Sends SIGSTOP and waits until all threads have stopped, because some keep running briefly after the signal. */
   async pause(): Promise<void> {
     this.signal("SIGSTOP");
     while (this.running && !isStopped(this.pid)) await sleep(1);
@@ -94,8 +94,8 @@ export class OwnedProcess {
   }
 }
 
-// the third field of a thread's stat, after its name in parentheses, is its state. Where there is no /proc we
-// cannot know, and do not wait
+// A thread's state is the third field of its stat file, after the name in parentheses.
+// Without /proc, we assume that the process has stopped.
 function isStopped(pid: number): boolean {
   try {
     return readdirSync(`/proc/${pid}/task`).every((thread) => {

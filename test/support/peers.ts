@@ -4,16 +4,16 @@ import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
 
 export type { Otp, OtpRelease } from "./otp.ts";
 
-/** Whether a peer that is missing fails its tests, instead of skipping them: `npm test -- --all` sets it. */
+/** Whether tests fail when a program that they need is missing, instead of being skipped. `npm test -- --all` sets this. */
 export const peersRequired: boolean = process.env["ISTHMUS_REQUIRE_PEERS"] === "1";
 
-/** The Erlang/OTP releases that are there, oldest first. */
+/** The Erlang/OTP releases that are installed, oldest first. */
 export function otpReleases(): readonly Otp[] {
   return inject("otpPeers").filter((peer): peer is Otp => !("missing" in peer));
 }
 
 /**
- * One Erlang/OTP.
+ * Returns the installation of one Erlang/OTP release.
  * @throws if it is missing, with the reason
  */
 export function requireOtp(otp: OtpRelease = 25): Otp {
@@ -23,8 +23,8 @@ export function requireOtp(otp: OtpRelease = 25): Otp {
 }
 
 /**
- * `describe` once for each release. For a release that is missing there is a test which says why: skipped for
- * OTP 29, which Debian may not offer, and wherever peers are not required; failing for any other ({@link peersRequired}).
+ * Calls `describe` once for each release. A missing release gets one test that gives the reason. That test fails if
+ * {@link peersRequired} is set, and is skipped otherwise. It is always skipped for OTP 29, which Debian may not offer.
  */
 export function eachOtp(
   title: string,

@@ -8,7 +8,7 @@ import pg from "pg";
 import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 
-/** A real PostgreSQL server with data of its own, on loopback. */
+/** A real PostgreSQL server with its own data folder, on loopback. */
 export interface Postgres {
   readonly host: string;
   readonly port: number;
@@ -19,16 +19,16 @@ export interface Postgres {
   readonly output: string;
   /** Runs one statement on a connection of its own. @returns the rows */
   query(text: string, values?: readonly string[]): Promise<Record<string, unknown>[]>;
-  /** Ends it at once, keeping port and data. Any number of times. */
+  /** Stops the server at once, and keeps its port and data for a restart. Safe to call twice. */
   stop(): Promise<void>;
   start(): Promise<void>;
-  /** Ends it and deletes its data. Any number of times. */
+  /** Stops the server and deletes its data. Safe to call twice. */
   remove(): Promise<void>;
 }
 
 const PROGRAMS = "/usr/lib/postgresql";
 
-/** PEM of what a server shows. */
+/** The server's certificate and key, as PEM. */
 export interface PostgresTls {
   readonly cert: string;
   readonly key: string;
@@ -36,8 +36,8 @@ export interface PostgresTls {
 
 /**
  * Makes a database cluster and starts a server for it.
- * @param options with `tls` the server offers it
- * @throws if it is not there, or with its output
+ * @param options set `tls` to make the server offer TLS
+ * @throws if it is not installed or does not start
  */
 export async function startPostgres(options: { readonly tls?: PostgresTls } = {}): Promise<Postgres> {
   const programs = requirePostgres();
@@ -89,7 +89,7 @@ class RunningPostgres implements Postgres {
     return this.#child?.output ?? "";
   }
 
-  /** initdb, as the user postgres when we are root: it refuses to be that. */
+  /** Runs initdb. PostgreSQL refuses to run as root, so root runs it as the user postgres. */
   async initialise(): Promise<void> {
     const secret = join(this.#folder, "password");
     writeFileSync(secret, this.password);
@@ -109,7 +109,7 @@ class RunningPostgres implements Postgres {
     }
     const args = ["-D", join(this.#folder, "data"), "-p", String(this.port)];
     const [command, ...all] = this.#command("postgres", [...args, ...settings.flatMap((one) => ["-c", one])]);
-    // meanwhile someone's outgoing connection may have taken the port, for a while
+    // Retry, because an outgoing connection may be using the port for a moment.
     for (const end = Date.now() + 30_000; ; await sleep(200)) {
       const child = await OwnedProcess.start(`PostgreSQL on port ${this.port}`, command, all, {});
       this.#child = child;
@@ -122,7 +122,7 @@ class RunningPostgres implements Postgres {
   }
 
   async stop(): Promise<void> {
-    // SIGQUIT ends it with all its connections; SIGKILL would leave its children
+    // SIGQUIT also stops the server's child processes, which SIGKILL would leave behind.
     this.#child?.signal("SIGQUIT");
     await this.#child?.exited;
   }

@@ -2,15 +2,15 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server, type Socket } from "node:net";
 
-/** What an expression came to: the value printed, or the reason of the failure. */
+/** The result of an expression: its printed value, or the reason why it failed. */
 export type Outcome = { readonly value: string } | { readonly reason: string; readonly where: string };
 
 /**
- * Our half of the control connection of a node (the other half is test/erlang/isthmus_probe.erl): plain TCP on
- * loopback, beside the distribution, so that a test sees a node whose distribution fails.
+ * The control connection to a test node, whose other end is test/erlang/isthmus_probe.erl. It uses plain TCP on loopback,
+ * so a test can still inspect a node whose distribution is broken.
  */
 export class ProbeChannel {
-  /** Value of the environment variable ISTHMUS_PROBE of the node. */
+  /** The address to pass to the node in the environment variable ISTHMUS_PROBE. */
   readonly address: string;
   /** Settles when the node has connected. */
   readonly connected: Promise<void>;
@@ -58,7 +58,7 @@ export class ProbeChannel {
     };
   }
 
-  /** Ends the connection, upon which the node ends. */
+  /** Closes the connection, which makes the node exit. */
   close(): void {
     this.#server.close();
     this.#socket?.destroy();

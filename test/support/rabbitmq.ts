@@ -7,21 +7,21 @@ import { freePort } from "./epmd.ts";
 import { OwnedProcess } from "./owned-process.ts";
 import { peersRequired } from "./peers.ts";
 
-/** Options of {@link startRabbit}. */
+/** The identity of the node that {@link startRabbit} starts. */
 export interface RabbitOptions {
   /** Full node name with a long host, such as "rabbit1@127.0.0.1". */
   readonly name: string;
   readonly cookie: string;
-  /** Port of the epmd, on loopback, that the node uses; it does not start one itself. */
+  /** The port of a running epmd on loopback. The node does not start its own. */
   readonly epmdPort: number;
 }
 
 /** A real RabbitMQ node on loopback, alone in its cluster. */
 export interface Rabbit {
   readonly node: string;
-  /** Evaluates an Erlang expression on it by `rabbitmqctl eval`. @returns what that prints, without the line end */
+  /** Evaluates an Erlang expression with `rabbitmqctl eval`. @returns the trimmed output */
   eval(expression: string): Promise<string>;
-  /** Ends it and removes its files. Any number of times. */
+  /** Stops the node and removes its files. Safe to call twice. */
   stop(): Promise<void>;
 }
 
@@ -41,8 +41,8 @@ function programs(): string | undefined {
 }
 
 /**
- * `describe` for tests that need RabbitMQ. Where it is missing there is a test that says so: failing when peers
- * are required, else skipped.
+ * `describe` for tests that need RabbitMQ. If RabbitMQ is missing, it adds one test that says so.
+ * That test fails if peers are required, and is skipped otherwise.
  */
 export function describeRabbit(title: string, body: () => void): void {
   const missing = "RabbitMQ is not installed (Debian: rabbitmq-server)";
@@ -96,7 +96,7 @@ export async function startRabbit(options: RabbitOptions): Promise<Rabbit> {
     await server.stop();
     rmSync(home, { recursive: true, force: true });
   };
-  // await_startup gives up at once while the node is not there, and is itself a BEAM with much to load
+  // await_startup fails at once until the node is up. Each attempt starts a BEAM, so retry only once a second.
   for (const end = Date.now() + 180_000; (await control("await_startup")).status !== 0; await sleep(1000)) {
     if (server.running && Date.now() < end) continue;
     await stop();

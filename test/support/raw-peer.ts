@@ -1,6 +1,6 @@
-// A peer that speaks the distribution protocol by itself, so that a test can send any bytes. It is made of the parts of the
-// conformance kit that use none of our packages: a mistake that those share with the bridge would hide an attack.
-// Terms are their bytes in the external format, without the leading 131. `elements` takes them apart again.
+// A peer that implements the distribution protocol itself, so that a test can send any bytes. It uses only the parts of
+// `isthmus conform` that are independent of our packages, because a bug shared with the bridge could hide a failure.
+// Terms are buffers in the external format, without the leading 131. Use `elements` to take them apart.
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
@@ -10,9 +10,9 @@ import { Wire } from "../../packages/isthmus/src/conform/wire.ts";
 
 export * from "../../packages/isthmus/src/conform/terms.ts";
 
-/** What a hidden OTP 25 or 27 offers, without the distribution header: frames start with 112. */
+/** The flags of a hidden OTP 25 or 27 node, without the distribution header. Frames then start with 112. */
 export const PASS_THROUGH = 0xd_075f_5fbcn;
-/** The same with the distribution header, its atom cache and fragments: frames start with 131, 68. */
+/** The same flags plus the distribution header, the atom cache and fragments. Frames then start with 131, 68. */
 export const WITH_HEADER = 0xd_07df_7fbcn;
 const HEADER_FLAGS = 0x80_2000n;
 
@@ -35,16 +35,16 @@ export interface RawPeer {
   readonly creation: number;
   readonly peer: { readonly flags: bigint; readonly creation: number };
   readonly socket: Socket;
-  /** Frames that have come, oldest first, without length and without ticks. */
+  /** The received frames, oldest first, without their length prefix. Ticks are left out. */
   readonly received: Buffer[];
   readonly open: boolean;
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
   /** A pid of this peer. */
   pid(id: number, serial?: number): Buffer;
-  /** A control message and its body. `token` becomes the last element of the control message. */
+  /** Sends a control message and its body. `token` becomes the last element of the control message. */
   send(control: Buffer, body?: Buffer, token?: Buffer): void;
-  /** Any bytes, with their length in front. */
+  /** Sends any bytes as one frame, with a length prefix. */
   frame(...parts: readonly Buffer[]): void;
   /** Takes the first frame that matches out of `received`. @throws when the connection closes, or after `timeoutMs` */
   take(matches?: (frame: Buffer) => boolean, timeoutMs?: number): Promise<Buffer>;
@@ -52,7 +52,7 @@ export interface RawPeer {
   end(): Promise<void>;
 }
 
-/** Connects, and passes the handshake. @throws when the node refuses it */
+/** Connects and completes the handshake. @throws when the node refuses it */
 export async function connectRaw(options: RawPeerOptions): Promise<RawPeer> {
   const { name, cookie, creation = 77, flags = PASS_THROUGH } = options;
   const port = options.port ?? (await lookUp(options.epmdPort!, options.peer));
@@ -183,7 +183,7 @@ export function elements(term: Buffer): Buffer[] {
   return found;
 }
 
-/** Where the term ends that starts at `at`. */
+/** Returns the offset after the term that starts at `at`. */
 export function after(bytes: Buffer, at: number): number {
   const several = (count: number, from: number): number => {
     let end = from;

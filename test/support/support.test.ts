@@ -139,7 +139,7 @@ eachOtp("the harness", ({ otp, release }) => {
 
     await a.eval("{Watcher, Ref} = isthmus_probe:watch({box, 'b1@127.0.0.1'})");
     await a.eval("Linked = isthmus_probe:linked(rpc:call('b1@127.0.0.1', erlang, whereis, [box]))");
-    // what a sent before the ping has reached b when the ping is answered
+    // Once the ping is answered, everything that a sent earlier has reached b.
     await a.eval("net_adm:ping('b1@127.0.0.1')");
     await b.eval("exit(Box, gone)");
     expect(
@@ -235,7 +235,7 @@ describe("tidiness", () => {
     const args = ["-noinput", "-pa", ebin, "-s", "isthmus_probe"];
     const node = await OwnedProcess.start("orphan", erl, args, { ISTHMUS_PROBE: channel.address });
     await channel.connected;
-    // what the kernel does when a test process is killed
+    // The kernel closes this connection in the same way when a test process is killed.
     channel.close();
     expect(await node.exited).toEqual({ code: 0, signal: null });
   });

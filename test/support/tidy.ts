@@ -5,10 +5,10 @@ import { afterAll } from "vitest";
 
 const MARK = `ISTHMUS_TEST_FILE=${randomUUID()}`;
 
-/** The processes of this test file that run. */
+/** The running processes that this test file has started. */
 export const owned = new Set<{ stop(): Promise<unknown> }>();
 
-/** Environment of every process: ours, less what changes how Erlang nodes start, and the mark of this file. */
+/** The environment for child processes. It has no variables that affect Erlang, and has a marker that identifies this test file. */
 export const ENVIRONMENT: Readonly<Record<string, string>> = Object.fromEntries(
   [...Object.entries(process.env), MARK.split("=") as [string, string]].filter(
     (entry): entry is [string, string] =>
@@ -17,8 +17,8 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = Object.fromEntries(
 );
 
 /**
- * The processes, with their descendants, that carry this file's mark in their environment, as "pid: command".
- * Found by Linux's /proc; empty elsewhere.
+ * The processes, with their descendants, that have this file's marker in their environment, as "pid: command".
+ * They are found through /proc, so the list is empty on systems other than Linux.
  */
 export function marked(): string[] {
   return processIds()
@@ -26,7 +26,7 @@ export function marked(): string[] {
     .map((pid) => `${pid}: ${read(`/proc/${pid}/cmdline`).replaceAll("\0", " ").trim()}`);
 }
 
-// Each file that imports the harness gets this: at the end of the file all its processes end, and nothing may be left.
+// After each test file that imports the harness, stop its processes, and fail if any others are left.
 afterAll(async () => {
   await Promise.all([...owned].map((process) => process.stop()));
   for (const end = Date.now() + 20_000; marked().length > 0 && Date.now() < end; ) await sleep(50);

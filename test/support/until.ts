@@ -1,4 +1,4 @@
-/** Waits, bounded, until `condition` holds. */
+/** Polls until `condition` is true. @throws after the timeout */
 export async function until(
   condition: () => boolean | Promise<boolean>,
   what: string,

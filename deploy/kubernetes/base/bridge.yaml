@@ -28,24 +28,26 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts: [{ name: files, mountPath: /etc/isthmus, readOnly: true }]
       volumes:
-        # one folder: the configuration, and each secret as a file with the name of its key
+        # This folder holds the configuration, and one file for each key of the Secret.
         - name: files
           projected:
             sources:
               - configMap: { name: isthmus }
               - secret: { name: isthmus }
 ---
-# For monitoring. If it were called `isthmus`, the bridge's node name would resolve, and nodes would hang on a blocked connection.
+# The Service for monitoring. Do not call it `isthmus`. The host in the bridge's node name would then resolve,
+# and nodes would hang while they dial it, because the network policy blocks them.
 apiVersion: v1
 kind: Service
 metadata: { name: isthmus-admin }
 spec:
   clusterIP: None
-  # the metrics of an unready bridge matter most
+  # Keep collecting metrics while the bridge is not ready.
   publishNotReadyAddresses: true
   ports: [{ name: admin, port: 4390 }]
 ---
-# Admits only monitoring. The bridge may reach DNS and the pods in namespaces with the label `isthmus: linked`.
+# Allows incoming connections only from the namespace `monitoring`.
+# The bridge may reach DNS and the pods in namespaces with the label `isthmus: linked`.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: { name: isthmus }

@@ -1,4 +1,4 @@
 resources: [bridge.yaml]
 labels: [{ pairs: { app.kubernetes.io/name: isthmus }, includeSelectors: true }]
-# a change keeps the name, so that the running bridge reads it again
+# Keep the ConfigMap's name when it changes, so that the bridge reloads it without a restart.
 generatorOptions: { disableNameSuffixHash: true }

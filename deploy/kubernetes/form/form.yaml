@@ -1,4 +1,5 @@
-# A release with `isthmus form` beside each node: copy the init container, its volume and the first two objects into your own manifest.
+# A release with `isthmus form` next to each node.
+# To use it, copy the first two objects, the init container and its volume into your own manifest.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: isthmus-form }
@@ -9,7 +10,7 @@ data:
       pods: { strategy: kubernetes-dns, config: { service: shop-nodes, application_name: shop } }
     watch_config: true
 ---
-# gives the address of each pod, also before it is ready
+# This headless Service lists the address of each pod, even before the pod is ready.
 apiVersion: v1
 kind: Service
 metadata: { name: shop-nodes }
@@ -31,19 +32,19 @@ spec:
       terminationGracePeriodSeconds: 60
       securityContext: { runAsNonRoot: true, runAsUser: 65532, seccompProfile: { type: RuntimeDefault } }
       initContainers:
-        # `Always` makes it a sidecar: it starts before the release, and stops after it. It has no probe: one that fails would take the release out
-        # of its Services, although its cluster stays as it is without the sidecar
+        # `restartPolicy: Always` makes this a sidecar, which starts before the release and stops after it.
+        # It has no probes, because a failed probe would take the pod out of its Services, although the release still works.
         - name: isthmus
           restartPolicy: Always
           image: isthmus:0.3.0
           args: [form, /etc/isthmus/form.yaml]
-          # not a file: the node, too, keeps its cookie until the pod is replaced
+          # The cookie comes from a variable, so that the sidecar and the node keep the same one until the pod is replaced.
           env: &node
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             - { name: RELEASE_DISTRIBUTION, value: name }
             - { name: RELEASE_NODE, value: shop@$(POD_IP) }
             - { name: RELEASE_COOKIE, valueFrom: { secretKeyRef: { name: shop, key: cookie } } }
-            # a release writes its configuration there
+            # A release needs a writable folder for its runtime configuration.
             - { name: RELEASE_TMP, value: /tmp }
           resources: { requests: { cpu: 10m, memory: 96Mi }, limits: { memory: 256Mi } }
           securityContext: &restricted

@@ -1,4 +1,4 @@
-# An update replaces one pod at a time, and continues once the new bridge is listed on the nodes.
+# An update replaces one pod at a time, and continues once callers can use the new bridge.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: isthmus }

@@ -5,7 +5,7 @@ configMapGenerator: [{ name: isthmus, files: [isthmus.yaml] }]
 generatorOptions: { disableNameSuffixHash: true }
 patches:
   - path: two-pods.yaml
-  # to the API server, which keeps the lease, at one of these ports
+  # Let the bridge reach the API server, which stores the lease and listens on one of these ports.
   - target: { kind: NetworkPolicy }
     patch: |
       - { op: add, path: /spec/egress/-, value: { ports: [{ port: 443 }, { port: 6443 }] } }

@@ -1,4 +1,4 @@
-# A standby is ready, so an update replaces one pod after the other, and the other one takes over.
+# A standby counts as ready, so a rolling update can replace one pod at a time while the other pod is active.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: { name: isthmus }

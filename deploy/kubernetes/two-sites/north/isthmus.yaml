@@ -1,4 +1,4 @@
-# The site with the shop, which connects to the other one.
+# The north site has the shop cluster, and dials the south site.
 clusters:
   shop:
     node: to_billing@isthmus.bridge.svc
@@ -15,7 +15,7 @@ trunk:
   site: north
   sites:
     south:
-      # both pods: only the active one listens
+      # List both pods, because only the active one accepts connections.
       connect: [wss://isthmus-0.south.example:8443/trunk, wss://isthmus-1.south.example:8443/trunk]
       secret: { file: trunk, check_permissions: false }
 high_availability: { lease: kubernetes, name: isthmus, secret: { file: lease, check_permissions: false } }

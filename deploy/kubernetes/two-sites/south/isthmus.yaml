@@ -1,4 +1,4 @@
-# The site with billing, which the other one connects to.
+# The south site has the billing cluster, and listens for the north site.
 clusters:
   billing:
     node: to_shop@isthmus.bridge.svc

@@ -1,4 +1,4 @@
-# Only the active pod listens, so each has an address of its own, and the other site tries both.
+# Only the active pod listens, so each pod has its own address, and the other site tries both.
 apiVersion: v1
 kind: Service
 metadata: { name: isthmus-0 }
