@@ -196,7 +196,7 @@ eachOtp(
         operation: "cast",
         target: "orders",
         rule: "routes[0]",
-        reason: "contains a fun, or a native record for an older release",
+        reason: "contains a fun, which needs a rule with funs: true",
       });
       expect(JSON.stringify(clusters.lines)).not.toContain("owned");
     });

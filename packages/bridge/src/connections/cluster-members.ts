@@ -8,14 +8,14 @@ import { nodesChanged } from "./node-changes.ts";
 /** How often each node is polled, in case it cannot report changes to its connections or a report was missed. */
 const ASK_MS = 10_000;
 
-/** What {@link ClusterMembers} needs. */
+/** The cluster to watch, and the parts of the bridge that {@link ClusterMembers} uses. */
 export interface ClusterMembersContext {
   readonly cluster: Router;
   /** Whether a node belongs to another cluster. */
   readonly isElsewhere: (node: Atom) => boolean;
-  /** The topology that connects the nodes. */
+  /** Returns the status of the topology that dials the nodes found here. */
   readonly topology: () => TopologyStatus | undefined;
-  /** Called when {@link ClusterMembers.isWhole} has changed. */
+  /** Called when {@link ClusterMembers.isFullyConnected} has changed. */
   readonly onChange: () => void;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -32,9 +32,9 @@ export class ClusterMembers implements Strategy {
    * undefined until this is known. Once true it stays true, because hiding the mirrors again would also look like a
    * partition.
    */
-  isWhole: boolean | undefined;
+  isFullyConnected: boolean | undefined;
   readonly #context: ClusterMembersContext;
-  /** The answers of `nodes()`, by node. */
+  /** Each node's latest result of `nodes()`. */
   readonly #answers = new Map<Atom, readonly Atom[]>();
   #run: StrategyContext | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -67,21 +67,21 @@ export class ClusterMembers implements Strategy {
       if (cluster.isOwnName(node.text) || isElsewhere(node) || seen.get(node)?.isBridge === true)
         nodes.delete(node);
     this.#run?.report({ ok: true, nodes: Array.from(nodes, ({ text }) => text) });
-    this.look();
+    this.checkConnected();
   }
 
   /** Checks whether the bridge is connected to the whole cluster. Called after each change of the topology. */
-  look(): void {
+  checkConnected(): void {
     const { cluster, topology, onChange } = this.#context;
     const missing = (topology()?.nodes ?? []).filter(({ state }) => state !== "connected");
     const unreachable = missing.filter(({ error }) => error !== undefined);
     this.#warn(unreachable);
     const asked = cluster.connected.names().filter((node) => this.#canAsk(node));
     const isKnown = asked.length > 0 && asked.every((node) => this.#answers.has(node));
-    if (this.isWhole === true || !isKnown || unreachable.length < missing.length) return;
-    const before = this.isWhole;
-    this.isWhole = missing.length === 0;
-    if (this.isWhole !== before) onChange();
+    if (this.isFullyConnected === true || !isKnown || unreachable.length < missing.length) return;
+    const before = this.isFullyConnected;
+    this.isFullyConnected = missing.length === 0;
+    if (this.isFullyConnected !== before) onChange();
   }
 
   #warn(unreachable: readonly TopologyNode[]): void {
@@ -90,9 +90,12 @@ export class ClusterMembers implements Strategy {
     this.#unreachable = nodes;
     if (!isNew || nodes === "") return;
     const { cluster, logger } = this.#context;
-    const reason = `Other nodes of ${cluster.id} are connected to ${nodes}, and the bridge is not. global would take visible mirrors for a partition: make ${nodes} reachable for the bridge.`;
+    const reason = `The bridge cannot connect to ${nodes}, although other nodes of ${cluster.id} can. With visible mirrors, global would treat that as a network partition. Make ${nodes} reachable from the bridge.`;
     const fields = { cluster: cluster.id, nodes, code: unreachable[0]!.error, reason };
-    logger.error(fields, this.isWhole === true ? "node cannot reach visible mirrors" : "mirrors stay hidden");
+    logger.error(
+      fields,
+      this.isFullyConnected === true ? "node cannot reach visible mirrors" : "mirrors stay hidden",
+    );
   }
 
   #canAsk(node: Atom): boolean {

@@ -1,9 +1,9 @@
 import type { AnyBridgeOptions } from "../plan/options.ts";
 
 /**
- * The nodes of a cluster that a bridge dials without discovery: those in `hosts`, and the literal nodes of routes, mirrors and
- * rules. They are dialled in advance because `first_up` needs to know which nodes are up.
- * @param listed `hosts` of the cluster
+ * Returns the nodes of a cluster that the bridge dials without discovery: those in `hosts`, and those that routes,
+ * mirrors and rules name explicitly. They are dialed in advance, because `first_up` needs to know which nodes are up.
+ * @param listed the cluster's `hosts`
  */
 export function dialledNodes(
   cluster: string,
@@ -12,6 +12,6 @@ export function dialledNodes(
 ): string[] {
   const entries = [...routes, ...mirrors, ...policy].filter(({ to }) => [to].flat().includes(cluster));
   const nodes = [...listed, ...entries.flatMap((entry) => entry.nodes ?? [])];
-  // a pattern cannot be dialled
+  // A pattern cannot be dialed.
   return [...new Set(nodes)].filter((node) => !node.includes("*"));
 }

@@ -1,6 +1,7 @@
-// The epmd that a bridge starts when its host has none. A release that starts later on the same host registers with it, so it must be
-// reachable like a real epmd, or that release is cut off from its own cluster. Clusters with the same epmd port share one server, which
-// listens wherever one of their nodes listens and runs until the last of them has left.
+// The epmd that the bridge starts when its host has none. A release that starts later on the same host registers with
+// it, so it must be as reachable as a real epmd, or that release would be cut off from its own cluster. Clusters with
+// the same epmd port share one server. It listens on the addresses of all their nodes, and stops when the last cluster
+// stops using it.
 import { lookup } from "node:dns/promises";
 import { type EpmdServer, ensureEpmdServer, epmdEnvironment, startEpmdServer } from "@isthmus/epmd-client";
 import { isIsthmusError, isLoopback, type Logger } from "@isthmus/wire";
@@ -8,7 +9,7 @@ import type { OwnClusterOptions } from "../plan/options.ts";
 
 /** One cluster's use of an embedded epmd. */
 export interface EpmdUse {
-  /** Stops the server if no other cluster uses it. May be called again. */
+  /** Stops the server if no other cluster uses it. It is safe to call this more than once. */
   close(): Promise<void>;
 }
 
@@ -20,19 +21,19 @@ interface SharedEpmd {
 
 const ALL_ADDRESSES = ["0.0.0.0", "::"];
 
-/** By port. A port belongs to the process, so this is not per bridge. */
+/** The running servers, by port. The map is global because all bridges in a process share its ports. */
 const running = new Map<number, SharedEpmd>();
 let queue: Promise<unknown> = Promise.resolve();
 
-/** Clusters start and stop concurrently, but each change must see the result of the one before. */
-function inTurn<T>(change: () => Promise<T>): Promise<T> {
+/** Runs changes one at a time. Clusters start and stop concurrently, but each change must see the previous result. */
+function serialized<T>(change: () => Promise<T>): Promise<T> {
   const result = queue.then(change);
   queue = result.catch(() => undefined);
   return result;
 }
 
 /**
- * Starts or joins the embedded epmd, as the cluster's `embeddedEpmd` says.
+ * Starts or joins the embedded epmd, according to the cluster's `embeddedEpmd` option.
  * @returns undefined if the cluster uses another epmd, or none
  * @throws IsthmusError the codes of `startEpmdServer`
  */
@@ -44,14 +45,14 @@ export async function useEmbeddedEpmd(
   if (mode === "never" || epmd === false) return undefined;
   const port = epmd?.port ?? epmdEnvironment().port;
   const addresses = await addressesOf(cluster);
-  return await inTurn(async () => {
+  return await serialized(async () => {
     const known = running.get(port);
-    // `epmd -kill` may have stopped it
+    // A known server has no addresses if `epmd -kill` has stopped it.
     const shared = known?.server.addresses.length ? known : await start(mode, port, addresses, logger);
     if (shared === undefined) return undefined;
     const use: EpmdUse = {
       close: () =>
-        inTurn(async () => {
+        serialized(async () => {
           if (!shared.users.delete(use)) return;
           if (shared.users.size > 0) return await listen(shared, logger);
           if (running.get(port) === shared) running.delete(port);
@@ -69,7 +70,7 @@ async function addressesOf({ listen }: OwnClusterOptions): Promise<readonly stri
   const { addresses } = epmdEnvironment();
   if (addresses.length > 0) return addresses;
   if (listen?.host === undefined || listen.host === "::") return ALL_ADDRESSES;
-  // the same lookup as the node's own listener, which reports a host that does not resolve
+  // Ignore a failed lookup here. The node's own listener looks up the same host and reports the error.
   return await lookup(listen.host).then(
     ({ address }) => [address],
     () => [],
@@ -87,17 +88,17 @@ async function start(
     if (hasWarned) return;
     hasWarned = true;
     const isLocal = running.get(port)?.server.addresses.every(isLoopback) === true;
-    const reason = `${node} has registered with the bridge's embedded epmd, so it accepts no new connections while the bridge is down.${isLocal ? " Other hosts cannot find it at all, because this epmd listens on loopback only (see listen.host and ERL_EPMD_ADDRESS)." : ""} Start epmd before the bridge (epmd -daemon), or set epmd.embedded: never.`;
+    const reason = `${node} has registered with the bridge's embedded epmd, so other nodes cannot connect to it while the bridge is down.${isLocal ? " Other hosts cannot find the node at all, because this epmd listens on loopback only (see listen.host and ERL_EPMD_ADDRESS)." : ""} Start epmd before the bridge (epmd -daemon), or set epmd.embedded: never.`;
     logger.warn({ node, port, reason }, "node depends on embedded epmd");
   };
   const startOn = (addresses: readonly string[]): Promise<EpmdServer | undefined> =>
     (mode === "always" ? startEpmdServer : ensureEpmdServer)({ port, addresses, onForeignNode, logger });
-  // loopback is enough to start with; `listen` then reports the address that failed
+  // If an address fails, start on loopback only. `listen` then tries the address again and logs the failure.
   const server = await startOn(addresses).catch(() => startOn([]));
   return server && { server, users: new Map() };
 }
 
-/** An address that cannot be used does not stop the bridge: its nodes can still register and connect to others. */
+/** Updates the server's addresses. A failure is only logged, because our nodes can still register and dial out. */
 async function listen({ server, users }: SharedEpmd, logger: Logger): Promise<void> {
   const { port, addresses: before } = server;
   try {

@@ -14,29 +14,29 @@ export interface DirectConnection {
   readonly peer: string;
 }
 
-/** What {@link IsolationWatch} needs. */
+/** The parts of the bridge that {@link IsolationWatch} uses. */
 export interface IsolationWatchContext {
   /** The current clusters of this site. */
   readonly clusters: () => readonly Router[];
-  /** The cluster of another site that has a node, if its nodes are mirrored here. */
+  /** Returns the cluster at another site that a node belongs to, if that site has announced the node. */
   readonly remoteClusterOf: (node: string) => string | undefined;
-  /** Called for both nodes when a direct connection was found or has ended. */
+  /** Called for both nodes when a direct connection is found or ends. */
   readonly onChange: (cluster: Router, node: Atom) => void;
   readonly logger: Logger;
   readonly clock: Clock;
 }
 
 /**
- * Detects nodes of two clusters that are connected directly. No rule applies to their traffic, and groups must not deliver to them a
- * second time.
+ * Detects nodes of two clusters that are connected directly. No rule applies to their traffic, and the bridge must not
+ * deliver their group messages a second time.
  *
- * The nodes take turns being asked for `nodes()`. One direct connection soon leads to more, because BEAMs introduce their peers to each
- * other, so after the first finding every node is asked. Visible mirrors appear in `nodes()` too. They are not reported, but groups must
- * still leave them out.
+ * Each round asks one node per cluster for `nodes()`. Once a direct connection is found, every node is asked in every
+ * round, because BEAMs connect to each other's peers and more direct connections will follow. Visible mirrors also
+ * appear in `nodes()`. They are not reported, but groups must treat them as direct connections.
  */
 export class IsolationWatch {
   readonly #context: IsolationWatchContext;
-  /** By the node that was asked. */
+  /** The confirmed direct connections, keyed by the node that was asked. */
   readonly #found = new Map<Atom, readonly DirectConnection[]>();
   /** Unconfirmed findings, by the node that was asked. A mirror that has just stopped looks like a direct connection for a moment. */
   readonly #suspected = new Map<Atom, ReadonlySet<string>>();
@@ -83,7 +83,7 @@ export class IsolationWatch {
     const call = cluster.node.processes.erpc.call(node, "erlang", "nodes", [], { timeoutMs: TURN_MS });
     const peers = await call.catch(() => []);
     const others = clusters().filter((other) => other !== cluster);
-    // the answer is untrusted, and may have any shape or repeat names
+    // The answer is untrusted, so it may have any shape or repeat names.
     const found = [...new Set<unknown>(Array.isArray(peers) ? peers : [])].flatMap((name) => {
       if (!(name instanceof Atom) || cluster.connected.has(name)) return [];
       const to = others.find(({ connected }) => connected.has(name))?.id ?? remoteClusterOf(name.text);
@@ -120,7 +120,7 @@ export class IsolationWatch {
     if (before.size === now.size && [...now].every((peer) => before.has(peer))) return;
     const { clusters, onChange } = this.#context;
     onChange(cluster, node);
-    // the other node is asked at another time
+    // Notify for the peers too, since it may be a while until they are asked themselves.
     for (const peer of new Set([...before, ...now]))
       for (const other of clusters()) if (other.connected.has(peer)) onChange(other, peer);
   }

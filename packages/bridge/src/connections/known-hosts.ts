@@ -4,9 +4,10 @@ import type { NodeName } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
 /**
- * Decides where the bridge dials a node. Any peer can mention any node name, so the bridge looks up only host names that come from
- * its configuration or from discovery. Other nodes are dialed at the address that they last connected from. A node that has never
- * connected, such as the remote shell `rem-1a2b-shop@web1`, is dialed where the other nodes of its host are.
+ * Decides which address the bridge dials for a node. Any peer can mention any node name, so the bridge resolves only
+ * host names from its configuration or from discovery. Other nodes are dialed at the address that they last connected
+ * from. A node that has never connected, such as the remote shell `rem-1a2b-shop@web1`, is dialed at the address of
+ * another node on the same host.
  * @throws Error if nothing is known about the node's host
  */
 export function endpointToDial(
@@ -18,11 +19,13 @@ export function endpointToDial(
   const { seen } = cluster.connected;
   const known = seen.get(internWeakly(node.full));
   if (known !== undefined) return { host: known.address, port };
-  // the host name of a mirror says nothing about where it runs
+  // Skip bridges and their mirrors, because the host in a mirror's name is not where the mirror runs.
   const neighbors = [...seen].filter(
     ([{ text }, { isBridge }]) => !isBridge && text.endsWith(`@${node.host}`),
   );
   const [, neighbor] = neighbors.find(([{ text }]) => cluster.dials(text)) ?? neighbors.at(-1) ?? [];
   if (neighbor !== undefined) return { host: neighbor.address, port };
-  throw new Error(`The bridge knows no node on the host of ${node.full}. Add the node to discovery.`);
+  throw new Error(
+    `The bridge does not dial ${node.full}, because it knows no node on the host. Add the node to hosts or discovery.`,
+  );
 }

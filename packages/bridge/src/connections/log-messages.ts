@@ -8,11 +8,12 @@ export const EMBEDDED_EPMD_LOG = {
     cure: "Stop the program that uses the port, or correct `listen.host`.",
   },
   "epmd addresses changed": {
-    meaning: "The embedded epmd now listens on `addresses`, which follow each cluster's `listen.host`.",
+    meaning:
+      "The embedded epmd now listens on `addresses`, because a cluster was added or removed, or its `listen.host` changed.",
   },
   "node depends on embedded epmd": {
     meaning:
-      "Another program's node has registered with the bridge's embedded epmd. It accepts no new connections while the bridge is down.",
+      "A node that is not part of the bridge has registered with the embedded epmd. Other nodes cannot connect to it while the bridge is down.",
     cure: "Start epmd before the bridge (`epmd -daemon`), or set `epmd.embedded: never`.",
   },
 } satisfies LogFacts;

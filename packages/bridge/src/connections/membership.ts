@@ -24,9 +24,9 @@ import { endpointToDial } from "./known-hosts.ts";
 /** Every capability of a hidden node, plus the flag by which bridges recognize each other. */
 export const BRIDGE_FLAGS: bigint = HIDDEN_FULL | FLAG.BRIDGE;
 
-/** The topology of configured nodes: those in `hosts`, and the targets of routes and rules. */
+/** The name of the topology for configured nodes: those in `hosts`, and those named by routes and rules. */
 const LISTED = "hosts";
-/** The topology of nodes that the others are connected to; see {@link ClusterMembers}. */
+/** The name of the topology for nodes found through `nodes()` (see {@link ClusterMembers}). */
 const MEMBERS = "nodes()";
 
 /**
@@ -34,10 +34,10 @@ const MEMBERS = "nodes()";
  * decode their large messages themselves.
  */
 const MESSAGE = { maxElements: 2 ** 14, maxInflatedBytes: 2 ** 18, checkKeys: false };
-/** Options of all our nodes. The router limits the bytes that wait for a node, and gives each sender a share. */
+/** Options for all of our nodes. `maxQueuedPerNode` is unlimited because the router limits waiting signals itself. */
 export const COMMON_OPTIONS = {
   flags: BRIDGE_FLAGS,
-  // other nodes monitor our own processes only while they call them
+  // This limit can be low, because other nodes monitor our own processes only during a call.
   processes: { maxRelationsPerNode: 10_000, terms: MESSAGE },
   maxQueuedPerNode: Number.POSITIVE_INFINITY,
 };
@@ -48,7 +48,7 @@ export const COMMON_OPTIONS = {
  */
 const REDIAL = { firstMs: 100, maxMs: 500 };
 
-/** How long a node that has dropped out of discovery has to show that it is still running. */
+/** How long a node that discovery no longer lists has to answer a ping. */
 const ANSWER_MS = 10_000;
 
 /** The limits of a bridge's connections. A message that is too large is refused, and the connection stays up. */
@@ -104,16 +104,16 @@ function nodeSettings({ tickTimeSeconds }: OwnClusterOptions): Pick<NodeOptions,
 /** The part of {@link MembershipOptions} that can change. */
 export type NodeConfiguration = Pick<MembershipOptions, "cluster" | "maxMessageBytes">;
 
-/** What {@link startMembership} needs. */
+/** The cluster to join, and the parts of the bridge that {@link startMembership} uses. */
 export interface MembershipOptions {
   readonly cluster: OwnClusterOptions;
   readonly router: Router;
   readonly maxMessageBytes: number;
-  /** Whether a mirror in the cluster stops when a node of its name connects. Otherwise that node is refused. */
+  /** Whether a mirror stops when a real node with the same name connects. If not, the real node is refused. */
   readonly givesWay: (mirror: string) => boolean;
   /** See {@link ClusterMembersContext}. */
   readonly isElsewhere: (node: Atom) => boolean;
-  readonly onWhole: () => void;
+  readonly onFullyConnected: () => void;
   /** See `BridgeOptions.replacesOthers`. */
   readonly replacesOthers: boolean;
   readonly logger: Logger;
@@ -121,7 +121,7 @@ export interface MembershipOptions {
 }
 
 /**
- * Starts the bridge's node in a cluster. It dials no node before {@link Membership.configure}.
+ * Starts the bridge's node in a cluster. It does not dial any node until {@link Membership.configure} is called.
  * @throws IsthmusError the codes of `startNode` and of `startEpmdServer`
  */
 export async function startMembership(options: MembershipOptions): Promise<Membership> {
@@ -144,10 +144,10 @@ export async function startMembership(options: MembershipOptions): Promise<Membe
   } catch (error) {
     await server?.close();
     if (!isIsthmusError(error) || error.code !== "EPMD_UNREACHABLE") throw error;
-    // startNode's advice is about its API, so replace it with advice about the configuration file
+    // The advice from `startNode` is about its API, so replace it with advice about the configuration file.
     const { cause, code, context } = error;
     const advice =
-      "Or let the bridge start one (epmd.embedded: auto), or do without (epmd.register: false) if every node knows its port.";
+      "You can also let the bridge start its own epmd (epmd.embedded: auto). If every node knows the bridge's port, you can run without epmd (epmd.register: false).";
     throw new IsthmusError(code, `${(cause as Error).message} ${advice}`, { cause, context });
   }
 }
@@ -155,21 +155,27 @@ export async function startMembership(options: MembershipOptions): Promise<Membe
 /** The bridge's node in one cluster, which may belong to this site or to another. */
 export interface Member {
   readonly node: HiddenNode;
-  /** Whether its mirrors may be visible; undefined until that is known. See {@link ClusterMembers.isWhole}. */
-  readonly isWhole: boolean | undefined;
+  /**
+   * Whether the bridge has reached every node of the cluster, which visible mirrors require. See {@link
+   * ClusterMembers.isFullyConnected}.
+   */
+  readonly isFullyConnected: boolean | undefined;
   /** The state of discovery. */
   topologies(): readonly TopologyStatus[];
   /**
    * Dials only `hosts` and the nodes that discovery finds from now on. New connections use the cookie and certificates
    * in these options.
-   * @param hasVisible whether the cluster has visible mirrors: then all its nodes are dialled
+   * @param hasVisible whether the cluster has visible mirrors, in which case all of its nodes are dialed
    */
   configure(options: NodeConfiguration, hosts: readonly string[], hasVisible: boolean): Promise<void>;
   /** Call this when the nodes of another cluster have changed. */
   refresh(): void;
-  /** Deregisters, and stops dialling. Connections stay. */
+  /** Deregisters from epmd and stops dialing. Connections stay open. */
   leave(): Promise<void>;
-  /** Closes connections and listeners before it returns, and the rest later. May be called again. */
+  /**
+   * Closes connections and listeners synchronously, and resolves when everything has stopped. It is safe to call this
+   * more than once.
+   */
   close(): Promise<void>;
 }
 
@@ -180,7 +186,7 @@ export class Membership implements Member {
   readonly #epmd: EpmdUse | undefined;
   readonly #topologies = new Map<string, TopologySpecification>();
   readonly #members: ClusterMembers;
-  /** The topology of all cluster members. It is normal for them to stop, and the bridge never disconnects them. */
+  /** The topology of nodes found through `nodes()`. These nodes come and go, and the bridge never disconnects them. */
   readonly #allNodes: TopologySpecification;
   #discovery: Cluster | undefined;
 
@@ -189,10 +195,10 @@ export class Membership implements Member {
     this.#options = options;
     this.node = node;
     this.#epmd = epmdUse;
-    const { router: cluster, isElsewhere, onWhole: onChange, logger, clock } = options;
+    const { router: cluster, isElsewhere, onFullyConnected: onChange, logger, clock } = options;
     cluster.dials = (peer) => this.#discovery?.dials(peer) === true;
     cluster.endpointOf = (peer) => this.#discovery?.endpointOf(peer);
-    // the other nodes stay connected to one that leaves
+    // Ignore the `nodes()` topology, because it still lists a leaving node as long as other nodes are connected to it.
     cluster.connected.isLeaving = ({ text }) => this.#discovery?.isLeaving(text, MEMBERS) === true;
     this.#members = new ClusterMembers({
       cluster,
@@ -205,15 +211,14 @@ export class Membership implements Member {
     this.#allNodes = { strategy: this.#members, removal: "never", guard: { confirmations: 1 } };
   }
 
-  get isWhole(): boolean | undefined {
-    return this.#members.isWhole;
+  get isFullyConnected(): boolean | undefined {
+    return this.#members.isFullyConnected;
   }
 
   refresh(): void {
     if (this.#topologies.has(MEMBERS)) this.#members.refresh();
   }
 
-  /** The state of discovery. */
   topologies(): readonly TopologyStatus[] {
     return this.#discovery?.status().topologies ?? [];
   }
@@ -230,7 +235,7 @@ export class Membership implements Member {
     if (this.#discovery === undefined) {
       this.#discovery = await startCluster({ hooks: this.#hooks(), backoff: REDIAL, logger, clock });
       this.#discovery.on((event) => {
-        if ("topology" in event && event.topology === MEMBERS) this.#members.look();
+        if ("topology" in event && event.topology === MEMBERS) this.#members.checkConnected();
         // Makes node patterns match again against the nodes that discovery now lists.
         if (event.type === "nodes") router.connected.version++;
       });
@@ -266,19 +271,19 @@ export class Membership implements Member {
           })
           .then(
             () => true,
-            // a refusal is an answer too
+            // Any error other than a timeout still counts as an answer.
             (error: unknown) => !isIsthmusError(error) || error.code !== "CALL_TIMEOUT",
           ),
     };
   }
 
-  /** Deregisters from epmd, and stops listening and dialling. Connections stay. */
+  /** Deregisters from epmd, and stops listening and dialing. Connections stay open. */
   async leave(): Promise<void> {
     this.#discovery?.drain();
     await this.node.deregister();
   }
 
-  /** Closes all connections. May be called again. */
+  /** Closes all connections. It is safe to call this more than once. */
   async close(): Promise<void> {
     await Promise.all([this.#discovery?.stop(), this.node.close()]);
     await this.#epmd?.close();

@@ -6,9 +6,9 @@ const CHANGED = atom("changed");
 const SIGNAL = atom("signal");
 
 /**
- * Resolves at the next node event (up or down, hidden or visible) of a BEAM. One process there subscribes to node events and
- * hibernates; the first event ends it. Losing our connection is such an event, so the process never leaks. It uses functions that
- * every OTP release has, and loads no code.
+ * Resolves the next time that any node connects to or disconnects from a BEAM. It spawns a process there that
+ * subscribes to node events and hibernates, and exits on the first event. Our own disconnect is such an event, so the
+ * process never leaks. This uses only functions that every OTP release has, and loads no code.
  * @returns false when the node cannot run this process, in which case the caller must poll
  * @throws IsthmusError when the node disconnects
  */

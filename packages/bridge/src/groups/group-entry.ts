@@ -3,9 +3,9 @@ import type { GroupOptions } from "../plan/options.ts";
 import { anyMatches, groupPattern, type Pattern } from "../plan/pattern.ts";
 
 /** The default of {@link GroupOptions.maxMembers}. */
-export const DEFAULT_MAX_MEMBERS = 100_000;
+const DEFAULT_MAX_MEMBERS = 100_000;
 /** The default of {@link GroupOptions.maxMembersPerGroup}. */
-export const DEFAULT_MAX_MEMBERS_PER_GROUP = 10_000;
+const DEFAULT_MAX_MEMBERS_PER_GROUP = 10_000;
 
 /** What the status reports about one entry of `groups`. */
 export interface GroupStatus {

@@ -12,7 +12,7 @@ import { atMost } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 
 /** How long a retirement waits without progress, for example for a frozen node. */
-const PATIENCE_MS = 1500;
+const MAX_WAIT_MS = 1500;
 const CONFIRM_ROUNDS = 4;
 
 /** A mirror or announcement that is about to end. */
@@ -74,7 +74,7 @@ export function untilRead(
       await answer;
     }
   };
-  return atMost(clock, PATIENCE_MS, read());
+  return atMost(clock, MAX_WAIT_MS, read());
 }
 
 async function whileProgressing(
@@ -82,7 +82,7 @@ async function whileProgressing(
   work: Promise<unknown>,
 ): Promise<void> {
   const sent = (): number => outgoing().reduce((sum, one) => sum + one.sent, 0);
-  for (let before = sent(); !(await atMost(clock, PATIENCE_MS, work)); before = sent()) {
+  for (let before = sent(); !(await atMost(clock, MAX_WAIT_MS, work)); before = sent()) {
     const isMoving = to.direction(from).queues.isMoving(connection.peer);
     if (sent() === before && !isMoving) return;
   }

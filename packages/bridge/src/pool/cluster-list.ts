@@ -9,7 +9,7 @@ import { nodeView } from "./node-view.ts";
 import { type SeatedGroups, Seats } from "./seats.ts";
 import { type ListEntry, ServiceList } from "./service-list.ts";
 
-/** The pool in one cluster of this site. */
+/** The pool's state in one cluster of this site. */
 export interface PoolClusterStatus {
   readonly cluster: string;
   /** The node names of the pool's other bridges, without those that are stopping. */
@@ -17,15 +17,15 @@ export interface PoolClusterStatus {
   /** The number of nodes that list this bridge. */
   readonly listedOn: number;
   /**
-   * The number of seats that this bridge holds. A node has one seat for each scope and cluster whose groups
-   * it sees.
+   * The number of seats that this bridge holds. A seat is the right to announce groups to one node, and each node has
+   * one seat per `pg` scope and exporting cluster.
    */
   readonly seats: number;
-  /** Why a rolling upgrade must not count on this bridge yet; undefined if it may. */
+  /** Why this bridge is not yet ready to take over during a rolling upgrade, or undefined if it is ready. */
   readonly unready: string | undefined;
 }
 
-/** What the clusters of a pool share. */
+/** The state and callbacks that all clusters of a pool share. */
 export interface ClusterListContext {
   readonly pool: string;
   readonly logger: Logger;
@@ -36,7 +36,7 @@ export interface ClusterListContext {
   onEvicted(): void;
 }
 
-/** Lists the bridge on every node of one cluster, and keeps its seats there. */
+/** Publishes what this bridge serves on every node of one cluster, and manages its seats there (see `pool.ts`). */
 export class ClusterList {
   readonly pool: string;
   readonly seats: Set<Seats> = new Set();
@@ -49,10 +49,10 @@ export class ClusterList {
   readonly #list: ServiceList;
   readonly #unsubscribe: () => void;
   /**
-   * The nodes that list a better bridge. On those, we do not advertise what we can serve only through silent
-   * nodes.
+   * The nodes on which another bridge has a higher score. On those nodes, we hide the names that we can serve only
+   * through silent nodes.
    */
-  readonly #outdoneOn = new Set<Atom>();
+  readonly #outrankedOn = new Set<Atom>();
   /** The nodes that are known not to be OTP nodes. */
   readonly #others = new Set<Atom>();
   #score = 0;
@@ -66,7 +66,7 @@ export class ClusterList {
     const view = nodeView(node, (peer) => this.#nodes.get(peer)?.kind === "otp");
     this.#scope = startPg(view, {
       scope: LIST_SCOPE,
-      hides: (peer, member) => isSilentMember(member) && this.#outdoneOn.has(peer),
+      hides: (peer, member) => isSilentMember(member) && this.#outrankedOn.has(peer),
       // We do not need to track the groups that the nodes themselves join.
       maxMembersPerNode: 0,
       plainNames: true,
@@ -80,18 +80,18 @@ export class ClusterList {
     for (const connected of node.nodes()) this.#nodeChanged(connected.node);
   }
 
-  /** Whether a node receives groups without a seat, because it is not an OTP node and cannot hold one. */
+  /** Whether a node gets its groups without a seat (see `seat.ts`). Only OTP nodes have seats. */
   isSeatless(node: Atom): boolean {
     return this.#others.has(node);
   }
 
   addSeats(groups: SeatedGroups): Seats {
-    const isOutdone = (node: ListedNode): boolean => this.#outdoneOn.has(node.name);
+    const isOutranked = (node: ListedNode): boolean => this.#outrankedOn.has(node.name);
     const seats = new Seats(groups, {
       ...this.#context,
       router: this.#router,
       nodes: this.#nodes,
-      isOutdone,
+      isOutranked,
     });
     this.seats.add(seats);
     this.#context.onChange();
@@ -147,11 +147,11 @@ export class ClusterList {
     return [...this.seats];
   }
 
-  /** A scope must be refreshed whenever what it hides from a node changes. */
+  /** Updates what is hidden from a node, and refreshes the scopes that are affected. */
   #review(node: ListedNode): void {
     const { name } = node;
-    if (node.isOutdone(this.#score) !== this.#outdoneOn.has(name)) {
-      if (!this.#outdoneOn.delete(name)) this.#outdoneOn.add(name);
+    if (node.isOutranked(this.#score) !== this.#outrankedOn.has(name)) {
+      if (!this.#outrankedOn.delete(name)) this.#outrankedOn.add(name);
       this.#scope.refresh(name);
     }
     if (node.kind === "other" && !this.#others.has(name)) {
@@ -163,7 +163,7 @@ export class ClusterList {
   #nodeChanged(text: string): void {
     const name = internWeakly(text);
     if (this.#nodes.get(name)?.isOpen) return;
-    for (const known of [this.#nodes, this.#outdoneOn, this.#others]) known.delete(name);
+    for (const known of [this.#nodes, this.#outrankedOn, this.#others]) known.delete(name);
     const connection = this.#router.node.connection(name);
     if (connection !== undefined) {
       const node = new ListedNode(connection, this.#nodeContext);

@@ -1,30 +1,31 @@
-// What a pool does on one node: it starts the `pg` scope for the list, and reads the list in rounds to learn about the other
-// bridges. Bridges never talk to each other, so each node is the only source of what we believe about the bridges on that node.
+// The pool's work on one node. It starts the `pg` scope that holds the list of bridges, and reads that list in periodic
+// rounds. Bridges never talk to each other, so this is how a bridge learns about the others.
 //
-// The rounds also find bridges whose machine has frozen or vanished. Such a bridge closes no socket, so the node would keep it
-// listed until the tick time is over. Every bridge sends every node something in each round, and asks the node how many packets it
-// has read from the next bridge in name order. If that count stands still, we tell the node to disconnect that bridge. A ping would
-// not do: it queues behind calls, so an overloaded bridge would be evicted.
+// The rounds also detect a bridge whose machine has frozen or disappeared. Such a bridge never closes its socket, so
+// the node would keep listing it until the tick time expires. In each round, every bridge sends a heartbeat to every
+// node, and asks the node how many packets it has read from the next bridge in name order. If that count stops growing,
+// we tell the node to disconnect that bridge. A ping would not work, because it queues behind calls, and a bridge that
+// is merely overloaded would be evicted.
 
 import type { Connection, HiddenNode, Process } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, Tuple } from "@isthmus/etf";
 import { type Clock, isIsthmusError, type Logger } from "@isthmus/wire";
-import { LIST_SCOPE, poolGroup, readBadge, type Standing } from "./list-terms.ts";
+import { type BridgeState, LIST_SCOPE, poolGroup, readBadge } from "./list-terms.ts";
 
 export const ROUND_MS = 250;
 /** A bridge is evicted when the node has read nothing from it in this many answered rounds. */
 const STILL_ROUNDS = 4;
-/** Bridges beyond this number are ignored, which bounds the work that a node can cause by making them up. */
+/** Bridges beyond this number are ignored, so that a node cannot cause unbounded work by listing fake bridges. */
 const MAX_BRIDGES = 64;
 /** No process has this name. The message exists only to increase the node's packet count. */
 const HEARTBEAT = atom("isthmus_heartbeat");
 const OK = atom("ok");
 
-/** What the nodes of one cluster share. */
+/** The state and callbacks that all nodes of one cluster share. */
 export interface ListedNodeContext {
   readonly pool: string;
   readonly node: HiddenNode;
-  /** The process of the bridge that owns the monitors. */
+  /** The bridge process that owns the monitors. */
   readonly process: Process;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -38,24 +39,24 @@ export interface ListedNodeContext {
 /** One connected node, as the pool sees it. */
 export class ListedNode {
   readonly name: Atom;
-  /** `otp` nodes hold a list and seats. `other` nodes, such as Node.js programs and C nodes, cannot. */
+  /** Only `otp` nodes can hold the pool's list and seats. `other` nodes include Node.js programs and C nodes. */
   kind: "unknown" | "otp" | "other";
   /** The other bridges of the pool on this node. */
-  bridges: ReadonlyMap<Atom, Standing> = new Map();
-  /** What the node lists about this bridge. It is undefined until we are listed. */
-  own: Standing | undefined;
+  bridges: ReadonlyMap<Atom, BridgeState> = new Map();
+  /** This bridge's own entry in the node's list. Undefined until the node lists us. */
+  own: BridgeState | undefined;
   readonly #connection: Connection;
   readonly #context: ListedNodeContext;
   #hasScope = false;
   #isAsking = false;
   #isClosed = false;
   #hasNodeInfo = true;
-  /** The list as text, to notice changes. */
+  /** The last list, as a string, so that changes can be detected. */
   #seen = "";
   /** The last packet count of each watched bridge, and for how many rounds it has not changed. */
   #counts = new Map<Atom, { readonly packets: Term; readonly still: number }>();
-  /** Rounds before this time do not count against other bridges. */
-  #patientUntil = 0;
+  /** No bridge is evicted before this time. */
+  #graceUntil = 0;
 
   constructor(connection: Connection, context: ListedNodeContext) {
     this.name = connection.peer;
@@ -69,14 +70,14 @@ export class ListedNode {
   }
 
   /**
-   * Whether another bridge serves more than we do. If so, we leave to that bridge whatever we can serve only
-   * through silent nodes.
+   * Whether another bridge has a higher score. If so, that bridge should get the calls that we can serve only through
+   * silent nodes.
    */
-  isOutdone(score: number): boolean {
+  isOutranked(score: number): boolean {
     return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
   }
 
-  /** Calls a function of OTP on the node. It waits until the node answers or disconnects. */
+  /** Calls an OTP function on the node, with no timeout. It rejects if the node disconnects. */
   call(module: string, name: string, args: readonly Term[]): Promise<Term> {
     if (!this.isOpen) return Promise.reject(new Error(`${this.name.text} is not connected`));
     return this.#context.node.processes.erpc.call(this.name, module, name, args, { timeoutMs: Infinity });
@@ -84,7 +85,8 @@ export class ListedNode {
 
   round(): void {
     if (this.kind === "other" || !this.isOpen) return;
-    // sent even while an answer is outstanding, because backpressure may keep us from reading it
+    // Send the heartbeat even while an answer is outstanding, because backpressure may keep us from reading that
+    // answer.
     this.#context.process.send({ name: HEARTBEAT, node: this.name }, OK);
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -100,7 +102,7 @@ export class ListedNode {
 
   async #startScope(): Promise<void> {
     const { process, onScope, onChange } = this.#context;
-    // `already_started` is just as good
+    // A result of `{error, {already_started, Pid}}` is fine too.
     const started = await this.call("pg", "start", [LIST_SCOPE]).catch((error: unknown) => {
       if (this.kind === "otp" || !isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
     });
@@ -109,7 +111,7 @@ export class ListedNode {
     onChange();
     if (started === undefined) return;
     this.#hasScope = true;
-    // nothing supervises the scope, so we start it again if it ends
+    // Nothing supervises the scope, so we restart it if it exits.
     process.monitor({ name: LIST_SCOPE, node: this.name }, { onDown: () => (this.#hasScope = false) });
     onScope(this.name);
   }
@@ -125,11 +127,11 @@ export class ListedNode {
     // After a network outage, TCP resumes each connection at a different time, up to the length of the outage
     // later. So if our own answer was late, we give the other bridges the same amount of extra time.
     const took = clock.now() - askedAt;
-    if (took > 2 * ROUND_MS) this.#patientUntil = Math.max(this.#patientUntil, clock.now() + took);
+    if (took > 2 * ROUND_MS) this.#graceUntil = Math.max(this.#graceUntil, clock.now() + took);
     await this.#read(members);
     const before = this.#counts;
     this.#counts = new Map();
-    if (clock.now() < this.#patientUntil) return;
+    if (clock.now() < this.#graceUntil) return;
     for (const [index, bridge] of watched.entries()) {
       const packets = counts[index];
       if (packets === undefined || !this.bridges.has(bridge)) continue;
@@ -152,7 +154,10 @@ export class ListedNode {
     return next === undefined ? [] : [next];
   }
 
-  /** `net_kernel:node_info/2` is exported but undocumented, so a future OTP may drop it. */
+  /**
+   * Asks how many packets the node has read from a bridge. `net_kernel:node_info/2` is undocumented, so a future OTP
+   * may remove it.
+   */
   async #packetsFrom(bridge: Atom): Promise<Term | undefined> {
     try {
       const answer = await this.call("net_kernel", "node_info", [bridge, atom("in")]);
@@ -167,15 +172,18 @@ export class ListedNode {
     }
   }
 
-  /** Any node can join the pool's group, so only a hidden node with a badge counts as a bridge. */
+  /**
+   * Reads the pool's members. Any node can join the group, so only a hidden node with a badge (see `list-terms.ts`)
+   * counts as a bridge.
+   */
   async #read(members: Term | undefined): Promise<void> {
-    const listed = new Map<Atom, Standing>();
+    const listed = new Map<Atom, BridgeState>();
     for (const member of Array.isArray(members) ? (members as readonly Term[]) : []) {
       if (!(member instanceof Pid) || listed.size > MAX_BRIDGES) continue;
-      const standing = readBadge(member);
-      if (standing !== undefined) listed.set(member.node, standing);
+      const state = readBadge(member);
+      if (state !== undefined) listed.set(member.node, state);
     }
-    const text = JSON.stringify(Array.from(listed, ([{ text }, standing]) => [text, standing]));
+    const text = JSON.stringify(Array.from(listed, ([{ text }, state]) => [text, state]));
     if (text === this.#seen) return;
     const hidden = await this.call("erlang", "nodes", [atom("hidden")]);
     const self = atom(this.#context.node.name);

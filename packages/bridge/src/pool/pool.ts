@@ -1,13 +1,13 @@
-// A pool is several active bridges with the same configuration and different node names. They share nothing and never talk to each
-// other. Each BEAM node arbitrates for itself, with functions that OTP already has:
+// A pool is several active bridges with the same configuration and different node names. They share no state and never
+// talk to each other. Instead they coordinate on each BEAM node, using functions that OTP already has:
 //
-//   the list    Each bridge joins one `pg` group for everything it can serve, and callers pick a bridge from there
-//               (`cluster-list.ts`).
-//   eviction    Each bridge has the node disconnect a frozen bridge (`listed-node.ts`).
+//   the list    Each bridge joins one `pg` group per name that it can serve, and callers pick a bridge from that
+//               group (`cluster-list.ts`).
+//   eviction    A bridge tells the node to disconnect another bridge that has frozen (`listed-node.ts`).
 //   seats       Only the bridge that holds a node's seat announces process groups to it (`seat.ts`).
 //
-// Two sites exchange their lists over the trunk, with or without a pool (`site-list.ts`). When a far bridge stops, its list empties,
-// so the near bridge leaves its own list and hands over its seats too.
+// Two sites exchange their lists over the trunk, with or without a pool (`site-list.ts`). When the other site's bridge
+// stops, its list becomes empty. Our bridge then also withdraws those names and hands over its seats.
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Clock, type Logger, pause, type Timer } from "@isthmus/wire";
@@ -17,31 +17,34 @@ import { BRIDGES, SEATED } from "./list-terms.ts";
 import { ROUND_MS } from "./listed-node.ts";
 import { SiteList } from "./site-list.ts";
 
-/** Changes come in bursts, for example when a node with many names connects. */
+/** How long changes are batched. They come in bursts, for example when a node with many names connects. */
 const GATHER_MS = 5;
-/** A caller may have chosen this bridge just before it left the list, so it keeps serving until nothing has arrived for this long. */
+/**
+ * A stopping bridge keeps serving until no call has arrived for this long, because a caller may have picked it just
+ * before it left the list.
+ */
 const QUIET_MS = 200;
 const POLL_MS = 20;
 /** The maximum time that a shutdown waits for a node or a site that does not answer. */
-const PATIENCE_MS = 1300;
+const MAX_WAIT_MS = 1300;
 
 /** The pool as this bridge sees it. */
 export interface PoolStatus {
   readonly name: string;
   /** The number of bridges that accept new work, including this one. */
   readonly size: number;
-  /** How often this bridge has told a node to disconnect a frozen bridge. */
+  /** How many times this bridge has told a node to disconnect a frozen bridge. */
   readonly evictions: number;
   readonly clusters: readonly PoolClusterStatus[];
 }
 
-/** The list in one cluster, which lives as long as the bridge's node there. */
+/** The list for one cluster. It is replaced when the bridge's node in that cluster restarts. */
 interface Listed {
   readonly node: HiddenNode;
   readonly list: ClusterList | SiteList;
 }
 
-/** This bridge's part in a pool, and its lists for other sites. */
+/** Manages this bridge's membership in a pool, and the lists that it exchanges with other sites. */
 export class Pool {
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -61,7 +64,7 @@ export class Pool {
 
   /**
    * Must be called before groups are configured, and before a cluster's node stops.
-   * @param name of the pool; undefined if the bridge is not in one
+   * @param name the pool's name, or undefined if the bridge is not in one
    * @param routers the clusters whose nodes are running
    */
   configure(name: string | undefined, routers: readonly Router[]): void {
@@ -89,7 +92,7 @@ export class Pool {
     if (name !== undefined) this.#round();
   }
 
-  /** The pool in a cluster of this site; undefined without a pool. */
+  /** The pool's state in a cluster of this site, or undefined if there is no pool. */
   in(router: Router): ClusterList | undefined {
     const list = this.#lists.get(router)?.list;
     return list instanceof ClusterList ? list : undefined;
@@ -117,15 +120,15 @@ export class Pool {
     void Promise.all(this.#routers.map((router) => router.settled())).then(() => (isSettled = true));
     let addressed = -1;
     let busyAt = 0;
-    // Count time in polls. After a stall, the clock would report a quiet period even though calls are waiting
-    // in the sockets.
+    // Count polls instead of reading the clock. After a stall, the clock would report a quiet period even though calls
+    // are waiting in the sockets.
     for (let waited = 0; clock.now() < deadline && this.#lists.size > 0; waited += POLL_MS) {
-      const isPatient = waited < PATIENCE_MS;
+      const mayWait = waited < MAX_WAIT_MS;
       const total = this.#routers.reduce((sum, { routes }) => sum + routes.addressed, 0);
-      if (total !== addressed || (isPatient && (!isSettled || this.#isUsedBySite()))) busyAt = waited;
+      if (total !== addressed || (mayWait && (!isSettled || this.#isUsedBySite()))) busyAt = waited;
       addressed = total;
       const isSeated = this.#clusters().some(({ seats }) => [...seats].some(({ isInUse }) => isInUse));
-      if (waited >= busyAt + QUIET_MS && !(isPatient && isSeated)) return;
+      if (waited >= busyAt + QUIET_MS && !(mayWait && isSeated)) return;
       await pause(clock, POLL_MS);
     }
   }

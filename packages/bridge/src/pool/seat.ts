@@ -1,7 +1,8 @@
-// A broadcast must cross exactly once, so only one bridge of a pool may announce a set of groups to a given node. That bridge holds
-// the *seat* there: a registered name on a process that sleeps forever and is linked to the bridge. `erlang:register/2` picks the
-// winner, and the other bridges monitor the name. A lost connection ends the sleeper and makes `pg` drop the holder's members at the
-// same moment, so two bridges never hold a seat at once.
+// A broadcast must cross exactly once, so only one bridge of a pool may announce a set of groups to a given node. That
+// bridge holds the "seat" on the node, which works like a lock. The seat is a name registered for a "sleeper", a
+// process that sleeps forever and is linked to the bridge. `erlang:register/2` picks the winner, and the other bridges
+// monitor the name. If the holder disconnects, its sleeper exits and `pg` drops its members at the same moment, so two
+// bridges never hold a seat at once.
 //
 // Withdrawing the members before giving up the seat would lose broadcasts, and the other order would duplicate them. So the holder
 // leaves its members in place, and ends its sleeper with the reason `{handover, ScopePid}`. The successor then removes those members
@@ -13,25 +14,28 @@ import { type Clock, pause } from "@isthmus/wire";
 import type { ListedNode } from "./listed-node.ts";
 
 const HANDOVER = atom("handover");
-/** How long the old holder waits for a successor, and how often it checks. */
+/** How long the old holder waits for another bridge to take the seat, and how often it checks. */
 const SUCCESSOR_MS = 1000;
 const CHECK_MS = 50;
 /** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
 const SWAP_MS = 500;
-/** By this time a predecessor has certainly withdrawn its members itself. */
+/** How long a previous holder's members may still be present. After this, it has withdrawn them itself. */
 const PREDECESSOR_MS = 5000;
-/** The bridges that lost the race for a seat need a moment to monitor it again, or they would miss the next hand-over. */
+/**
+ * The minimum time to hold a seat. The bridges that lost the race need a moment to monitor it again, or they would miss
+ * the next handover.
+ */
 const MIN_HOLD_MS = 200;
-/** Keeps a node that ends every sleeper or fails every claim from causing a busy loop. */
+/** Limits retries, so that a node on which every claim fails does not cause a busy loop. */
 const CLAIMS_PER_ROUND = 3;
 
-/** What the seats for one set of groups share. */
+/** The state and callbacks shared by all seats for one set of groups. */
 export interface SeatContext {
   /** The name to register. */
   readonly name: Atom;
-  /** The process of the bridge that the sleepers are linked to. It traps exits. */
+  /** The bridge process that the sleepers are linked to. It traps exits. */
   readonly process: Process;
-  /** Announces the groups. It must hide them from a node unless {@link Seat.isHeld}. */
+  /** The scope that announces the groups. It must hide them from a node unless {@link Seat.isHeld} is true. */
   readonly scope: PgScope;
   readonly clock: Clock;
   spawnSleeper(node: Atom, onExit: () => void): Promise<Pid>;
@@ -39,11 +43,11 @@ export interface SeatContext {
   onChange(): void;
 }
 
-/** One seat on one node. */
+/** Claims, holds and hands over the seat on one node. */
 export class Seat {
   readonly #node: ListedNode;
   readonly #context: SeatContext;
-  /** We watch the seat even while we do not want it, so that we know the predecessor whenever we claim it. */
+  /** We monitor the seat even while we do not want it, so that we know the previous holder when we claim it. */
   #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
   /**
    * The process that will hold the seat. It is started before the seat is free, which saves a round trip when
@@ -80,7 +84,7 @@ export class Seat {
   round(): void {
     this.#claims = 0;
     this.update();
-    // another bridge may have taken the seat in the meantime
+    // Another bridge may have taken the seat in the meantime.
     if (this.#state === "free") this.#watch();
   }
 
@@ -88,7 +92,7 @@ export class Seat {
   update(): void {
     if (!this.#isOpen) return;
     const isWanted = this.#context.wants(this.#node);
-    // a predecessor can only be verified once we have read the list
+    // Wait until we have read the node's list, because the previous holder is verified against it.
     const isPrepared = this.#predecessor === undefined || this.#node.own !== undefined;
     if (this.#state === "held" && !isWanted) void this.#handOver();
     else if (this.#state === "free" && isWanted && isPrepared && this.#claims++ < CLAIMS_PER_ROUND)
@@ -166,7 +170,7 @@ export class Seat {
     }
   }
 
-  /** Resolves when another bridge has the seat, or none is likely to take it. */
+  /** Resolves when another bridge has taken the seat, or when no bridge is likely to. */
   async #successor(sleeper: Pid): Promise<void> {
     const { name, clock } = this.#context;
     const hasRival = (): boolean => [...this.#node.bridges.values()].some((other) => !other.isStopping);

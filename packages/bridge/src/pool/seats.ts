@@ -21,22 +21,22 @@ export interface SeatedGroups {
   readonly hides: NonNullable<PgOptions["hides"]>;
 }
 
-/** The pool in the cluster that sees the groups. */
+/** The pool's state in the cluster that the groups are exported to. */
 export interface SeatsContext {
   readonly pool: string;
   readonly router: Router;
   readonly nodes: ReadonlyMap<Atom, ListedNode>;
   readonly clock: Clock;
   isStopping(): boolean;
-  isOutdone(node: ListedNode): boolean;
+  isOutranked(node: ListedNode): boolean;
   onChange(): void;
 }
 
-/** Announces one set of groups to the nodes on which this bridge holds the seat for them. */
+/** Announces one set of groups to the nodes on which this bridge holds the seat (see `seat.ts`). */
 export class Seats {
   /**
-   * The groups must be announced here. Each set of groups has a scope process of its own, because a successor removes everything
-   * that its predecessor's process has announced.
+   * The scope in which to announce the groups. Each set of groups has its own scope process, because a seat's next
+   * holder removes everything that the previous holder's process announced.
    */
   readonly scope: PgScope;
   readonly groups: SeatedGroups;
@@ -92,7 +92,10 @@ export class Seats {
     return !this.#process.alive;
   }
 
-  /** Whether a broadcast would reach the members' cluster. The bridge of another site leaves its list when it stops. */
+  /**
+   * Whether a broadcast would reach the members' cluster. It would not if the bridge of that cluster's site is
+   * stopping.
+   */
   get delivery(): "possible" | "silent" | "impossible" {
     const { to, there } = this.groups;
     const peers = there.nodes();
@@ -116,12 +119,14 @@ export class Seats {
     this.#serveOtherNodes();
   }
 
-  /** Must be called when {@link SeatedGroups.hides} has changed for a node. A hand-over in progress is left alone. */
+  /**
+   * Must be called when {@link SeatedGroups.hides} has changed for a node. It does not affect a handover in progress.
+   */
   refresh(node: Atom): void {
     if (this.#holds(this.#context.nodes.get(node))) this.scope.refresh(node);
   }
 
-  /** Ends the sleepers and withdraws the members, without a hand-over. */
+  /** Gives up all seats and withdraws the members, without a handover. */
   close(): void {
     this.scope.close();
     this.#stopCopying?.();
@@ -134,15 +139,15 @@ export class Seats {
   }
 
   #wants(node: ListedNode): boolean {
-    const { isStopping, isOutdone } = this.#context;
+    const { isStopping, isOutranked } = this.#context;
     if (isStopping()) return false;
     const { delivery } = this;
-    return delivery === "possible" || (delivery === "silent" && !isOutdone(node));
+    return delivery === "possible" || (delivery === "silent" && !isOutranked(node));
   }
 
   /**
-   * A node that is not an OTP node cannot hold a seat. It gets the groups from the bridge that holds the seat on the cluster's first
-   * OTP node, by way of the registered scope.
+   * Announces the groups to non-OTP nodes, which have no seats. The bridge that holds the seat on the cluster's first
+   * OTP node does this, through its registered scope.
    */
   #serveOtherNodes(): void {
     const nodes = [...this.#context.nodes.values()];

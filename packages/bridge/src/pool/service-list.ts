@@ -6,9 +6,9 @@ import { silentMember } from "./list-terms.ts";
 /** One group that the bridge joins. */
 export interface ListEntry {
   readonly group: Term;
-  /** Whether every node that could serve it is silent. */
+  /** Whether all nodes that could serve this entry have stopped answering. */
   readonly silent?: boolean;
-  /** @default a process of the bridge */
+  /** The pid to list. @default a process of the bridge */
   readonly member?: Pid;
 }
 
@@ -35,7 +35,7 @@ export class ServiceList {
         [group, member],
       ]),
     );
-    // join first, so that a group whose member changes is never empty
+    // Join before leaving, so that a group whose member changes is never empty.
     for (const [key, [group, member]] of this.#listed) {
       if (before.delete(key)) continue;
       if (member === own) scope.join(group, own);

@@ -49,12 +49,12 @@ export class SiteList {
     router.health.remoteList = this;
   }
 
-  /** Whether the other site serves this. @returns undefined if its bridge publishes no list */
+  /** Whether the other site lists this name or module. @returns undefined if its bridge publishes no list */
   has(group: Term): boolean | undefined {
     return this.#peer === "unknown" ? undefined : this.#listing(group) !== "missing";
   }
 
-  /** Whether the other site can serve this only through silent nodes. */
+  /** Whether the other site can serve this name or module only through nodes that have stopped answering. */
   isSilent(group: Term): boolean {
     return this.#listing(group) === "silent";
   }

@@ -112,7 +112,8 @@ export class FailedSignals {
       return;
     }
     const isOversized = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
-    this.log(delivery, isOversized ? "longer than max_message_bytes" : "too many long messages at once");
+    if (isOversized) this.log(delivery, "longer than max_message_bytes");
+    else this.log(delivery, "too many large messages are arriving at once", "too many long messages at once");
     this.#overLimit(delivery, isOversized ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
   }
 

@@ -94,7 +94,12 @@ export class Resolver {
       // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for that
       // name.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
-        failed.deny(delivery, "a name on one node of another site");
+        failed.log(
+          delivery,
+          "a name for another site must not contain a node name",
+          "a name on one node of another site",
+        );
+        failed.answer(delivery, NOPROC);
         return "done";
       }
       delivery.route = route;

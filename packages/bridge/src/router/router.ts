@@ -151,7 +151,12 @@ export class Router extends BridgedCluster implements SignalRouter {
    */
   #routeToOwnNode(delivery: Delivery): boolean {
     const { signal, mirrored } = delivery;
-    if (signal.kind === SIGNAL.EXIT2) this.#failed.log(delivery, "a process of the bridge");
+    if (signal.kind === SIGNAL.EXIT2)
+      this.#failed.log(
+        delivery,
+        "exit signals cannot be sent to the bridge's own processes",
+        "a process of the bridge",
+      );
     else if (mirrored && !this.mirrors.has(mirrored.name) && signal.missingBytes === 0) return false;
     else this.#handleAtOwnNode(delivery);
     return true;

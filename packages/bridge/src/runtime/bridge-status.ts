@@ -29,7 +29,7 @@ export interface NodeStatus {
   readonly waitingBytes: number;
   /** Whether the backlog exceeds 1 MiB. */
   readonly slow: boolean;
-  /** Whether it has stopped answering; see `silentAfterMs`. */
+  /** Whether the node has stopped answering (see `silentAfterMs`). */
   readonly silent: boolean;
 }
 
@@ -42,16 +42,15 @@ export interface ClusterStatus {
   readonly connected: readonly NodeStatus[];
   /** The number of node incarnations in other clusters whose processes this cluster knows. */
   readonly identities: number;
-  /**
-   * The number of signals from this cluster that were forwarded, and the number whose receiver or its node
-   * was gone.
-   */
+  /** The number of signals from this cluster that were forwarded. */
   readonly forwarded: number;
+  /** The number of signals whose receiver did not exist or whose node was unreachable. */
   readonly undeliverable: number;
-  /** The used fraction of each limit, and how many signals were denied because of a limit, by error code. */
+  /** How much of each limit is in use, from 0 to 1. */
   readonly limits: LimitUsage;
+  /** The number of signals that were denied because of a limit, by error code. */
   readonly overLimit: Readonly<Record<string, number>>;
-  /** Discovery, and the nodes that it found. */
+  /** The state of each discovery topology, with the nodes that it found. */
   readonly topologies: readonly TopologyStatus[];
 }
 
@@ -64,20 +63,21 @@ export interface BridgeStatus {
   readonly routes: readonly RouteOptions[];
   /** Where the names of these routes are registered. Patterns are left out. */
   readonly names: readonly RouteNameStatus[];
-  /** Every route and every function of an `rpc` rule, with the state and the calls of each of its nodes. */
+  /** Every route and every function of an `rpc` rule, with the state and call statistics of each of its nodes. */
   readonly targets: readonly TargetStatus[];
-  /** Exported process groups, by the entries of the configuration. */
+  /** The exported process groups, with one item for each entry of `groups`. */
   readonly groups: readonly GroupStatus[];
-  /** Missing unless the bridge is in a pool. */
+  /** Present only if the bridge is in a pool. */
   readonly pool?: PoolStatus;
   readonly mirrors: readonly MirrorStatus[];
   /** Connections between clusters that do not go through the bridge. */
   readonly directConnections: readonly DirectConnection[];
   readonly policyMode: PolicyMode;
-  /** Decisions of each rule since the policy was loaded. */
+  /** How many signals each rule has allowed and denied since the policy was loaded. */
   readonly rules: readonly RuleCount[];
-  /** Signals that were denied, and those that were forwarded only because of the policy mode `log`. */
+  /** The number of denied signals. */
   readonly denied: number;
+  /** The number of signals that were forwarded only because the policy or a rule is in `log` mode. */
   readonly wouldBeDenied: number;
   /** Denied signals by cluster, exported name and reason. */
   readonly deniedBy: readonly DenialCount[];
@@ -87,7 +87,7 @@ export interface BridgeStatus {
   readonly traffic: readonly TrafficStatus[];
   /** The upper bounds of `durations` in `traffic`, in milliseconds. */
   readonly durationBounds: readonly number[];
-  /** Undefined without `tracing`. */
+  /** Undefined unless `tracing` is configured. */
   readonly tracing?: TracingStatus | undefined;
   /** The number of links and monitors between clusters, plus the function calls in flight. */
   readonly relations: number;
@@ -95,7 +95,7 @@ export interface BridgeStatus {
   readonly stateProblem: string | undefined;
 }
 
-/** What {@link bridgeStatus} reads. */
+/** The parts of the bridge that {@link bridgeStatus} reads. */
 export interface BridgeParts {
   readonly options: AnyBridgeOptions;
   readonly context: RouterContext;

@@ -44,8 +44,8 @@ import { keptClusters } from "./kept-clusters.ts";
 import { StateFile } from "./state-file.ts";
 
 /**
- * Starts a bridge: a hidden node in each cluster, which forwards the signals that routes and rules allow. If a node cannot start,
- * the others are stopped again.
+ * Starts a bridge. It joins each cluster as a hidden node, and forwards the signals that routes and rules allow. If one
+ * of these nodes cannot start, the others are stopped again.
  * @throws IsthmusError `BRIDGE_OPTIONS_INVALID`, `STATE_FILE_FAILED`, and the codes of {@link startNode}
  */
 export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
@@ -66,7 +66,9 @@ const START = Symbol("start");
 
 /** A running bridge, as {@link startBridge} returns it. */
 export class Bridge implements AsyncDisposable {
-  /** What the bridge runs. During a reload it is already the new plan, while `#context.policy` still has the old one. */
+  /**
+   * The compiled options. During a reload this is already the new plan, while `#context.policy` still has the old one.
+   */
   #plan: Plan;
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -111,7 +113,9 @@ export class Bridge implements AsyncDisposable {
       hosts: (id) => this.#hosts(id),
       siteNodes: (id) => this.#remotes().find(({ joined }) => joined.id === id)?.nodes,
       isVisible: (one, other) =>
-        this.#wantsVisible(one, other) && this.#isWhole(one) === true && this.#isWhole(other) === true,
+        this.#wantsVisible(one, other) &&
+        this.#isFullyConnected(one) === true &&
+        this.#isFullyConnected(other) === true,
     });
     this.#pool = new Pool(logger, clock);
     this.#groups = new GroupFederation({
@@ -169,7 +173,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Reports up to 200 messages a second as they cross, and counts the rest. Without a tap, this feature costs nothing.
+   * Reports forwarded messages to a listener, up to 200 a second, and counts the rest. There is no cost while no tap is
+   * running.
    * @returns a function that stops the reports
    */
   tap(options: TapOptions): () => void {
@@ -180,7 +185,8 @@ export class Bridge implements AsyncDisposable {
    * Changes the options of the running bridge. All routes and rules are replaced at once. Connections, links, monitors and pids stay
    * valid, and the rules' rate limits and counters start again. The bridge's node in a cluster restarts only if its name, address or
    * epmd changes. If the reload fails, the previous options apply again. Wait for one reload to finish before you start the next.
-   * @throws IsthmusError the codes of {@link startBridge}; `NAME_TAKEN` when a process of this program has the name of a `pg` scope
+   * @throws IsthmusError the codes of {@link startBridge}, or `NAME_TAKEN` if a `pg` scope's name is already registered
+   * on the bridge's node
    */
   async reload(changes: ReloadOptions<AnyRouteOptions>): Promise<void> {
     const before = this.#plan;
@@ -244,7 +250,9 @@ export class Bridge implements AsyncDisposable {
     await this.#apply(this.#plan, this.#plan);
   }
 
-  /** Takes the bridge from one plan to the next. Only the nodes whose fixed options differ are restarted. */
+  /**
+   * Switches from one plan to the next. A node restarts only if an option that it cannot change at run time differs.
+   */
   async #apply(before: Plan, next: Plan): Promise<void> {
     await this.#stopMembers(before, keptClusters(before, next));
     this.#plan = next;
@@ -265,7 +273,9 @@ export class Bridge implements AsyncDisposable {
     if (this.#closing) await this.close();
   }
 
-  /** Stops the bridge's nodes outside `kept`, after the groups and mirrors that use them. */
+  /**
+   * Stops the bridge's nodes in all clusters that are not in `kept`. The groups and mirrors that use them stop first.
+   */
   async #stopMembers({ options }: Plan, kept: ReadonlySet<string>): Promise<void> {
     const stopping = [...this.#members].filter(([id]) => !kept.has(id));
     if (stopping.length === 0) return;
@@ -275,7 +285,7 @@ export class Bridge implements AsyncDisposable {
     this.#configureMirrors((options.mirrors ?? []).filter(stays));
     for (const [id] of stopping) {
       this.#members.delete(id);
-      // The cluster's next node must not forward anything under the old rules.
+      // If the node is restarted, it must not forward anything until the new rules apply.
       this.router(id).isOpen = false;
     }
     this.#configurePool();
@@ -352,11 +362,11 @@ export class Bridge implements AsyncDisposable {
     this.#nameNodes();
   }
 
-  /** Starts the mirrors. Mirrors that should be visible wait until the bridge knows whether it reaches every node. */
+  /** Starts the mirrors. Visible mirrors wait until the bridge knows whether it can reach every node. */
   #configureMirrors(mirrors = this.#plan.options.mirrors ?? []): void {
     if (this.#closing) return;
     const isKnown = ({ from, to }: MirrorOptions): boolean =>
-      !this.#wantsVisible(from, to) || [from, to].every((id) => this.#isWhole(id) !== undefined);
+      !this.#wantsVisible(from, to) || [from, to].every((id) => this.#isFullyConnected(id) !== undefined);
     this.#mirrors.configure(mirrors.filter(isKnown));
   }
 
@@ -366,8 +376,8 @@ export class Bridge implements AsyncDisposable {
     );
   }
 
-  #isWhole(id: string): boolean | undefined {
-    return this.#members.get(id)?.isWhole;
+  #isFullyConnected(id: string): boolean | undefined {
+    return this.#members.get(id)?.isFullyConnected;
   }
 
   /** Whether a node has been seen in another cluster, and never in `cluster`. */
@@ -402,7 +412,7 @@ export class Bridge implements AsyncDisposable {
             cluster,
             givesWay: (name) => this.#mirrors.givesWay(id, name),
             isElsewhere: (node) => this.#isElsewhere(id, node),
-            onWhole: () => this.#configureMirrors(),
+            onFullyConnected: () => this.#configureMirrors(),
             replacesOthers: this.#plan.options.replacesOthers === true,
           });
     } catch (error) {
@@ -421,7 +431,7 @@ export class Bridge implements AsyncDisposable {
     return isRemote(cluster) ? [] : dialledNodes(id, cluster.hosts ?? [], this.#plan.options);
   }
 
-  /** How the cluster `id` of another site is joined with one of ours; undefined for a cluster of this site. */
+  /** Describes how a cluster at another site is paired with one of ours. Undefined for a cluster of this site. */
   #joinedAs(id: string): JoinedClusters | undefined {
     return this.#plan.joined.find((one) => one.id === id);
   }

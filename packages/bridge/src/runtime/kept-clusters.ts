@@ -9,7 +9,7 @@ export function keptClusters(before: Plan, next: Plan): Set<string> {
   return new Set(ids.filter((id) => isDeepStrictEqual(fixedPart(before, id), fixedPart(next, id))));
 }
 
-/** The options of a cluster that cannot change without a new node. */
+/** The options of a cluster that cannot change without restarting the bridge's node. */
 function fixedPart({ options, joined }: Plan, id: string): unknown {
   const cluster = options.clusters[id];
   if (cluster === undefined) return undefined;

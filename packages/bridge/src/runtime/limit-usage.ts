@@ -1,12 +1,11 @@
-// To add a limit:
+// Reports how close each cluster is to its limits. To add a limit:
 //
 // 1. Check it where the resource is counted. Existing limits are in `router/context.ts`,
-// `router/flow/waiting-budget.ts`, `router/name-budget.ts` and `identity/creation-map.ts`, and in core's
-// `fragments.ts` and `connection.ts`.
-// 2. Throw an error whose code ends in `_LIMIT`. Only those signals are answered with `system_limit` and
-// counted in `overLimit`.
-// 3. Add it to `LimitUsage` for the metrics. If users can configure it, also add it to
-// `DEFAULT_BRIDGE_LIMITS`.
+//    `router/flow/waiting-budget.ts`, `router/name-budget.ts` and `identity/creation-map.ts`, and in core's
+//    `fragments.ts` and `connection.ts`.
+// 2. Throw an error whose code ends in `_LIMIT`. Only then is the signal answered with `system_limit` and counted in
+//    `overLimit`.
+// 3. Add it to `LimitUsage` for the metrics. If users can configure it, also add it to `DEFAULT_BRIDGE_LIMITS`.
 
 import { internWeakly } from "@isthmus/etf/raw";
 import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
@@ -22,6 +21,7 @@ export interface LimitUsage {
   /** The size of the largest message in the last few minutes, as a fraction of the size limit. */
   readonly message: number;
   readonly backlog: number;
+  /** Connections that have not authenticated yet. */
   readonly strangers: number;
   readonly atoms: number;
   readonly functions: number;
@@ -29,14 +29,11 @@ export interface LimitUsage {
 
 /** A message counts as recent for at least this long, and at most twice as long. */
 const RECENT_MS = 5 * 60_000;
-/**
- * The size of the largest message in the previous period, keyed by the `FragmentRoom` that tracks the current
- * period.
- */
+/** The size of each cluster's largest message in the previous period. `router.fragments` tracks the current period. */
 const before = new WeakMap<Router["fragments"], { readonly longest: number; readonly until: number }>();
 
 /** @returns the size of the largest message in the last few minutes */
-function recentLongest(fragments: Router["fragments"], now: number): number {
+function recentLargest(fragments: Router["fragments"], now: number): number {
   const last = before.get(fragments);
   if (last === undefined || now >= last.until) {
     before.set(fragments, { longest: fragments.longest, until: now + RECENT_MS });
@@ -63,7 +60,7 @@ export function limitUsage(router: Router, limits: BridgeLimits, now: number): L
     relations: load.relations / limits.maxRelations,
     waiting: pendingBytes / limits.maxWaitingBytes,
     fragments: fragments.usage,
-    message: recentLongest(fragments, now) / limits.maxMessageBytes,
+    message: recentLargest(fragments, now) / limits.maxMessageBytes,
     backlog: backlog / MAX_BACKLOG_BYTES,
     strangers,
     atoms: names[0],

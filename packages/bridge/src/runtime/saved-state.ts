@@ -1,4 +1,4 @@
-// The format of the state file. Files of format 1 are read by all later releases.
+// The format of the state file. All future releases must be able to read format 1.
 
 import { readFileSync, statSync } from "node:fs";
 import { bridgeError } from "../errors.ts";
@@ -20,7 +20,11 @@ interface SavedState {
   readonly clusters: SavedClusters;
 }
 
-/** @returns undefined when there is no such file @throws IsthmusError `STATE_FILE_FAILED` */
+/**
+ * Reads and validates the state file.
+ * @returns undefined if the file does not exist
+ * @throws IsthmusError `STATE_FILE_FAILED`
+ */
 export function readState(path: string): SavedState | undefined {
   let text: string;
   try {
@@ -30,14 +34,17 @@ export function readState(path: string): SavedState | undefined {
     throw stateError(path, "cannot be read", cause);
   }
   if (process.platform !== "win32" && (statSync(path).mode & 0o007) !== 0)
-    throw stateError(path, `has a key in it, and is open to every user. Run chmod o= ${path}`);
+    throw stateError(path, `contains a secret key, but is open to every user. Run chmod o= ${path}`);
   try {
     const state = JSON.parse(text) as SavedState;
     if (isState(state)) return state;
   } catch {
-    // reported below
+    // Invalid JSON is reported below.
   }
-  throw stateError(path, "is damaged, or of another version. Remove it to start with a new one");
+  throw stateError(
+    path,
+    "is damaged, or was written by an incompatible version. Remove it, and the bridge will create a new one",
+  );
 }
 
 function isState(state: SavedState): boolean {
@@ -65,9 +72,9 @@ function isWord(value: unknown): boolean {
 
 /** Advice for system errors whose own message does not say what to do. */
 const ADVICE: Readonly<Record<string, string>> = {
-  EACCES: "Give the user of the bridge access to the file and its folder",
-  EPERM: "Give the user of the bridge access to the file and its folder",
-  ENOENT: "Make its folder",
+  EACCES: "Give the user that runs the bridge access to the file and its folder",
+  EPERM: "Give the user that runs the bridge access to the file and its folder",
+  ENOENT: "Create the folder that should contain it",
 };
 
 /** @param cause a system error, whose message is appended to `what` */

@@ -22,9 +22,9 @@ import {
  */
 const RESERVED = 2 ** 20;
 /**
- * How much the maximum values in a range may have grown since the last save, as `[position, growth]` pairs
- * for the IDs and serials of pids and for ports. References need no allowance, because their words start at
- * random values.
+ * Pids and ports may have crossed after the last save, so their ranges are widened when the file is loaded. Each pair
+ * is a position in `range` and the amount to add. References need no margin, because their words start at random
+ * values.
  */
 const GROWTH = [
   [1, 2 ** 21],
@@ -33,23 +33,20 @@ const GROWTH = [
   [7, 2 ** 21],
 ] as const;
 const SAVE_MS = 10_000;
-/**
- * How often the state is published for a bridge that may take over, and how many of the newest entries it
- * includes for each cluster.
- */
-const PASS_ON_MS = 1_000;
-const MAX_PASSED_ON = 500;
+/** How often the state is published for a standby bridge, and how many of each cluster's newest entries it includes. */
+const PUBLISH_MS = 1_000;
+const MAX_PUBLISHED = 500;
 /** Kubernetes and Consul refuse a larger record, which would also make the lease renewal fail. */
-const MAX_PASSED_ON_BYTES = 200_000;
+const MAX_PUBLISHED_BYTES = 200_000;
 /** The number of entries that are processed before yielding to the event loop. */
-const PIECE = 512;
+const BATCH_SIZE = 512;
 /** System errors that may be temporary, unlike a wrong path. */
-const PASSING = new Set(["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENOMEM", "EIO"]);
+const TEMPORARY_ERRORS = new Set(["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENOMEM", "EIO"]);
 
 /**
- * Keeps the key of the seals and the creation maps. They are saved in a file, so that proxies stay valid
- * after a restart. For a takeover, the key is derived from a secret and the maps come from the last active
- * bridge. With neither a file nor a takeover, both start fresh and older proxies stop working.
+ * Stores the key that encrypts proxy pids, and the creation maps. Saving them in a file keeps proxy pids valid across a
+ * restart. With `takeover`, the key is derived from a shared secret, and the maps come from the last active bridge.
+ * With neither, each start creates a new key and empty maps, and older proxy pids stop working.
  */
 export class StateFile {
   /** Where the state is saved, or undefined if it is not saved. */
@@ -76,11 +73,11 @@ export class StateFile {
       this.#saved = saved?.clusters ?? {};
     } else {
       this.#key = createHmac("sha256", takeover.secret).update("isthmus proxy pids").digest();
-      this.#saved = this.#passedOn(takeover.store.state) ?? saved?.clusters ?? {};
+      this.#saved = this.#published(takeover.store.state) ?? saved?.clusters ?? {};
     }
   }
 
-  /** The creation map of a cluster; empty until {@link StateFile.restore}. */
+  /** Creates a cluster's creation map. It is empty until {@link StateFile.restore} is called. */
   map(cluster: string, self: Atom, limit: number): CreationMap<ClusterNames> {
     // Each cluster gets its own key, so that a proxy works only in the cluster that received it.
     const key = createHmac("sha512", this.#key).update(cluster).digest().subarray(0, KEY_BYTES);
@@ -134,14 +131,14 @@ export class StateFile {
       await this.#save();
     } catch (error) {
       const { code = "" } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-      if (!PASSING.has(code)) throw error;
+      if (!TEMPORARY_ERRORS.has(code)) throw error;
       this.#report(error);
-      // The next run could read the same old file, so jump to a random index to avoid assigning the same
-      // ones.
+      // The next run could read the same old file. Jump to a random index, so that the two runs do not assign the same
+      // indexes.
       for (const map of this.#maps.values()) map.lastIndex = randomInt(FIRST_INDEX, LAST_INDEX);
     }
     const again = (): void => {
-      this.#timer = clock.after(this.#takeover === undefined ? SAVE_MS : PASS_ON_MS, () => {
+      this.#timer = clock.after(this.#takeover === undefined ? SAVE_MS : PUBLISH_MS, () => {
         this.#saving = this.#save().then(
           () => {
             this.#problem = undefined;
@@ -175,9 +172,9 @@ export class StateFile {
 
   async #save(): Promise<void> {
     const { path } = this;
-    if (this.#takeover !== undefined) await this.#passOn(this.#takeover);
+    if (this.#takeover !== undefined) await this.#publish(this.#takeover);
     if (path === undefined) return;
-    const present = `${path} ${await this.#extent()}`;
+    const present = `${path} ${await this.#fingerprint()}`;
     if (present === this.#written) return;
     const draft = `${path}.${process.pid}`;
     try {
@@ -203,12 +200,12 @@ export class StateFile {
    * A fingerprint that changes whenever the state does. It works because entries are only added or removed,
    * and their ranges only grow.
    */
-  async #extent(): Promise<string> {
+  async #fingerprint(): Promise<string> {
     const extents: string[] = [];
     for (const [id, map] of this.#maps) {
       let width = 0;
-      for await (const piece of inPieces(map.entries))
-        for (const { range } of piece)
+      for await (const batch of inBatches(map.entries))
+        for (const { range } of batch)
           for (let at = 0; at < range.length; at += 2)
             width += (range[at + 1] as number) - (range[at] as number);
       extents.push(`${id} ${map.lastIndex} ${map.version} ${width}`);
@@ -223,9 +220,9 @@ export class StateFile {
     for (const [id, map] of this.#maps) {
       yield `${separator}${JSON.stringify(id)}:{"next":${nextOf(map)},"nodes":[`;
       separator = "";
-      for await (const piece of inPieces(map.entries)) {
+      for await (const batch of inBatches(map.entries)) {
         yield separator +
-          this.#nodes(piece)
+          this.#nodes(batch)
             .map((one) => JSON.stringify(one))
             .join();
         separator = ",";
@@ -243,26 +240,26 @@ export class StateFile {
     });
   }
 
-  /** Publishes the newest entries for a bridge that may take over. */
-  async #passOn({ store }: TakeoverOptions): Promise<void> {
+  /** Publishes the newest entries for a standby bridge that may take over. */
+  async #publish({ store }: TakeoverOptions): Promise<void> {
     const newest = new Map<string, RemoteNode<ClusterNames>[]>();
     for (const [id, map] of this.#maps) {
       // A peer can mention any number of nodes, so put the connected ones last, where they survive
       // truncation.
       const [connected, others]: [RemoteNode<ClusterNames>[], RemoteNode<ClusterNames>[]] = [[], []];
-      for await (const piece of inPieces(map.entries))
-        for (const one of piece) (isConnected(one) ? connected : others).push(one);
+      for await (const batch of inBatches(map.entries))
+        for (const one of batch) (isConnected(one) ? connected : others).push(one);
       newest.set(id, [...others, ...connected]);
     }
     let text = "";
-    for (let limit = MAX_PASSED_ON; ; limit >>= 1) {
+    for (let limit = MAX_PUBLISHED; ; limit >>= 1) {
       const clusters = Array.from(this.#maps, ([id, map]) => {
         const entries = newest.get(id)!;
         const nodes = this.#nodes(entries.slice(Math.max(0, entries.length - limit)));
         return [id, { next: nextOf(map), nodes }] as const;
       });
       text = JSON.stringify(Object.fromEntries(clusters) satisfies SavedClusters);
-      if (limit === 0 || Buffer.byteLength(text) <= MAX_PASSED_ON_BYTES) break;
+      if (limit === 0 || Buffer.byteLength(text) <= MAX_PUBLISHED_BYTES) break;
     }
     store.state = `${this.#sign(text)} ${text}`;
   }
@@ -271,7 +268,7 @@ export class StateFile {
    * Reads the state that the last active bridge published. Returns undefined unless it was signed with our
    * key.
    */
-  #passedOn(state = ""): SavedClusters | undefined {
+  #published(state = ""): SavedClusters | undefined {
     const [signature = "", text = ""] = state.split(/ (.*)/s, 2);
     const [given, expected] = [Buffer.from(signature), Buffer.from(this.#sign(text))];
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) return undefined;
@@ -287,16 +284,16 @@ function isConnected({ cluster, node, creation }: RemoteNode<ClusterNames>): boo
   return cluster.creationOf(node) === creation;
 }
 
-/** An index that has never been assigned, and will not be before the next save. */
+/** An index that has never been assigned, and is far enough ahead that it will not be reached before the next save. */
 function nextOf({ lastIndex }: CreationMap<ClusterNames>): number {
   return Math.min(LAST_INDEX, Math.ceil((lastIndex + RESERVED / 2) / RESERVED) * RESERVED);
 }
 
-/** Lets the event loop do other work after each piece. */
-async function* inPieces<T>(items: Iterable<T>): AsyncGenerator<readonly T[]> {
+/** Splits items into batches, and yields to the event loop between them. */
+async function* inBatches<T>(items: Iterable<T>): AsyncGenerator<readonly T[]> {
   const all = [...items];
-  for (let at = 0; at < all.length; at += PIECE) {
+  for (let at = 0; at < all.length; at += BATCH_SIZE) {
     if (at > 0) await setImmediate();
-    yield all.slice(at, at + PIECE);
+    yield all.slice(at, at + BATCH_SIZE);
   }
 }

@@ -10,8 +10,8 @@ import type { Router } from "../router/router.ts";
 import { SiteNodes } from "./site-nodes.ts";
 
 /**
- * Ticks are as rare as possible, because the trunk itself notices when the remote site is gone, and a
- * connection must survive interruptions.
+ * Ticks are as rare as possible. The trunk itself notices when the other site is down, and the connection must survive
+ * short interruptions.
  */
 const TICK_TIME_SECONDS = 86_400;
 /** The size of the metadata, which holds a creation and the flags. */
@@ -41,7 +41,7 @@ export async function startRemoteCluster(context: RemoteClusterContext): Promise
     resolver: async ({ full }) => {
       throw new IsthmusError(
         "NO_CONNECTION",
-        `There is no connection to ${full}: the trunk to site ${joined.site} is down, or its bridge does not join ${joined.own} and ${joined.remote}.`,
+        `There is no connection to ${full}. Either the trunk to site ${joined.site} is down, or the bridge there is not configured to connect ${joined.own} and ${joined.remote}.`,
         { context: { node: full, site: joined.site } },
       );
     },
@@ -64,8 +64,8 @@ export class RemoteCluster implements Member {
   readonly joined: JoinedClusters;
   readonly nodes: SiteNodes;
   /** The other site's bridge is responsible for reaching all the nodes of its cluster. */
-  readonly isWhole = true;
-  /** The part of the distribution handshake that the trunk does not do: creation and flags of our node. */
+  readonly isFullyConnected = true;
+  /** Our node's creation and flags. The trunk sends these in place of the distribution handshake. */
   readonly metadata: Buffer = Buffer.alloc(METADATA_BYTES);
   readonly #logger: Logger;
 
@@ -110,9 +110,15 @@ export class RemoteCluster implements Member {
     this.node.adopt({
       stream,
       outcome: {
-        ...{ peer, peerCreation, peerFlags, flags: BRIDGE_FLAGS & peerFlags },
-        ...{ localName: node, localCreation: this.node.creation },
-        ...{ hidden: true, version: 6, replacesOld: false },
+        peer,
+        peerCreation,
+        peerFlags,
+        flags: BRIDGE_FLAGS & peerFlags,
+        localName: node,
+        localCreation: this.node.creation,
+        hidden: true,
+        version: 6,
+        replacesOld: false,
       },
       rest: Buffer.alloc(0),
     });

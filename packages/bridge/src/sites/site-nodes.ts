@@ -5,7 +5,9 @@ import type { Clock, Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
 const SCOPE = "isthmus_nodes";
-/** We ignore memberships from another site beyond this limit, and group names that are not plain. */
+/**
+ * Limits on what another site may announce. Further members, and group names that contain pids or funs, are ignored.
+ */
 const LIMITS = { maxMembersPerNode: 2000, plainNames: true };
 
 /**
@@ -16,9 +18,9 @@ const MIRRORED = 0;
 const NAMED = 1;
 
 /**
- * The nodes that the bridges of two sites announce to each other. Each node is represented by a process group
- * with its name. The group's members are not real processes. A member's ID holds the node's creation, and its
- * creation field holds the creation used in the node's proxy pids.
+ * Exchanges node names between the bridges of two sites, through a `pg` scope. Each node is a group with the node's
+ * name, and its member is a fake pid. The pid's id holds the node's creation, and the pid's creation is the one used in
+ * the node's proxy pids.
  */
 export class SiteNodes {
   readonly #scope: PgScope;
@@ -40,8 +42,8 @@ export class SiteNodes {
 
   /**
    * Announces a node of our cluster.
-   * @param word the creation word of its proxies in the remote cluster
-   * @returns a function that withdraws it
+   * @param word the creation that the node's proxy pids have at the other site
+   * @returns a function that withdraws the announcement
    */
   announce(name: string, creation: number, word: number, serial = MIRRORED): () => void {
     const group = Buffer.from(name);
@@ -55,7 +57,7 @@ export class SiteNodes {
     return this.#scope.sent();
   }
 
-  /** Announces the names of all nodes of our cluster. Must be called when they have changed. */
+  /** Announces the names of all nodes in our cluster. Call this whenever a node connects or disconnects. */
   name(own: Router, remote: Router): void {
     for (const [node, [creation, withdraw]] of this.#named) {
       if (own.creationOf(node) === creation) continue;
@@ -83,7 +85,7 @@ export class SiteNodes {
       .filter((name) => this.get(name) !== undefined);
   }
 
-  /** The member for a remote node that may be mirrored. */
+  /** Returns the fake pid that announces a remote node, if that node may be mirrored. */
   get(name: string): Pid | undefined {
     return this.#scope
       .members(Buffer.from(name))

@@ -7,7 +7,7 @@ import { linkName } from "../plan/joined-clusters.ts";
 import type { TrunkOptions } from "../plan/trunk-options.ts";
 import type { RemoteCluster } from "./remote-cluster.ts";
 
-/** What {@link Sites} needs. */
+/** Our site's name, and the logger and clock for its trunks. */
 export interface SitesOptions {
   /** Our site's name. */
   readonly site: string;
@@ -19,7 +19,7 @@ export interface SitesOptions {
 interface Linked {
   readonly trunk: TrunkLink;
   readonly options: unknown;
-  /** The addresses; the trunk reads them before each attempt to connect. */
+  /** One function per address of the other site. The trunk rereads this array before each attempt to connect. */
   readonly open: OpenWire[];
 }
 
@@ -62,7 +62,7 @@ export class Sites {
     );
   }
 
-  /** Waits up to `ms` milliseconds for the other sites to acknowledge everything. */
+  /** Waits up to `ms` milliseconds for the other sites to acknowledge all data sent to them. */
   async drain(ms: number): Promise<void> {
     const links = Array.from(this.#links.values(), ({ trunk }) => trunk);
     await Promise.all(links.filter(({ state }) => state === "up").map((link) => link.drain(ms)));
@@ -117,14 +117,17 @@ export class Sites {
     const { joined, metadata } = cluster;
     const dials = open.length > 0;
     const options = {
-      ...{ ...trunk.sites[joined.site], peer: joined.site, link: linkName(joined, dials), metadata },
+      ...trunk.sites[joined.site],
+      peer: joined.site,
+      link: linkName(joined, dials),
+      metadata,
       onSession: cluster.adopt.bind(cluster),
     };
     if (dials) return dialTrunk({ ...options, open, site: trunk.site, logger, clock });
     if (trunk.listen !== undefined || trunk.nats !== undefined) return this.#acceptor.accept(options);
     throw bridgeError(
       "BRIDGE_OPTIONS_INVALID",
-      `Neither site connects to the other: give site ${joined.site} an address, or the trunk one to listen at.`,
+      `Neither site connects to the other. Give site ${joined.site} an address to dial, or set trunk.listen or trunk.nats.`,
     );
   }
 }

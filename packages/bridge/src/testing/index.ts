@@ -1,5 +1,6 @@
 /**
- * Clusters in memory with a real bridge between them, for unit tests of routes and policies. They need no sockets, epmd or BEAM.
+ * In-memory clusters with a real bridge between them, for unit tests of routes and policies. They need no sockets, epmd
+ * or BEAM.
  * @module @isthmus/bridge/testing
  */
 import { duplexPair } from "node:stream";
@@ -13,7 +14,7 @@ import { RawPeer, type RawPeerOptions } from "./raw-peer.ts";
 
 export { RawPeer, type RawPeerOptions, type RawSignal } from "./raw-peer.ts";
 
-/** Options of {@link startTestClusters}: those of a bridge, with the names of the nodes in place of the clusters. */
+/** A bridge's options, except that each cluster is just a list of node names. */
 export interface TestClustersOptions<Route extends AnyRouteOptions = RouteOptions>
   extends Omit<BridgeOptions, "clusters" | "mirrors" | "trunk" | "logger" | "routes"> {
   /** The nodes of each cluster: `{ shop: ["shop1"] }` starts the node `shop1@shop`. */
@@ -59,7 +60,9 @@ export class TestClusters implements AsyncDisposable {
   readonly #options: TestClustersOptions<AnyRouteOptions>;
   readonly #nodes = new Map<string, HiddenNode>();
   readonly #raw = new Set<RawPeer>();
-  /** Handshakes in progress, by cluster and nodes: two nodes that dial each other get one connection. */
+  /**
+   * Handshakes in progress, keyed by cluster and node pair, so that two nodes that dial each other get one connection.
+   */
   readonly #connecting = new Map<string, Promise<void>>();
   #starting: Promise<Bridge> | undefined;
   #bridge: Bridge | undefined;
@@ -77,26 +80,26 @@ export class TestClusters implements AsyncDisposable {
   }
 
   /**
-   * The denied signals in the log, with `cluster`, `to`, `node`, `operation`, `target`, `rule` and `reason`. Repeated ones are
-   * logged only once in 30 seconds; `bridge.status()` counts all.
+   * The denied signals in the log, each with `cluster`, `to`, `node`, `operation`, `target`, `rule` and `reason`.
+   * Repeated denials are logged only once in 30 seconds, but `bridge.status()` counts all of them.
    */
   get denied(): readonly LogRecord["fields"][] {
     return this.log.filter(({ message }) => message === "signal denied").map(({ fields }) => fields);
   }
 
-  /** The node with this name, with or without its cluster: `shop1` or `shop1@shop`. */
+  /** Finds a node by its short or full name, such as `shop1` or `shop1@shop`. */
   node(name: string): HiddenNode {
     const found = [...this.#nodes.values()].find(
       (node) => node.name === name || node.name.split("@")[0] === name,
     );
     if (found === undefined)
-      throw new RangeError(`There is no node ${name}. Add it to clusters, or start it.`);
+      throw new RangeError(`There is no node ${name}. Add it to the clusters option, or call start() first.`);
     return found;
   }
 
   /**
    * Starts a node, or restarts a closed one, and connects it to the bridge.
-   * @param name with its cluster: `shop3@shop`
+   * @param name the full name, with the cluster as its host, such as `shop3@shop`
    */
   async start(name: string): Promise<HiddenNode> {
     const cluster = name.slice(name.indexOf("@") + 1);
@@ -107,7 +110,7 @@ export class TestClusters implements AsyncDisposable {
     return node;
   }
 
-  /** Connects a peer to the bridge that can send any bytes as control messages and bodies. */
+  /** Connects a raw peer to the bridge. A raw peer can send arbitrary bytes as control messages and bodies. */
   async raw(cluster: string, name: string, options: RawPeerOptions = {}): Promise<RawPeer> {
     const peer = new RawPeer(`${name}@${cluster}`, options);
     this.#raw.add(peer);
@@ -115,7 +118,7 @@ export class TestClusters implements AsyncDisposable {
     return peer;
   }
 
-  /** Stops the bridge and all nodes. May be called again. */
+  /** Stops the bridge and all nodes. It is safe to call this more than once. */
   async close(): Promise<void> {
     for (const peer of this.#raw) peer.close();
     await this.#bridge?.close();
@@ -143,14 +146,17 @@ export class TestClusters implements AsyncDisposable {
     await Promise.all(names.map((name) => this.node(name).connect(BRIDGE_NODE)));
   }
 
-  /** Options of a node without an address: a dial connects both nodes by a pair of streams. */
+  /**
+   * Options for a node that has no network address. Dialing connects the two nodes with a pair of in-memory streams.
+   */
   #inMemory(cluster: string, name: string) {
     return {
       cookie: COOKIES,
       epmd: false,
       resolver: async ({ full }) => {
         await this.#connect(cluster, await this.#find(cluster, name), full);
-        // the node is connected by now, and only this dial attempt fails
+        // The resolver has no address to return, so this dial fails. That is harmless, because the nodes are connected
+        // by now.
         throw noConnection(full);
       },
     } satisfies Omit<NodeOptions, "name">;

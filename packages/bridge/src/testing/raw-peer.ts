@@ -3,7 +3,7 @@ import type { Dialled } from "@isthmus/core";
 import { HIDDEN_PASS_THROUGH } from "@isthmus/dist-handshake";
 import { atom, decodePrefix, encode, Pid, Reference, type Term, Tuple } from "@isthmus/etf";
 
-/** Options of a {@link RawPeer}. */
+/** What a {@link RawPeer} claims about itself in the handshake. */
 export interface RawPeerOptions {
   /** Distribution flags of the handshake. @default all flags that need no distribution header */
   readonly flags?: bigint;
@@ -23,7 +23,8 @@ const MONITOR_P = 19;
 const DEMONITOR_P = 20;
 
 /**
- * A peer that sends any bytes and keeps the signals that it receives. Made by `TestClusters.raw`. For control messages see the
+ * A test peer that can send arbitrary bytes and records the signals it receives. Create it with `TestClusters.raw`. See
+ * the
  * [distribution protocol](https://www.erlang.org/doc/apps/erts/erl_dist_protocol.html).
  */
 export class RawPeer {
@@ -62,7 +63,7 @@ export class RawPeer {
   /**
    * Sends one signal.
    * @param control a control message, such as `tuple(6, peer.pid(5), atom(""), atom("orders"))`, or its bytes
-   * @param body bytes of the message with the leading 131, such as `encode(message)`; they may be malformed
+   * @param body the encoded message with its version byte 131, such as `encode(message)`. It may be malformed.
    */
   send(control: Tuple | Uint8Array, body: Uint8Array = Buffer.alloc(0)): void {
     const head = control instanceof Tuple ? encode(control) : control;
@@ -98,7 +99,7 @@ export class RawPeer {
     this.#stream?.end();
   }
 
-  /** Starts to use a stream after its handshake. */
+  /** Takes over a stream whose handshake has finished. */
   adopt({ stream, rest }: Dialled): void {
     this.#stream = stream;
     this.#open = true;
@@ -126,7 +127,7 @@ export class RawPeer {
       if (frame.length === 0) continue;
       const { term: control, used } = decodePrefix(frame.subarray(1));
       const body = used + 1 < frame.length ? decodePrefix(frame.subarray(1 + used)).term : undefined;
-      if (!isOfBridge(control as Tuple)) this.received.push({ control: control as Tuple, body });
+      if (!isBridgeMonitor(control as Tuple)) this.received.push({ control: control as Tuple, body });
     }
     this.#wake();
   }
@@ -136,7 +137,7 @@ export class RawPeer {
  * Whether this is one of the bridge's own monitors, which find out where a name is registered, and not a forwarded
  * signal.
  */
-function isOfBridge({ elements: [operation, from] }: Tuple): boolean {
+function isBridgeMonitor({ elements: [operation, from] }: Tuple): boolean {
   const isMonitor = operation === MONITOR_P || operation === DEMONITOR_P;
   return isMonitor && from instanceof Pid && from.id === 0 && from.serial === 0;
 }

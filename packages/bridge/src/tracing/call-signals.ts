@@ -89,7 +89,7 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
   // A via name has already been resolved to a pid, so take the name from the route.
   const to = route?.name ?? delivery.to;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
-  // for a name or function at another site, only that site's bridge knows the node
+  // For a name or function at another site, only that site's bridge knows the node.
   const toNode = to instanceof Pid ? (resolved?.to.nodeOf(to) ?? node) : node;
   return {
     from: cluster.id,
@@ -102,7 +102,10 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
   };
 }
 
-/** The function of a forwarded request. With full trust, the policy has not read it, so it is read here. */
+/**
+ * Returns the function that a forwarded request calls. With full trust the policy has not parsed it, so it is parsed
+ * here.
+ */
 export function functionOf({ signal, body, mfa }: Delivery): string | undefined {
   if (mfa !== undefined || signal.kind !== SIGNAL.SPAWN_REQUEST) return mfa;
   return spawnedCall(body.out, ERPC, EXECUTE_CALL, signal.arity)?.mfa;

@@ -1,8 +1,9 @@
 // Connects the router to tracing.
 //
-// The router asks `token` for the token of each message and spawn request that it forwards, and reports how calls fail and how
-// monitors end. A call is remembered, under the reference that its answer will carry, only if it is sampled or its caller has a
-// token. For all other signals, each method returns after a few comparisons.
+// The router calls `token` to get the `seq_trace` token for each message and spawn request that it forwards. It also
+// reports when calls fail and monitors end. A call is tracked only if it is sampled or its caller sent a token, and is
+// keyed by the reference that its answer will carry. For all other signals, each method returns after a few
+// comparisons.
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL, type Signal, type TokenSource } from "@isthmus/core/channel";
@@ -31,7 +32,7 @@ import type { Sender, Tracer } from "./tracer.ts";
 
 /** A call in flight. */
 interface OpenCall {
-  /** The caller's cluster. `caller` and `ref` are stored as that cluster knows them. */
+  /** The caller's cluster. `caller` and `ref` are the original values from that cluster, not proxies. */
   readonly cluster: BridgedCluster;
   readonly caller: Pid;
   readonly ref: Reference;
@@ -48,16 +49,16 @@ interface OpenCall {
 
 /**
  * A label that tells the next bridge that this bridge does the sampling, so that calls are not sampled twice.
- * It is attached to an unsampled call only when no label has been sent for {@link SAY_MS}, because a label on
+ * It is attached to an unsampled call only when no label has been sent for {@link LABEL_INTERVAL_MS}, because a label on
  * every call would cost more than the sampling itself.
  */
 const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
-const SAY_MS = 1000;
-const HEARD_MS = 5000;
+const LABEL_INTERVAL_MS = 1000;
+const LABEL_VALID_MS = 5000;
 const UNMONITORED_MS = 30_000;
 const SLOTS = 4096;
 
-/** Follows calls until they end, to record their spans and to give callers their tokens back. */
+/** Tracks calls until they end, to record their spans and to return each caller's `seq_trace` token with the answer. */
 export class Calls implements CallObserver {
   readonly #context: () => RouterContext;
   readonly #tracer: Tracer;
@@ -66,11 +67,11 @@ export class Calls implements CallObserver {
   /** Counts open calls by a few bits of their references and callers, so that most answers need no map lookup. */
   readonly #slots = new Uint32Array(SLOTS);
   /**
-   * For each connection to another bridge, when we last sent a label (`#said`) and last received one
-   * (`#heard`).
+   * For each connection to another bridge, when we last sent a label (`#labelSentAt`) and last received one
+   * (`#labelReceivedAt`).
    */
-  readonly #said = new WeakMap<Connection, number>();
-  readonly #heard = new WeakMap<Connection, number>();
+  readonly #labelSentAt = new WeakMap<Connection, number>();
+  readonly #labelReceivedAt = new WeakMap<Connection, number>();
   /**
    * The reference of the most recent monitor on a process that does not exist. We remember it because the
    * DOWN may arrive before the request does.
@@ -124,7 +125,7 @@ export class Calls implements CallObserver {
     else this.#end(call, outcome);
   }
 
-  /** Ends the calls that are left when the bridge stops. */
+  /** Ends the calls that are still in flight when the bridge stops. */
   close(): void {
     for (const calls of this.#open.values())
       for (const call of calls.values()) this.#end(call, "noconnection");
@@ -137,13 +138,15 @@ export class Calls implements CallObserver {
     const hasToken = signal.tokenEnd > 0;
     const isDrawn = !hasToken && isOn && this.#isSampled(delivery, undefined);
     const toBridge = isOn && direction.to.isRemote;
-    const isDue = toBridge && context.clock.now() - (this.#said.get(target) ?? -SAY_MS) >= SAY_MS;
+    const isDue =
+      toBridge &&
+      context.clock.now() - (this.#labelSentAt.get(target) ?? -LABEL_INTERVAL_MS) >= LABEL_INTERVAL_MS;
     if (!hasToken && !isDrawn && !isDue) return undefined;
     const ref = requestReference(delivery);
     const found = readLabel(signal);
     const isNotice = found?.spanId === SAMPLED_HERE.spanId;
     const copy = isNotice ? undefined : copyToken(context, delivery, target);
-    if (ref === undefined || !this.#hasRoom(delivery.cluster, ref)) return copy;
+    if (ref === undefined || !this.#canTrack(delivery.cluster, ref)) return copy;
     const label = isOn ? this.#counted(delivery, found) : undefined;
     const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
     // Never replace a token that the application has set.
@@ -156,7 +159,7 @@ export class Calls implements CallObserver {
     if (!mayLabel) return copy;
     if (!(trace || toBridge)) return undefined;
     const next = span ?? (label?.isDeliberate && !isNotice ? label : isDue ? SAMPLED_HERE : undefined);
-    if (next !== undefined && toBridge) this.#said.set(target, context.clock.now());
+    if (next !== undefined && toBridge) this.#labelSentAt.set(target, context.clock.now());
     return next && labelToken(delivery, next, isSampled);
   }
 
@@ -166,15 +169,15 @@ export class Calls implements CallObserver {
    */
   #counted({ cluster, source, trace }: Delivery, label: Label | undefined): Label | undefined {
     if (!cluster.isRemote) return trace ? label : undefined;
-    if (label?.isDeliberate) this.#heard.set(source, this.#context().clock.now());
+    if (label?.isDeliberate) this.#labelReceivedAt.set(source, this.#context().clock.now());
     return label;
   }
 
   #isSampled({ cluster, source }: Delivery, label: Label | undefined): boolean {
     if (label !== undefined && this.#tracer.follows(label)) return label.isSampled;
     if (!this.#tracer.draws()) return false;
-    const heard = cluster.isRemote ? this.#heard.get(source) : undefined;
-    return heard === undefined || this.#context().clock.now() - heard > HEARD_MS;
+    const heard = cluster.isRemote ? this.#labelReceivedAt.get(source) : undefined;
+    return heard === undefined || this.#context().clock.now() - heard > LABEL_VALID_MS;
   }
 
   #start(delivery: Delivery, label: Label | undefined, mfa: string | undefined, server?: Atom | Pid): Span {
@@ -212,7 +215,7 @@ export class Calls implements CallObserver {
     return copy !== undefined && call.token?.isContinuedBy(copy) ? copy : call.token;
   }
 
-  #hasRoom(cluster: BridgedCluster, ref: Reference): boolean {
+  #canTrack(cluster: BridgedCluster, ref: Reference): boolean {
     const size = this.#open.get(cluster)?.size ?? 0;
     return size < this.#context().limits.maxRelations && this.#find(cluster, ref) === undefined;
   }

@@ -3,7 +3,7 @@ import { type Atom, Pid } from "@isthmus/etf";
 /** A server that has sampled calls in flight. */
 export interface Receiver {
   readonly key: Atom | number;
-  /** The number of messages that it has received since the first of these calls. */
+  /** The number of messages that the server has received since the first of these calls. */
   messages: number;
   calls: number;
 }
@@ -12,8 +12,9 @@ export interface Receiver {
 const MAX_ANSWERERS = 65_536;
 
 /**
- * Tracks whether a server has had other work, based on all messages, sampled or not. It allocates nothing per message. A hash
- * collision can make two processes look like one, but one process never looks like two.
+ * Tracks whether a server has handled other messages during a call, which `tracer.ts` needs to find a span's parent. It
+ * counts all messages, sampled or not, without allocating. A hash collision can make two processes look like one, but
+ * one process never looks like two.
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
@@ -23,7 +24,7 @@ export class OtherWork {
   #answerers = new Set<number>();
   #earlier = new Set<number>();
 
-  /** Counts the messages to a name or process, until {@link OtherWork.release}. */
+  /** Counts the messages to a name or pid until {@link OtherWork.release} is called. */
   watch(to: Atom | Pid): Receiver {
     const key = keyOf(to);
     const receiver = this.#receivers.get(key) ?? { key, messages: 0, calls: 0 };
@@ -60,7 +61,10 @@ function keyOf(to: Atom | Pid): Atom | number {
   return to instanceof Pid ? to.id : to;
 }
 
-/** A small integer, which needs no allocation. Different nodes use the same ids, so the creation is mixed in. */
+/**
+ * Hashes a pid to a small integer, which needs no allocation. The creation is mixed in because different nodes use the
+ * same ids.
+ */
 function numberOf({ id, serial, creation }: Pid): number {
   return (id ^ (serial << 15) ^ Math.imul(creation, 0x9e3779b1)) & 0x3fffffff;
 }

@@ -12,7 +12,7 @@ import { type BackoffOptions, backoffDelay, type Clock, type Logger, pause, type
 import type { OtlpOptions } from "../plan/tracing-options.ts";
 import type { Span } from "./span.ts";
 
-/** What has happened to the spans since the bridge started. */
+/** Statistics about span exports since the bridge started. */
 export interface ExportStatus {
   /** Spans that the collector accepted. */
   readonly exported: number;
@@ -32,7 +32,7 @@ const MAX_RETRY_AFTER_MS = 30_000;
 const GIVE_UP_MS = 300_000;
 const CLOSE_MS = 1000;
 const MAX_ANSWER_LENGTH = 65_536;
-/** The statuses after which the protocol allows another attempt. */
+/** The HTTP statuses for which OTLP allows a retry. */
 const RETRYABLE = [429, 502, 503, 504];
 const KIND_SERVER = 2;
 const STATUS_ERROR = 2;
@@ -41,11 +41,13 @@ const STATUS_ERROR = 2;
 interface Result {
   readonly lost: number;
   readonly problem?: string;
-  /** Set if another attempt may succeed: the delay that the collector asked for, or 0. */
+  /** Set if a retry may succeed. It is the delay that the collector asked for, or 0. */
   readonly retryMs?: number;
 }
 
-/** Sends spans to a collector. It never delays a call: spans that do not fit into the queue are dropped and counted. */
+/**
+ * Sends spans to a collector. Spans that do not fit into the queue are dropped and counted, so a call is never delayed.
+ */
 export class OtlpExporter {
   readonly #logger: Logger;
   readonly #clock: Clock;
@@ -165,12 +167,12 @@ export class OtlpExporter {
       return resultOf(await this.#post(options, body), batch.length);
     } catch (error) {
       const { code = "ETIMEDOUT" } = error as NodeJS.ErrnoException;
-      const problem = `the collector cannot be reached: ${code}${hintAt(code)}`;
+      const problem = `the collector cannot be reached: ${code}${hintFor(code)}`;
       return { lost: batch.length, problem, retryMs: 0 };
     }
   }
 
-  /** Does not follow redirects, which would send the headers to another host. */
+  /** Sends one request. Redirects are not followed, because that would send the headers to another host. */
   async #post(options: OtlpOptions, body: Buffer): Promise<Answer> {
     const url = new URL(options.url);
     const encoding = options.gzip === true ? { "content-encoding": "gzip" } : {};
@@ -211,31 +213,31 @@ interface Answer {
   readonly text: string;
 }
 
-/** The usual mistakes behind error codes and statuses. */
+/** Advice for common configuration mistakes, by HTTP status or error code. */
 const HINTS = [
   [/^40[13]$/, "Check tracing.headers"],
   [/^40[45]$/, "Check the port and the path in its URL"],
-  [/^415$/, "It must accept JSON, not only protobuf"],
-  [/^EPROTO$/, "It may not speak TLS: try http://"],
+  [/^415$/, "Configure the collector to accept JSON as well as protobuf"],
+  [/^EPROTO$/, "The collector may not use TLS. Try an http:// URL"],
   [/SELF_SIGNED|^UNABLE_TO_/, "Set OTEL_EXPORTER_OTLP_CERTIFICATE to the file with its CA certificate"],
-  [/^HPE_/, "It does not speak HTTP/1.1: this may be its gRPC port"],
+  [/^HPE_/, "The port does not speak HTTP/1.1, so it may be the collector's gRPC port"],
 ] as const;
 
-function hintAt(what: string | number): string {
+function hintFor(what: string | number): string {
   const hint = HINTS.find(([pattern]) => pattern.test(String(what)));
   return hint === undefined ? "" : `. ${hint[1]}`;
 }
 
-/** The collector's own error text is left out, because it may repeat a secret header. */
+/** Interprets the collector's response. Its error text is left out, because that may repeat a secret header. */
 function resultOf({ response: { statusCode: status = 0, headers }, text }: Answer, spans: number): Result {
   if (status >= 200 && status < 300) {
     // A trace viewer or a login page answers every path with status 200.
     if (headers["content-type"]?.startsWith("text/html") && text.includes("<"))
-      return { lost: spans, problem: `the collector answers with a web page${hintAt(404)}` };
+      return { lost: spans, problem: `the collector answers with a web page${hintFor(404)}` };
     const rejected = Math.min(spans, Number(/"rejected_?spans"\s*:\s*"?(\d+)/i.exec(text)?.[1] ?? 0));
     return rejected === 0 ? { lost: 0 } : { lost: rejected, problem: "the collector rejects some spans" };
   }
-  const failed = { lost: spans, problem: `the collector answers with status ${status}${hintAt(status)}` };
+  const failed = { lost: spans, problem: `the collector answers with status ${status}${hintFor(status)}` };
   if (!RETRYABLE.includes(status)) return failed;
   const after = headers["retry-after"] ?? "";
   const asked = /^\d+$/.test(after) ? Number(after) * 1000 : Date.parse(after) - Date.now();

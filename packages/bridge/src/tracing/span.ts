@@ -5,9 +5,12 @@ export interface SpanContext {
 }
 
 /**
- * How a call ended. `timeout` means that the caller stopped waiting or exited, and `exit` that the server exited. `error`,
- * `throw` and `exit` are also the exception classes of a function. `refused` means that the reply was denied, and
- * `unanswered` that a caller without a monitor got no reply.
+ * How a call ended:
+ * - `timeout`: the caller stopped waiting or exited.
+ * - `exit`: the server exited.
+ * - `error`, `throw` or `exit`: a function raised an exception of that class.
+ * - `refused`: the policy denied the reply.
+ * - `unanswered`: a caller without a monitor got no reply.
  */
 export type Outcome =
   | "ok"
@@ -22,19 +25,19 @@ export type Outcome =
   | "exit"
   | "unanswered";
 
-/** What a span says about its call. */
+/** The details that a span records about its call. */
 export interface CallFacts {
   /** The caller's cluster and node. */
   readonly from: string;
   readonly fromNode: string;
-  /** The receiver's cluster and node, or undefined if the call reached nobody. */
+  /** The receiver's cluster and node, or undefined if no receiver was found. */
   readonly to: string | undefined;
   readonly toNode: string | undefined;
   /** The registered name, `module:function/arity`, or `(pid)`. */
   readonly name: string;
-  /** `rpc` for a function; otherwise one of `OPERATIONS`. */
+  /** `rpc` for a function call, and one of `OPERATIONS` otherwise. */
   readonly operation: string;
-  /** The size of the request. */
+  /** The size of the request, in bytes. */
   readonly bytes: number;
 }
 

@@ -1,5 +1,6 @@
-// The `seq_trace` token of a signal is `{Flags, Label, Serial, From, PreviousSerial}`. A process takes over the token of each message
-// that it receives, and attaches it to everything that it sends next. Our label is `{isthmus, Traceparent}`.
+// Reads and writes the `seq_trace` tokens that carry trace context between processes. A token is `{Flags, Label,
+// Serial, From, PreviousSerial}`, and our label is `{isthmus, Traceparent}`. A process inherits the token of each
+// message that it receives, and attaches it to everything that it sends next.
 
 import type { Connection } from "@isthmus/core";
 import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
@@ -38,7 +39,7 @@ const reader = new TermReader({ maxElements: MAX_TOKEN_BYTES });
 const unchanged = CopiedTerm.unchanged();
 
 /**
- * Reads our label from a signal. Returns undefined if the signal has no token, or has a token of the
+ * Reads our label from a signal. Returns undefined if the signal has no token, or if the token belongs to the
  * application.
  */
 export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signal): Label | undefined {
@@ -108,7 +109,7 @@ export class KeptToken implements BodySource {
     return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
   }
 
-  /** Whether `copy` has the same flags and label. */
+  /** Whether `copy` is a later version of this token, with the same flags and label. */
   isContinuedBy(copy: CopiedTerm): boolean {
     if (copy.out.length > 2 * MAX_TOKEN_BYTES) return false;
     reader.reset(this.#bytes, 0, this.#bytes.length, undefined);

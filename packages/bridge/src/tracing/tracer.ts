@@ -3,14 +3,15 @@
 // A seq_trace token stays in a process after it has replied, and spreads through pools and locks. So a call that carries a span's
 // label is not necessarily part of that span's work. The labeled span becomes the parent in only two cases:
 //
-//   - The sender set the label on purpose, as another bridge, a client or an application does (`Label.isDeliberate`).
+//   - The sender set the label on purpose. Other bridges, clients and applications do that (`Label.isDeliberate`).
 //   - The sender later replies to the labeled span's call. We only know that when the call ends, so possible children wait until then.
 //
-// A server that defers its reply (`noreply`) may get the label back from a pool while it is handling a different call. If the sender
-// got the label from another process rather than from the bridge, it must therefore also have had no other work: either no further
-// message has crossed to the receiver, or the sender has replied to nothing else.
+// A server that defers its reply (`noreply`) may get the label back from a worker pool while it is handling a different
+// call. So there is an extra condition if the sender got the label from another process rather than from the bridge: it
+// must have had no other work. That is true if no other message has crossed to the server, or if the sender has replied
+// to nothing else.
 //
-// Any other label becomes a link.
+// In all other cases, the label becomes a span link instead of a parent.
 
 import { randomFillSync } from "node:crypto";
 import { type Atom, equals, type Pid } from "@isthmus/etf";
@@ -23,7 +24,7 @@ import { MAX_PARTS, type SlowCall, Slowest } from "./slowest.ts";
 import type { CallFacts, Outcome, Span } from "./span.ts";
 import { FIRST_SERIAL, type Label } from "./token.ts";
 
-/** The state of tracing. */
+/** Tracing statistics, as reported in the bridge's status. */
 export interface TracingStatus extends ExportStatus {
   /** The share of calls that is sampled, from 0 to 1. */
   readonly sample: number;
@@ -50,14 +51,17 @@ interface PossibleChild {
 /** A span that has not ended. */
 interface OpenSpan {
   readonly children: PossibleChild[];
-  /** The server that handles the call (undefined for a function), and its message count including this request. */
+  /** The server that handles the call, or undefined for a function call. */
   readonly receiver: Receiver | undefined;
+  /** The server's message count when this request arrived. */
   readonly messages: number | undefined;
   /** The token serial of the last direct child. The child's reply carries it back to the server. */
   serial: number | bigint;
 }
 
-/** How many spans may wait for their possible parent to end. Any further span gets a link at once. */
+/**
+ * How many spans may wait for their possible parent to end. Beyond that, a span gets a span link instead of a parent.
+ */
 const MAX_UNDECIDED = 16_384;
 /**
  * The maximum number of calls that are sampled because of one stale label. Without this limit, a process that
@@ -104,7 +108,7 @@ export class Tracer {
     return Math.random() < this.#sample;
   }
 
-  /** Whether the label's sampled flag decides whether its call is sampled. */
+  /** Whether a call should follow the label's sampled flag, instead of being sampled at random. */
   follows({ spanId, isDeliberate }: Label): boolean {
     if (isDeliberate || this.#open.has(spanId)) return true;
     if (this.#followers.size === MAX_STALE_LABELS) this.#followers.clear();

@@ -1,3 +1,4 @@
+import { FOUND } from "@isthmus/etf/raw";
 import { boundedLogger, type Clock, type Logger } from "@isthmus/wire";
 import { type Decision, REASONS, VERDICT } from "../policy/decision.ts";
 import { type AuditRecord, Denials, reasonLabel } from "./denials.ts";
@@ -6,7 +7,7 @@ import type { Traffic } from "./traffic.ts";
 /** A signal that can describe itself for the log. */
 export interface Described {
   describe(): AuditRecord;
-  /** The counters of its route, whose name labels the denial in metrics. */
+  /** The counters of the signal's route. Their name labels the denial in metrics. */
   readonly traffic?: Traffic | undefined;
 }
 
@@ -17,21 +18,21 @@ const MAX_KINDS = 1000;
 
 const OUTCOMES = {
   denied: { level: "warn", message: "signal denied" },
-  /** `policy_mode: log` */
+  /** Used with `policy_mode: log`, or for a `deny` rule with `mode: log`. */
   noted: { level: "warn", message: "signal would be denied" },
-  /** `audit: true` */
+  /** Used for a rule with `audit: true`. */
   allowed: { level: "info", message: "signal allowed" },
-  /** An `allow` with `mode: log` */
+  /** Used for an `allow` rule with `mode: log`. */
   missed: { level: "info", message: "signal would be allowed" },
 } as const;
 
-/** Applies the decisions of the policy, counts them, and logs denied signals. */
+/** Applies and counts policy decisions, and logs denied signals. */
 export class AuditLog {
   /** Number of denied signals. */
   total = 0;
   /** Number of signals that crossed only because of `policy_mode: log`, or of a rule with `mode: log`. */
   noted = 0;
-  /** `policy_mode: log` */
+  /** True with `policy_mode: log`, in which denials are logged but not enforced. */
   dryRun = false;
   readonly denials: Denials;
   /** A rate-limited logger for anything that a peer can trigger at will. */
@@ -47,10 +48,11 @@ export class AuditLog {
   }
 
   /**
-   * Applies a decision to one signal, which uses up the rule's rate. With `policy_mode: log` a denied signal becomes an allowed one.
-   * @param size of the body in bytes; 0 for a signal without a body
-   * @param found bits of `FOUND` for the content of the body
-   * @param signal described only when the decision is logged
+   * Applies a rule's decision to one signal, and counts the signal against the rule's rate limit. With `policy_mode:
+   * log`, a denied signal is logged and then allowed.
+   * @param size the body's size in bytes, or 0 if the signal has no body
+   * @param found the special kinds of term in the body, as `FOUND` bits
+   * @param signal its `describe` method is called only if the decision is logged
    * @returns one of `VERDICT`
    */
   apply(decision: Decision, size: number, found: number, signal: Described): number {
@@ -59,13 +61,13 @@ export class AuditLog {
     return verdict;
   }
 
-  /** Counts what a rule with `mode: log` would have done, and logs it if that differs from what was done. */
+  /** Counts what a rule with `mode: log` would have decided, and logs it if that differs from the actual verdict. */
   #try(decision: Decision, actual: number, size: number, found: number, signal: Described): void {
     const verdict = judge(decision, size, found);
     const allows = verdict === VERDICT.ALLOWED;
     decision.tally[allows ? "allowed" : "denied"]++;
     if (allows === (actual === VERDICT.ALLOWED)) return;
-    const record = recordOf(decision, verdict, signal);
+    const record = recordOf(decision, verdict, found, signal);
     if (allows) this.#log("missed", record);
     else this.#note(record);
   }
@@ -85,7 +87,7 @@ export class AuditLog {
       return verdict;
     }
     decision.tally.denied++;
-    const record = recordOf(decision, verdict, signal);
+    const record = recordOf(decision, verdict, found, signal);
     if (!this.dryRun) return this.deny(record, signal.traffic?.name, verdict);
     this.#note(record);
     return VERDICT.ALLOWED;
@@ -136,13 +138,21 @@ export class AuditLog {
   }
 }
 
-/** Limits apply to messages, not to monitors and links. */
+/** Decides about one signal. Size and rate limits apply only to messages, so monitors and links skip them. */
 function judge(decision: Decision, size: number, found: number): number {
   if (size > 0) return decision.judge(size, found);
   return decision.allows ? VERDICT.ALLOWED : VERDICT.DENIED;
 }
 
-function recordOf({ rule }: Decision, verdict: number, signal: Described): AuditRecord {
-  const isLimit = verdict !== VERDICT.ALLOWED && verdict !== VERDICT.DENIED;
-  return { ...signal.describe(), rule, ...(isLimit && { reason: REASONS[verdict]! }) };
+function recordOf(decision: Decision, verdict: number, found: number, signal: Described): AuditRecord {
+  const record = { ...signal.describe(), rule: decision.rule };
+  if (verdict === VERDICT.ALLOWED || verdict === VERDICT.DENIED) return record;
+  return { ...record, reason: verdict === VERDICT.FUN ? contentReason(decision, found) : REASONS[verdict]! };
+}
+
+/** Explains for the log why a rule denies a term's content. Metrics use a single label for both cases. */
+export function contentReason(decision: Decision, found: number): string {
+  return decision.denies(found & ~FOUND.RECORD)
+    ? "contains a fun, which needs a rule with funs: true"
+    : "contains a native record that the receiving node cannot decode, which needs a rule with records: true";
 }

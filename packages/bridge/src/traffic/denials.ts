@@ -4,11 +4,14 @@ import { REASONS } from "../policy/decision.ts";
 
 export type { AuditRecord, Denial };
 
-/** Number of denied signals, for metrics. */
+/** The number of denied signals for one combination of metric labels. */
 export interface DenialCount {
   /** The sending cluster. */
   readonly cluster: string;
-  /** The exported name, as in `TrafficStatus`; `(other)` for names that no route exports, because nodes can invent them. */
+  /**
+   * The exported name, as in `TrafficStatus`. Names that no route exports are all counted as `(other)`, because nodes
+   * can make up any number of them.
+   */
   readonly name: string;
   /** The reason, taken from a fixed set of labels. */
   readonly reason: string;
@@ -18,7 +21,7 @@ export interface DenialCount {
 /** How many different denials are remembered for each sending cluster. */
 const MAX_RECENT = 50;
 
-/** Counts denied signals, and remembers the last ones. */
+/** Counts denied signals, and remembers the most recent ones. */
 export class Denials {
   readonly #clock: Clock;
   readonly #counts = new Map<string, { -readonly [K in keyof DenialCount]: DenialCount[K] }>();
@@ -48,12 +51,12 @@ export class Denials {
     const { node, mirror, to, operation, target, rule, reason } = record;
     const kind = JSON.stringify([node, mirror, to, operation, target, rule, reason]);
     const known = recent.get(kind);
-    if (known === undefined && recent.size >= MAX_RECENT) recent.delete(leastWanted(recent, node));
+    if (known === undefined && recent.size >= MAX_RECENT) recent.delete(nextToEvict(recent, node));
     recent.delete(kind);
     recent.set(kind, { record, count: (known?.count ?? 0) + 1, last: this.#clock.now() });
   }
 
-  /** Forgets the recent denials, which new rules may allow. The counters stay. */
+  /** Clears the recent denials, because new rules may allow those signals. The counters are kept. */
   forget(): void {
     this.#recent.clear();
   }
@@ -73,7 +76,7 @@ export class Denials {
 }
 
 /** Chooses the denial to evict. A node that invents names pushes out its own denials, not those of other nodes. */
-function leastWanted(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
+function nextToEvict(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
   for (const [kind, { record }] of recent) if (record.node === node) return kind;
   return recent.keys().next().value!;
 }

@@ -1,9 +1,9 @@
 // Counts messages, and measures how long calls take and whether they fail.
 //
-// A caller monitors its server, sends the request, and gets the answer under the reference of its monitor. So a call can be found
-// again by that reference, or by its caller. Both are kept in tables of a fixed size, which needs no allocation per call. A call
-// that is still in flight when a newer one needs its slot moves to a map, so slow calls are counted exactly even behind a flood of
-// fast ones. Function calls, which cost much more anyway, use the map from the start.
+// A caller monitors its server, sends the request, and gets a reply that carries the monitor's reference. A call can
+// therefore be looked up by that reference or by its caller. Both lookups use fixed-size tables, so a call allocates
+// nothing. If a call is still in flight when a newer call needs its slot, it moves to a map, so slow calls are counted
+// correctly even during a flood of fast ones. Function calls are much more expensive anyway, and always use the map.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference } from "@isthmus/etf";
@@ -19,20 +19,20 @@ import { type NodeTraffic, Traffic, type TrafficStatus, UNNAMED, type UnnamedTra
 
 const SLOT_BITS = 13;
 const SLOTS = 1 << SLOT_BITS;
-/** The numbers that identify a call: the creation and three words of its reference, and the id and serial of its caller. */
+/** How many numbers identify a call: its reference's creation and three words, and its caller's id and serial. */
 const WIDTH = 6;
 const NOPROC = atom("noproc");
 /** The size of the longest encoding of `noproc`. */
 const NOPROC_BYTES = 9;
-/** The start time of a monitor whose caller has sent no request. */
+/** Stored as the start time of a monitor whose caller has not sent a request yet. */
 const NO_REQUEST = -1;
 
-/** A call in flight that has no slot. */
+/** A call in flight that is stored in the map instead of a table slot. */
 interface OpenCall {
   readonly traffic: Traffic;
   readonly node: NodeTraffic | undefined;
   readonly since: number;
-  /** Whether it is a call of `erpc`, whose answer is the exit reason of a process. */
+  /** Whether this is an `erpc` call, whose result arrives as the exit reason of a process. */
   readonly isSpawn: boolean;
 }
 
@@ -54,7 +54,7 @@ export class TrafficMeter {
   /** The slot of each caller's last monitor. */
   readonly #byCaller = new Uint16Array(SLOTS);
   readonly #open = new Map<string, OpenCall>();
-  /** How many calls in the map belong to each slot. Most lookups end here, without building a key. */
+  /** How many calls in the map hash to each slot. This is usually 0, which saves building a key for the lookup. */
   readonly #openAt = new Uint32Array(SLOTS);
 
   constructor(clock: Clock) {
@@ -69,7 +69,7 @@ export class TrafficMeter {
     return traffic;
   }
 
-  /** Drops the counters of all other routes and rules of the cluster `from`. */
+  /** Drops the counters of the cluster `from` that are not in `used`. */
   keep(from: string, used: readonly Traffic[]): void {
     const kept = new Set(used);
     for (const [key, one] of this.#named) if (one.from === from && !kept.has(one)) this.#named.delete(key);
@@ -87,7 +87,7 @@ export class TrafficMeter {
     return [...this.#named.values(), ...used].map((one) => one.status());
   }
 
-  /** Notes a monitor that may become a call. {@link TrafficMeter.ended} must follow. */
+  /** Records a monitor that may become a call. {@link TrafficMeter.ended} must be called when it ends. */
   monitored(delivery: Delivery, ref: Reference): void {
     const { creation, words } = ref;
     const { id, serial } = delivery.signal.from as Pid;
@@ -116,7 +116,7 @@ export class TrafficMeter {
     traffic.messages++;
     traffic.bytes += bytes;
     if (kind === SIGNAL.SPAWN_REQUEST) this.#spawned(delivery);
-    // with full trust, messages are not classified
+    // With full trust, messages are not classified, so `operation` is negative and any message may be a request.
     else if (from instanceof Pid && (operation === OPERATION.CALL || operation < 0))
       this.#requested(delivery, from);
     if (this.taps.size > 0) this.taps.see(callsOf(delivery), delivery, undefined, delivery.isRpc);
@@ -132,7 +132,7 @@ export class TrafficMeter {
     if (node !== undefined) node.failures++;
   }
 
-  /** A monitor or spawn request has ended. Counts a failure if its caller was still waiting for an answer. */
+  /** Called when a monitor or spawn request ends. Counts a failure if the caller was still waiting for an answer. */
   ended(ref: Reference): void {
     const slot = this.#find(ref);
     if (slot < 0) {
@@ -156,7 +156,7 @@ export class TrafficMeter {
     if (traffic === undefined) return isMissing;
     const since = open?.since ?? this.#since[slot]!;
     const ms = since === NO_REQUEST ? undefined : this.#clock.now() - since;
-    // a function that raises has failed, just as a server that crashes has
+    // A function that raises an exception counts as a failure, like a server that crashes.
     const outcome = open?.isSpawn ? outcomeOfDown(signal, true) : undefined;
     const isAnswer = outcome === "ok" || outcome === "throw";
     if (isAnswer) traffic.answered(ms!, sizeOf(signal), open!.node);
@@ -217,7 +217,7 @@ export class TrafficMeter {
   }
 
   #put(ref: Reference, call: OpenCall): void {
-    // a node may use one reference twice
+    // If a node reuses a reference, the earlier call counts as failed.
     const before = this.#take(ref);
     before?.traffic.failed(before.node);
     this.#open.set(referenceNumbers(ref), call);
@@ -255,18 +255,21 @@ function callsOf(delivery: Delivery): Traffic {
   return delivery.route?.calls ?? delivery.traffic!;
 }
 
-/** Counts a call as in flight at its node. Only routes and rules have figures per node. */
+/** Counts a call as in flight on its node. Only routes and rules keep per-node statistics. */
 function started({ route }: Delivery): NodeTraffic | undefined {
   return route?.node && route.calls.started(route.node);
 }
 
-/** The caller's monitor in an answer of the form `{Ref, Answer}`. */
+/** Extracts the caller's monitor reference from an answer of the form `{Ref, Answer}`. */
 function answeredMonitor({ signal, direction }: Delivery): Reference | undefined {
   const tag = callerMonitor(signal, OPERATION.REPLY);
   return tag && direction.translator.reference(tag);
 }
 
-/** A slot for two numbers. Consecutive values of `b`, such as the references of one caller, get slots that are close in memory. */
+/**
+ * Hashes two numbers to a slot. Consecutive values of `b`, such as one caller's references, get slots that are close in
+ * memory.
+ */
 function slotOf(a: number, b: number): number {
   return ((Math.imul(a, 0x9e3779b1) >>> (32 - SLOT_BITS)) + b) & (SLOTS - 1);
 }

@@ -22,15 +22,21 @@ export interface TapOptions {
   readonly to: string;
   /** The exported name or function, or `(rpc)` for all functions. @default all */
   readonly name?: string;
-  /** Whether `term` has the content of messages, or only its shape: `{place, integer, binary(5)}`. @default false */
+  /**
+   * Whether `term` shows a message's content. Otherwise it shows only the shape, such as `{place, integer, binary(5)}`.
+   * @default false
+   */
   readonly content?: boolean;
   /** @default "erlang" */
   readonly syntax?: "erlang" | "elixir";
-  /** Receives each message. @returns false if it could not take the message, which is then counted as left out */
+  /**
+   * Receives each message.
+   * @returns false if the listener could not accept the message, which is then counted in `leftOut`
+   */
   readonly listener: (message: TappedMessage) => boolean;
 }
 
-/** A message that has crossed. */
+/** A forwarded message, as reported to a tap. */
 export interface TappedMessage {
   /** Milliseconds since 1970. */
   readonly time: number;
@@ -42,9 +48,11 @@ export interface TappedMessage {
   /** One of `OPERATIONS`. */
   readonly operation: string;
   readonly bytes: number;
-  /** For the answer to a call, or the exit of a process that has not answered (`DOWN`): milliseconds since the request. */
+  /**
+   * The milliseconds since the request. Set for a call's answer, and for the `DOWN` of a process that did not answer.
+   */
   readonly ms?: number | undefined;
-  /** The request or the answer, without the envelope of `gen_server`; missing if it is too large. */
+  /** The request or answer, without the `gen_server` envelope. Missing if the message is too large. */
   readonly term?: string;
   /** The number of messages that were skipped since the previous reported one. */
   readonly leftOut: number;
@@ -92,7 +100,7 @@ export class Taps {
     const time = Date.now();
     for (const tap of this.#taps) {
       const { options } = tap;
-      // `(rpc)` selects all function calls
+      // A tap on the name `(rpc)` selects all function calls.
       const name = isFunction && options.name === UNNAMED.rpc ? UNNAMED.rpc : own;
       if (options.from !== from || options.to !== to || (options.name ?? name) !== name) continue;
       if (time - tap.since >= WINDOW_MS) {
@@ -119,7 +127,7 @@ function describe({ source, signal, node, operation, to }: Tapped, options: TapO
   const body = bytes > MAX_BYTES ? undefined : readBody(signal);
   const [found, inner] = unwrap(body, to instanceof Reference);
   const show = (term: Term, depth = 0): string =>
-    content ? inspectTerm(term, { syntax, maxLength: MAX_TEXT }) : formOf(term, syntax, depth);
+    content ? inspectTerm(term, { syntax, maxLength: MAX_TEXT }) : shapeOf(term, syntax, depth);
   const call = isFunction ? calledFunction(signal, inner) : undefined;
   const shown = isFunction && signal.kind === SIGNAL.DOWN ? resultOf(inner) : inner;
   const term = call
@@ -138,7 +146,10 @@ function describe({ source, signal, node, operation, to }: Tapped, options: TapO
 
 type Called = readonly [module: Atom, name: Atom, args: readonly Term[]];
 
-/** The function in a spawn request, or in a request to `rex`: `{call, Module, Function, Arguments, GroupLeader}`. */
+/**
+ * Extracts the function from a spawn request, or from a `rex` request `{call, Module, Function, Arguments,
+ * GroupLeader}`.
+ */
 function calledFunction(
   { kind, module, function: name }: Signal,
   body: Term | undefined,
@@ -152,7 +163,7 @@ function calledFunction(
   return isCall ? [parts[0] as Atom, parts[1] as Atom, args] : undefined;
 }
 
-/** `Billing.Invoices.create(integer, binary(5))` */
+/** Formats a function call, such as `Billing.Invoices.create(integer, binary(5))`. */
 function callText(
   [module, name, args]: Called,
   syntax: "erlang" | "elixir",
@@ -167,14 +178,17 @@ function callText(
   return `${called}(${shown.join(", ")})`;
 }
 
-/** Removes the envelope of `erpc`, `{Ref, return, Result}`. An exception keeps its class and loses its stack trace. */
+/**
+ * Unwraps an `erpc` result `{Ref, return, Result}`. For an exception, it keeps the class and reason and drops the stack
+ * trace.
+ */
 function resultOf(reason: Term | undefined): Term | undefined {
   const [ref, kind, value] = reason instanceof Tuple ? (reason.elements as readonly Term[]) : [];
   if (!(ref instanceof Reference) || value === undefined) return reason;
   return kind === RETURN ? value : tuple(kind!, value);
 }
 
-/** The message as its sender has written it; undefined when it cannot be decoded within the limits. */
+/** Decodes a signal's original, untranslated body. Returns undefined if it cannot be decoded within the limits. */
 export function readBody({ bytes, bodyStart, bodyEnd, atomRefs }: Signal): Term | undefined {
   try {
     terms.reset(bytes, bodyStart, bodyEnd, atomRefs);
@@ -185,7 +199,7 @@ export function readBody({ bytes, bodyStart, bodyEnd, atomRefs }: Signal): Term 
   }
 }
 
-/** Removes the envelope of `gen_server`. @returns the operation, if the envelope shows it, and the content */
+/** Removes the `gen_server` envelope. @returns the operation, if the envelope shows it, and the content */
 function unwrap(body: Term | undefined, isAnswer: boolean): [string | undefined, Term | undefined] {
   const [first, second, third] = body instanceof Tuple ? (body.elements as readonly Term[]) : [];
   if (first === GEN_CALL && third !== undefined) return ["call", third];
@@ -197,7 +211,7 @@ function unwrap(body: Term | undefined, isAnswer: boolean): [string | undefined,
  * Describes a term by its types and sizes only, apart from the leading atom that says what the message is. An
  * example is `{place, integer, binary(5)}`.
  */
-function formOf(term: Term, syntax: "erlang" | "elixir", depth: number): string {
+function shapeOf(term: Term, syntax: "erlang" | "elixir", depth: number): string {
   if (term instanceof Tuple && depth < MAX_DEPTH) {
     const { elements, size } = term;
     const forms = elements
@@ -205,7 +219,7 @@ function formOf(term: Term, syntax: "erlang" | "elixir", depth: number): string 
       .map((item, at) =>
         at === 0 && depth === 0 && item instanceof Atom
           ? inspectTerm(item, { syntax, maxLength: MAX_TEXT })
-          : formOf(item as Term, syntax, depth + 1),
+          : shapeOf(item as Term, syntax, depth + 1),
       );
     return `{${[...forms, ...(size > MAX_ELEMENTS ? ["..."] : [])].join(", ")}}`;
   }

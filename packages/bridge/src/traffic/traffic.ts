@@ -14,11 +14,12 @@ export interface TrafficStatus {
   readonly from: string;
   readonly to: string;
   /**
-   * The exported name, pattern or function as the configuration writes it, or `(pid)`, `(rpc)`, `(group)` or `(mirror)` for traffic
-   * without a route. The messages of `rpc` rules count under `(rpc)`, and their durations and failures under the function.
+   * The exported name, pattern or function, as written in the configuration. Traffic without a route is named `(pid)`,
+   * `(rpc)`, `(group)` or `(mirror)`. For `rpc` rules, messages are counted under `(rpc)`, while durations and failures
+   * are counted under the function.
    */
   readonly name: string;
-  /** Messages to `to`, including requests to run functions, and their size in bytes. */
+  /** The number of messages sent to the cluster `to`, including function calls, and their total size in bytes. */
   readonly messages: number;
   readonly bytes: number;
   /** The size of the answers to calls, in bytes. */
@@ -31,7 +32,7 @@ export interface TrafficStatus {
   readonly durationMs: number;
 }
 
-/** The calls of one route to one node. */
+/** Statistics for one route's calls to one node. */
 export interface NodeTraffic {
   inFlight: number;
   answered: number;

@@ -13,7 +13,7 @@ import type { Confirmation, Sender } from "./signal-queue.ts";
 const CHECK_MS = 50;
 
 /** The receiving cluster's identity entry for the sender's node. Undefined if no pid of that node has crossed yet. */
-export function senderEntry(
+function senderEntry(
   { translator }: Direction,
   source: Connection,
   sender: Sender,

@@ -1,8 +1,8 @@
 import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
 import { isIsthmusError } from "@isthmus/wire";
 import { keepKindOfCrash } from "../../policy/crash-reason.ts";
-import { REASONS, VERDICT } from "../../policy/decision.ts";
 import { OPERATION } from "../../policy/operation.ts";
+import { contentReason } from "../../traffic/audit.ts";
 import { chargeNames, type RouterContext } from "../context.ts";
 import { type Copying, copyBody } from "../flow/copy-body.ts";
 import type { Hop } from "../flow/egress.ts";
@@ -73,8 +73,10 @@ function copyReason(
     if (policy.trusted || audit.dryRun) return body;
     keepKindOfCrash(body.out);
     const { found } = body;
-    if (found === 0 || !policy.pid(source.peer, target.peer)[OPERATION.REPLY]!.denies(found)) return body;
-    reason = REASONS[VERDICT.FUN]!;
+    if (found === 0) return body;
+    const decision = policy.pid(source.peer, target.peer)[OPERATION.REPLY]!;
+    if (!decision.denies(found)) return body;
+    reason = contentReason(decision, found);
   } catch (error) {
     if (!isIsthmusError(error)) throw error;
     reason = error.message;

@@ -1,1 +1,0 @@
-export { type AdvisedDenial, advise } from "../policy/advise.ts";
