@@ -8,7 +8,9 @@ const BILLING1 = "billing1@127.0.0.1";
 it("looks up hosts of configured nodes only, and dials others at their last address", async () => {
   const dialled = new Set<string>();
   const shop = {
-    ...{ node: bridgeIn("shop"), cookie: "shop", listen: { host: "127.0.0.1" } },
+    node: bridgeIn("shop"),
+    cookie: "shop",
+    listen: { host: "127.0.0.1" },
     epmd: false,
     hosts: ["listed@shop.example"],
     resolver: async ({ name, host }: { name: string; host: string }) => {

@@ -83,11 +83,18 @@ function setUp({
     here: here as unknown as PgScope,
     to: to as unknown as Router,
     there: scope as unknown as PgScope,
-    ...{ isFromSite, context, logger: silentLogger },
+    isFromSite,
+    context,
+    logger: silentLogger,
   });
   const ready = entries.map((options) => new GroupEntry(options, silentLogger));
   return {
-    ...{ share, announced, there, context, ready, connections },
+    share,
+    announced,
+    there,
+    context,
+    ready,
+    connections,
     change: (
       type: PgEvent["type"],
       pids: readonly Pid[],

@@ -129,7 +129,8 @@ it("after the end of full trust, no node can make pids of another from its own",
   const nodesOfNext = ["next1@127.0.0.1 of next", "evil@127.0.0.1 of next"];
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(nodesOfNext);
   await bridge.reload({
-    ...{ routes: [], pairs: [] },
+    routes: [],
+    pairs: [],
     mirrors: [{ from: "shop", to: "next", as: OWN_NAMES }],
   });
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(nodesOfNext);

@@ -51,8 +51,12 @@ it("a node that answers anything does not stop the search for direct connections
 
 describe("a function that a rule allows", () => {
   const allowed = (node: string): PolicyRule => ({
-    ...{ action: "allow", from: ["shop"], to: ["billing"], rpc: ["orders:lookup/1"] },
-    ...{ nodes: [node], operations: ["call", "cast", "spawn"] },
+    action: "allow",
+    from: ["shop"],
+    to: ["billing"],
+    rpc: ["orders:lookup/1"],
+    nodes: [node],
+    operations: ["call", "cast", "spawn"],
   });
   const ask = (peer: RawPeer, options: Term, word = 1) => {
     const [me, ref] = [peer.pid(5), peer.reference(word, 2, 3)];

@@ -23,8 +23,11 @@ it("a node that invents names does not flood the log, nor hide log lines about o
   clock.advance(30_000);
   expect(lines.slice(52)).toEqual([
     {
-      ...{ message: "log lines omitted", of: "signal denied" },
-      ...{ cluster: "shop", omitted: 59_950, lastSource: "evil@h" },
+      message: "log lines omitted",
+      of: "signal denied",
+      cluster: "shop",
+      omitted: 59_950,
+      lastSource: "evil@h",
     },
   ]);
 });

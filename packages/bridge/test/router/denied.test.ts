@@ -173,8 +173,14 @@ describe("limits", () => {
 describe("a fun of a shell", () => {
   const shellFun = (two: Awaited<ReturnType<typeof startTwoClusters>>) =>
     new Fun({
-      ...{ arity: 0, uniq: Buffer.alloc(16), index: 1, module: atom("erl_eval"), oldIndex: 1, oldUniq: 1 },
-      ...{ creator: two.shop1.spawn().pid, free: [] },
+      arity: 0,
+      uniq: Buffer.alloc(16),
+      index: 1,
+      module: atom("erl_eval"),
+      oldIndex: 1,
+      oldUniq: 1,
+      creator: two.shop1.spawn().pid,
+      free: [],
     });
 
   it("does not cross, wherever it is in the message", async () => {

@@ -28,8 +28,14 @@ function pidsIn(term: Term): Pid[] {
 
 function funWith(pid: Pid): Fun {
   return new Fun({
-    ...{ arity: 0, uniq: Buffer.alloc(16), index: 1, module: atom("orders"), oldIndex: 1, oldUniq: 1 },
-    ...{ creator: pid, free: [tuple(pid)] },
+    arity: 0,
+    uniq: Buffer.alloc(16),
+    index: 1,
+    module: atom("orders"),
+    oldIndex: 1,
+    oldUniq: 1,
+    creator: pid,
+    free: [tuple(pid)],
   });
 }
 

@@ -51,7 +51,9 @@ it("tells for how long a name has been nowhere, and finds it soon", async () => 
   await found(two, "billing1");
   expect(names(two)).toEqual([
     {
-      ...{ from: "shop", to: "billing", name: "orders" },
+      from: "shop",
+      to: "billing",
+      name: "orders",
       nodes: [NODES[0]],
       unknown: [],
       nowhereMs: undefined,

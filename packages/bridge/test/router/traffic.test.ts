@@ -68,7 +68,10 @@ it("names that a node invents do not become counters, and its denials do not hid
   expect(status.denials.length).toBeLessThanOrEqual(50);
   expect(status.denials).toContainEqual(
     expect.objectContaining({
-      ...{ node: "shop2@shop", operation: "call", target: "ledger", count: 1 },
+      node: "shop2@shop",
+      operation: "call",
+      target: "ledger",
+      count: 1,
       allow: { under: "routes", entry: "  - from: shop\n    to: billing\n    name: ledger" },
     }),
   );
@@ -89,7 +92,7 @@ it("proposes no route that a rule would deny, and names the rule", async () => {
 });
 
 it("a proposed route has the nodes of the other cluster", () => {
-  const refusal = { ...{ cluster: "shop", node: "shop1@h", count: 1, secondsAgo: 0 }, operation: "call" };
+  const refusal = { cluster: "shop", node: "shop1@h", count: 1, secondsAgo: 0, operation: "call" };
   const target = "Elixir.Billing.Ledger";
   const written = "Billing.Ledger";
   const node = (name: string, hidden = false) => ({ node: name, hidden });
@@ -115,8 +118,7 @@ it("a rule is proposed for functions of an Elixir application, and not for those
     { id: "shop", port: 2, connected: [] },
   ];
   const allow = (target: string, operation = "call") =>
-    advise({ ...{ cluster: "shop", node: "s@h", count: 1, secondsAgo: 0 }, operation, target }, clusters)
-      .allow;
+    advise({ cluster: "shop", node: "s@h", count: 1, secondsAgo: 0, operation, target }, clusters).allow;
   expect(allow("Elixir.Billing.Report:get/1")).toEqual({
     under: "policy",
     entry:
@@ -181,7 +183,9 @@ it("a tap shows the form of messages and answers, or their content, and leaves o
   const direction = { from: "shop", to: "billing", name: "orders" };
   const stopForms = bridge.tap({ ...direction, listener: (one) => forms.push(one) > 0 });
   const stop = bridge.tap({
-    ...{ ...direction, content: true, syntax: "elixir" },
+    ...direction,
+    content: true,
+    syntax: "elixir",
     listener: (one) => !isFull && contents.push(one) > 0,
   });
   bridge.tap({ ...direction, name: "ledger", listener: () => expect.unreachable() });
@@ -220,7 +224,10 @@ it("a call to a name without a process is undeliverable, and a tap shows why; a 
   expect(await failure(two.shop1.call({ ...ORDERS, name: "missing" }, 1))).toBe(atom("noproc"));
   expect(undeliverable()).toEqual([1, 0]);
   expect(seen.find(({ operation }) => operation === "down")).toMatchObject({
-    ...{ name: "missing", node: "billing1@billing", to: "shop1@shop", term: "noproc" },
+    name: "missing",
+    node: "billing1@billing",
+    to: "shop1@shop",
+    term: "noproc",
   });
 });
 
@@ -229,7 +236,8 @@ it("a tap takes a bounded number of messages", async () => {
   let seen = 0;
   let leftOut = 0;
   two.clusters.bridge.tap({
-    ...{ from: "shop", to: "billing" },
+    from: "shop",
+    to: "billing",
     listener: (one) => {
       seen++;
       leftOut += one.leftOut;

@@ -50,9 +50,15 @@ async function startSites(all: Loopback): Promise<{ north: Bridge; south: Bridge
 /** Connects a bridge's node to that of the other site. */
 function adopt(node: HiddenNode, peer: Pick<HiddenNode, "name" | "creation">, stream: Duplex): void {
   const outcome = {
-    ...{ peer: peer.name, peerCreation: peer.creation, peerFlags: BRIDGE_FLAGS, flags: BRIDGE_FLAGS },
-    ...{ localName: node.name, localCreation: node.creation },
-    ...{ hidden: true, version: 6 as const, replacesOld: false },
+    peer: peer.name,
+    peerCreation: peer.creation,
+    peerFlags: BRIDGE_FLAGS,
+    flags: BRIDGE_FLAGS,
+    localName: node.name,
+    localCreation: node.creation,
+    hidden: true,
+    version: 6 as const,
+    replacesOld: false,
   };
   node.adopt({ stream, outcome, rest: Buffer.alloc(0) });
 }

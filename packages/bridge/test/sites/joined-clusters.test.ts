@@ -19,8 +19,12 @@ describe("joined clusters", () => {
       trunk: trunk("south", "north"),
     });
     expect(north).toEqual({
-      ...{ id: "billing", site: "south", own: "shop", remote: "billing" },
-      ...{ node: "isthmus-shop@north", peer: "isthmus-billing@south" },
+      id: "billing",
+      site: "south",
+      own: "shop",
+      remote: "billing",
+      node: "isthmus-shop@north",
+      peer: "isthmus-billing@south",
     });
     expect(south).toMatchObject({ id: "customers", node: north!.peer, peer: north!.node });
     expect([linkName(north!, true), linkName(south!, false)]).toEqual(["shop billing", "shop billing"]);

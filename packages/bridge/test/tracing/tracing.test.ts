@@ -67,10 +67,15 @@ it("makes a span of a call without a rule for tokens, and gives no node a token"
   expect(first.attributes).toEqual({
     "rpc.system.name": "erlang",
     "rpc.method": "tokens",
-    ...{ "isthmus.from.cluster": "shop", "isthmus.from.node": "shop1@shop" },
-    ...{ "isthmus.to.cluster": "billing", "isthmus.to.node": "billing1@billing" },
-    ...{ "isthmus.name": "tokens", "isthmus.operation": "call", "isthmus.outcome": "ok" },
-    ...{ "isthmus.request.bytes": expect.any(Number), "isthmus.answer.bytes": expect.any(Number) },
+    "isthmus.from.cluster": "shop",
+    "isthmus.from.node": "shop1@shop",
+    "isthmus.to.cluster": "billing",
+    "isthmus.to.node": "billing1@billing",
+    "isthmus.name": "tokens",
+    "isthmus.operation": "call",
+    "isthmus.outcome": "ok",
+    "isthmus.request.bytes": expect.any(Number),
+    "isthmus.answer.bytes": expect.any(Number),
   });
   expect(first.status).toBeUndefined();
   expect(Math.abs(first.startTimeUnixNano / 1e6 - before)).toBeLessThan(120_000);
