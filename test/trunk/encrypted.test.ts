@@ -81,7 +81,7 @@ describe("a trunk over TLS", () => {
       "Our own certificate has expired",
     );
     expect(await failure({ url: wss(remote), tls: { ...north, site: "west" } }, known)).toContain(
-      "not that of site west",
+      "does not contain the site name west",
     );
     expect(remote.ledger.events).toEqual([]);
   });

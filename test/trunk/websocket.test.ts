@@ -154,7 +154,9 @@ describe("the listener", () => {
     const lines: string[] = [];
     const log = (fields: object): void => void lines.push(JSON.stringify(fields));
     startNorth({ port: south.listener.port }, { logger: { debug: log, info: log, warn: log, error: log } });
-    await expect.poll(() => lines.join("\n")).toContain("one speaks 2.0, the other 3.1");
+    await expect
+      .poll(() => lines.join("\n"))
+      .toContain("The dialing site supports 2.0, and the listening site supports 3.1");
     expect(south.acceptor.refused.get("TRUNK_VERSION")).toBeGreaterThan(0);
   });
 

@@ -19,7 +19,7 @@ import type { Wire } from "./wire.ts";
 export interface AcceptorOptions {
   /** Our site's name. */
   readonly site: string;
-  /** The maximum number of handshakes in progress. Beyond it, the oldest is closed. @default 64 */
+  /** The maximum number of handshakes in progress. When one more starts, the oldest is closed. @default 64 */
   readonly maxPending?: number;
   /** How long a handshake may take, in milliseconds. @default 10000 */
   readonly handshakeMs?: number;
@@ -34,8 +34,8 @@ interface Accepted extends CheckedLink, AcceptedLink {
 }
 
 /**
- * The links that remote sites may connect to. Listeners (`startWebSocketListener`, `startNatsListener`) pass their connections
- * to it.
+ * Holds the links that remote sites may connect to, and authenticates incoming connections. Listeners
+ * (`startWebSocketListener`, `startNatsListener`) pass their connections to the acceptor.
  */
 export class TrunkAcceptor {
   readonly site: string;
@@ -66,7 +66,7 @@ export class TrunkAcceptor {
   }
 
   /**
-   * Allows a remote site to connect to a link. Close the link to forbid it again.
+   * Creates a link that a remote site may connect to. Once you close the link, its connections are refused again.
    * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
    */
   accept(options: LinkOptions): TrunkLink {
@@ -75,7 +75,7 @@ export class TrunkAcceptor {
     if (this.#closed || this.#find(peer, link) !== undefined) {
       throw trunkError(
         "TRUNK_OPTIONS_INVALID",
-        `Site ${peer} already has a link ${JSON.stringify(link)}, or the acceptor is closed.`,
+        `Cannot accept the link ${JSON.stringify(link)} with site ${peer}. Either that link already exists, or the acceptor is closed.`,
       );
     }
     const trunk = new TrunkLink(checked, this.#clock, this.#options.logger ?? silentLogger);
@@ -134,7 +134,7 @@ export class TrunkAcceptor {
     for (const { trunk } of [...this.#accepted]) trunk.close();
   }
 
-  /** Finds a site's link by name. Without a name, any of the site's links will do. */
+  /** Finds a site's link by name. If no name is given, returns any link with that site. */
   #find(site: string, link?: string): Accepted | undefined {
     for (const one of this.#accepted)
       if (one.peer === site && (link === undefined || one.link === link)) return one;

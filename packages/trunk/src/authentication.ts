@@ -1,3 +1,5 @@
+// Checks a site's credentials, and computes the proofs with which two sites show that they know their shared secret.
+
 import { createHash, createHmac, timingSafeEqual } from "node:crypto";
 import { isName } from "./codec.ts";
 import { trunkError } from "./errors.ts";
@@ -10,7 +12,7 @@ const MIN_SECRET_BYTES = 16;
 export interface CredentialOptions {
   /** A random secret of at least 16 bytes that both sites share. It is never sent; each side only proves that it knows it. */
   readonly secret?: string | Buffer;
-  /** The remote site must have a TLS certificate with its site name. @default false */
+  /** Whether the remote site must present a TLS certificate that contains its site name. @default false */
   readonly certificate?: boolean;
 }
 
@@ -31,18 +33,18 @@ export function credentials(options: CredentialOptions): Credentials {
   if (secret.length < MIN_SECRET_BYTES) {
     throw trunkError(
       "TRUNK_OPTIONS_INVALID",
-      `The secret of a trunk must have ${MIN_SECRET_BYTES} bytes or more. Make one with: openssl rand -base64 32.`,
+      `The secret of a trunk must be at least ${MIN_SECRET_BYTES} bytes long. Generate one with: openssl rand -base64 32.`,
     );
   }
   return { secret, certificate };
 }
 
-/** @throws IsthmusError `TRUNK_OPTIONS_INVALID` when these cannot be the names of two sites */
+/** @throws IsthmusError `TRUNK_OPTIONS_INVALID` if a name is invalid, or if both names are the same */
 export function checkSites(site: string, peer: string): void {
   if (isName(site) && isName(peer) && site !== peer) return;
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    "A site name must have 1 to 255 bytes and no control characters, and must differ from the remote site's name.",
+    "A site name must be 1 to 255 bytes long, must not contain control characters, and must differ from the remote site's name.",
     { context: { site, peer } },
   );
 }
@@ -51,7 +53,10 @@ export function checkSites(site: string, peer: string): void {
 const DIALING = "isthmus trunk 2 dialing\0";
 const ACCEPTING = "isthmus trunk 2 accepting\0";
 
-/** The raw bytes of both hellos. A proof covers them, so nonces, names, versions and options cannot be tampered with. */
+/**
+ * The raw bytes of both HELLO messages. The proofs are computed over these bytes, so nobody can tamper with the nonces,
+ * names, versions or options.
+ */
 export interface Transcript {
   readonly dialing: Buffer;
   readonly accepting: Buffer;
@@ -62,7 +67,7 @@ export interface SessionState extends Resumption {
   readonly resumed: boolean;
 }
 
-/** Proves that the dialing side knows the secret: HMAC-SHA256, 32 bytes. The secret itself is never sent. */
+/** Computes the dialing side's proof that it knows the secret. The proof is an HMAC-SHA256 of 32 bytes. */
 export function dialingProof(secret: Buffer, transcript: Transcript): Buffer {
   return hmac(secret, DIALING, transcript).digest();
 }
@@ -81,7 +86,7 @@ export function acceptingProof(secret: Buffer, transcript: Transcript, session: 
     .digest();
 }
 
-/** Compares in constant time. */
+/** Compares two proofs in constant time. */
 export function sameProof(expected: Buffer, given: Buffer): boolean {
   return expected.length === given.length && timingSafeEqual(expected, given);
 }

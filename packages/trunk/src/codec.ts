@@ -15,7 +15,7 @@ import {
   type TrunkVersion,
 } from "./protocol.ts";
 
-/** The maximum size of an array or a map. A hello has twelve keys. */
+/** The maximum number of elements in an array or a map. HELLO, the largest message, has far fewer keys. */
 const MAX_ELEMENTS = 32;
 
 const decoder = new Decoder({
@@ -41,18 +41,18 @@ export function encodeMessage(...message: Message): Buffer {
  * @throws IsthmusError `TRUNK_PROTOCOL`
  */
 export function decodeMessage(bytes: Buffer): Message {
-  if (bytes.length > MAX_HANDSHAKE_BYTES) throw malformed("a message of the handshake is too long");
+  if (bytes.length > MAX_HANDSHAKE_BYTES) throw malformed("a handshake message is too large");
   let message: unknown;
   try {
     message = decoder.decode(bytes);
   } catch (cause) {
-    throw malformed("a message is not MessagePack within the limits", cause);
+    throw malformed("a message is not valid MessagePack, or exceeds a size limit", cause);
   }
   if (Array.isArray(message) && isCount(message[0])) return message as unknown as Message;
-  throw malformed("a message is not an array with its kind");
+  throw malformed("a message is not an array that starts with a message type");
 }
 
-/** A whole number from 0 to 2^53 - 1. @throws IsthmusError `TRUNK_PROTOCOL` */
+/** Reads a field that must be an integer from 0 to 2^53 - 1. @throws IsthmusError `TRUNK_PROTOCOL` */
 export function countField(message: Message, index: number): number {
   const value = message[index];
   if (!isCount(value)) throw badField(message, index);
@@ -69,7 +69,7 @@ export function bytesField(message: Message, index: number, length?: number): Bu
 }
 
 /** @throws IsthmusError `TRUNK_PROTOCOL` */
-export function textField(message: Message, index: number): string {
+function textField(message: Message, index: number): string {
   const value = message[index];
   if (typeof value !== "string") throw badField(message, index);
   return value;
@@ -82,7 +82,7 @@ export function booleanField(message: Message, index: number): boolean {
   return value;
 }
 
-/** The bytes of a hello, which both proofs cover. */
+/** Encodes a HELLO message. Both proofs are later computed over these bytes. */
 export function encodeHello({ resume, ...hello }: Hello): Buffer {
   return encodeMessage(KIND.HELLO, { ...hello, ...resume });
 }
@@ -93,13 +93,13 @@ export function encodeHello({ resume, ...hello }: Hello): Buffer {
  * @throws IsthmusError `TRUNK_PROTOCOL`
  */
 export function helloVersions(message: Message): readonly TrunkVersion[] {
-  if (message[0] !== KIND.HELLO) throw malformed("the first message is not a hello");
+  if (message[0] !== KIND.HELLO) throw malformed("the first message is not a HELLO");
   const { versions } = helloMap(message);
   const valid =
     Array.isArray(versions) &&
     versions.length > 0 &&
     versions.every((one) => Array.isArray(one) && isCount(one[0]) && isCount(one[1]));
-  if (!valid) throw malformed("a hello has no versions");
+  if (!valid) throw malformed("its HELLO message has no valid list of protocol versions");
   return versions as readonly TrunkVersion[];
 }
 
@@ -116,7 +116,7 @@ export function decodeHello(message: Message): Hello {
     !isCount(grace) ||
     !(metadata instanceof Uint8Array)
   ) {
-    throw malformed("a field of a hello is missing or wrong");
+    throw malformed("its HELLO message has a missing or invalid field");
   }
   const hello = {
     versions,
@@ -130,7 +130,7 @@ export function decodeHello(message: Message): Hello {
   };
   if (session === undefined) return { ...hello, resume: undefined };
   if (!isBytes(session, SESSION_BYTES) || !isCount(acknowledged))
-    throw malformed("a hello resumes no session");
+    throw malformed("its HELLO message asks to resume a session, but the session ID or position is invalid");
   return { ...hello, resume: { session: Buffer.from(session), acknowledged } };
 }
 
@@ -148,7 +148,7 @@ export function isName(value: unknown): value is string {
 export function malformed(what: string, cause?: unknown): IsthmusError {
   return trunkError(
     "TRUNK_PROTOCOL",
-    `The peer does not speak the trunk's protocol: ${what}.`,
+    `The peer violated the trunk protocol: ${what}.`,
     cause === undefined ? {} : { cause },
   );
 }
@@ -160,7 +160,7 @@ function helloMap(message: Message): Readonly<Record<string, unknown>> {
 }
 
 function badField(message: Message, index: number): Error {
-  return malformed(`field ${index} of a message of kind ${message[0]} is missing or wrong`);
+  return malformed(`field ${index} is missing or invalid in a message of type ${message[0]}`);
 }
 
 function isCount(value: unknown): value is number {
@@ -174,7 +174,7 @@ function isBytes(value: unknown, length: number): value is Uint8Array {
 /** The maximum length of the text in a GOODBYE, sent or received. */
 const MAX_CHARS = 300;
 
-/** The error codes that we accept from a peer. Any other code only tells us that the connection has ended. */
+/** The error codes from a peer's GOODBYE that we pass on. Any other code is reported as `TRUNK_CLOSED`. */
 const REMOTE_CODES: readonly TrunkErrorCode[] = [
   "TRUNK_VERSION",
   "TRUNK_AUTHENTICATION",
@@ -194,7 +194,7 @@ export function encodeGoodbye(reason: IsthmusError): Buffer {
 export function decodeGoodbye(message: Message): IsthmusError {
   const remoteCode = textField(message, 1);
   const text = textField(message, 2).slice(0, MAX_CHARS);
-  const words = /[\p{Cc}\p{Cs}]/u.test(text) ? "something unreadable" : text;
+  const words = /[\p{Cc}\p{Cs}]/u.test(text) ? "(its reason contains unprintable characters)" : text;
   const code = REMOTE_CODES.find((one) => one === remoteCode) ?? "TRUNK_CLOSED";
   return trunkError(code, `The remote site ended the trunk: ${words}`);
 }

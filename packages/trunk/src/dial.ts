@@ -24,15 +24,15 @@ export interface DialOptions extends LinkOptions {
   /** Our site's name. */
   readonly site: string;
   /**
-   * The result of `webSocket(...)` or `natsDialer(...)`. With a list, the entries are tried in turn. The most
-   * recently successful one is tried first, because only the process that holds the session can resume it.
+   * The result of `webSocket(...)` or `natsDialer(...)`, or a list of them to try in turn. After a disconnection, the entry
+   * that last worked is tried first, because only the process that holds the session can resume it.
    */
   readonly open: OpenWire | readonly OpenWire[];
-  /** @default 200 ms to 10 s */
+  /** The delays between connection attempts. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** A number in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1), for the jitter of the delays. @default Math.random */
   readonly random?: () => number;
   /** @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
@@ -74,7 +74,10 @@ class Dialer {
     this.#clock = clock;
     this.#logger = logger;
     if (this.#open.length > 0) return;
-    throw trunkError("TRUNK_OPTIONS_INVALID", `Site ${options.peer} has no address. Configure one.`);
+    throw trunkError(
+      "TRUNK_OPTIONS_INVALID",
+      `Site ${options.peer} has no address to connect to. Configure at least one.`,
+    );
   }
 
   start(): void {
@@ -132,7 +135,7 @@ class Dialer {
     } catch (error) {
       opening.then(
         (wire) => wire.close(),
-        // The failure has already been reported.
+        // The caller reports the failure, so ignore it here.
         () => undefined,
       );
       throw error;

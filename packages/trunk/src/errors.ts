@@ -9,7 +9,7 @@ export const TRUNK_ERRORS = {
   },
   TRUNK_VERSION: {
     meaning: "The two sites have no protocol version in common.",
-    cure: "Upgrade the older one.",
+    cure: "Upgrade the site that runs the older version.",
   },
   TRUNK_AUTHENTICATION: {
     meaning: "The secret or the certificate is wrong.",
@@ -36,15 +36,16 @@ export const TRUNK_ERRORS = {
     cure: "No action is needed. The trunk reconnects.",
   },
   TRUNK_SILENT: {
-    meaning: "The peer was silent for the whole keep-alive time.",
+    meaning:
+      "Nothing arrived from the remote site before the keep-alive timeout, so the connection was closed.",
     cure: "The trunk reconnects. If this happens often, check the network.",
   },
   TRUNK_GAP: {
     meaning: "Messages were lost in transit, which can happen with NATS.",
-    cure: "No action is needed. They are sent again.",
+    cure: "No action is needed. The trunk sends the lost messages again.",
   },
   TRUNK_GRACE_OVER: {
-    meaning: "The trunk could not reconnect within the grace time, so its session ended.",
+    meaning: "The trunk could not reconnect within the grace period, so its session ended.",
     cure: "Check why the sites cannot reach each other.",
   },
   TRUNK_SESSION_UNKNOWN: {

@@ -37,14 +37,14 @@ import {
   type TrunkVersion,
 } from "./protocol.ts";
 
-/** What a side says about itself in its hello. */
+/** The details that a site announces about itself in its HELLO message. */
 export interface Introduction {
   readonly site: string;
   readonly limits: TrunkLimits;
   readonly metadata: Buffer;
 }
 
-/** The session and the terms that both sides have agreed on. */
+/** The result of a successful handshake: the session, and the parameters that both sides have agreed on. */
 export interface Established extends SessionState {
   readonly terms: SessionTerms;
 }
@@ -106,12 +106,12 @@ export class DialingHandshake implements Handshake {
     const hello = decodeHello(message);
     const [version] = hello.versions;
     if (hello.versions.length !== 1 || !this.#hello.versions.some(([major]) => major === version![0])) {
-      throw malformed("it chose a version that was not offered");
+      throw malformed("it chose a protocol version that we did not offer");
     }
     if (hello.site !== peer) {
       throw trunkError(
         "TRUNK_SITE",
-        `Site ${hello.site} answered, not ${peer}. Check the address and the names.`,
+        `Expected site ${peer} at this address, but site ${hello.site} answered. Check the address and the site names.`,
       );
     }
     checkCredentials(hello, credentials, certificateNames);
@@ -125,7 +125,7 @@ export class DialingHandshake implements Handshake {
   }
 
   #welcomed(message: Message, answer: { readonly hello: Hello; readonly bytes: Buffer }): Buffer {
-    if (message[0] !== KIND.WELCOME) throw malformed("it did not answer the proof");
+    if (message[0] !== KIND.WELCOME) throw malformed("it did not answer our PROOF message with WELCOME");
     const state: SessionState = {
       session: bytesField(message, 1, SESSION_BYTES),
       resumed: booleanField(message, 2),
@@ -138,7 +138,7 @@ export class DialingHandshake implements Handshake {
       checkProof(acceptingProof(secret, transcript, state), bytesField(message, 4));
     }
     if (state.resumed && !resume?.session.equals(state.session)) {
-      throw malformed("it resumed a session that was not asked for");
+      throw malformed("it resumed a session that we did not ask to resume");
     }
     this.established = { ...state, terms: terms(this.#hello, answer.hello, answer.hello.versions[0]!) };
     return encodeMessage(KIND.READY);
@@ -180,13 +180,14 @@ export class AcceptingHandshake implements Handshake {
   }
 
   receive(bytes: Buffer): Buffer | undefined {
-    // Session data has arrived before READY. The peer already has the session, and will resume it on the next connection.
+    // Session data has arrived before READY, so READY was lost. The peer already has the session, and will resume it on the
+    // next connection.
     if (this.#pending !== undefined && bytes[0]! < FIRST_ARRAY)
-      throw trunkError("TRUNK_GAP", "The last message of the handshake was lost on the way.");
+      throw trunkError("TRUNK_GAP", "The last handshake message was lost in transit.");
     const message = decode(bytes);
     if (this.#exchange === undefined) return this.#answer(message, bytes);
     if (this.#pending === undefined) return this.#welcome(message, this.#exchange);
-    if (message[0] !== KIND.READY) throw malformed("READY is missing");
+    if (message[0] !== KIND.READY) throw malformed("it did not answer our WELCOME message with READY");
     this.established = this.#pending;
     return undefined;
   }
@@ -218,7 +219,7 @@ export class AcceptingHandshake implements Handshake {
     message: Message,
     { link, credentials, theirs, ours, version, transcript }: HelloExchange,
   ): Buffer {
-    if (message[0] !== KIND.PROOF) throw malformed("PROOF is missing");
+    if (message[0] !== KIND.PROOF) throw malformed("it did not answer our HELLO message with PROOF");
     const { secret } = credentials;
     if (secret !== undefined) checkProof(dialingProof(secret, transcript), bytesField(message, 1));
     if (link === undefined) {
@@ -230,7 +231,8 @@ export class AcceptingHandshake implements Handshake {
     }
     const agreed = terms(ours, theirs, version);
     const state = link.start(theirs.resume, agreed);
-    // The WELCOME carries our position. The peer's position was in its hello.
+    // `state.acknowledged` is how far we have read, and goes to the peer in WELCOME. Our own session needs to know how far
+    // the peer has read, which the peer said in its HELLO.
     this.#pending = {
       ...state,
       acknowledged: state.resumed ? theirs.resume!.acknowledged : 0,
@@ -266,7 +268,8 @@ function introduction({
 }
 
 function terms(ours: Hello, theirs: Hello, version: TrunkVersion): SessionTerms {
-  if (theirs.window < MIN_WINDOW_BYTES) throw malformed(`its window is below ${MIN_WINDOW_BYTES} bytes`);
+  if (theirs.window < MIN_WINDOW_BYTES)
+    throw malformed(`it announced a window of less than ${MIN_WINDOW_BYTES} bytes`);
   return {
     version,
     windowBytes: Math.min(ours.window, theirs.window),
@@ -292,7 +295,7 @@ function common(ours: readonly TrunkVersion[], theirs: readonly TrunkVersion[]):
     versions.map(([major, minor]) => `${major}.${minor}`).join(", ");
   throw trunkError(
     "TRUNK_VERSION",
-    `The sites have no version of the trunk's protocol in common: one speaks ${list(theirs)}, the other ${list(ours)}. Upgrade the older one.`,
+    `The sites have no trunk protocol version in common. The dialing site supports ${list(theirs)}, and the listening site supports ${list(ours)}. Upgrade the older one.`,
     { context: { ours, theirs } },
   );
 }
@@ -305,13 +308,13 @@ function checkCredentials(
   if (peer.secret !== (secret !== undefined)) {
     throw trunkError(
       "TRUNK_AUTHENTICATION",
-      "One site has a shared secret for the other, and the other has none. Give both the same one.",
+      "Only one of the two sites is configured with a shared secret. Give both sites the same secret.",
     );
   }
   if (certificate && !names?.includes(peer.site)) {
     throw trunkError(
       "TRUNK_AUTHENTICATION",
-      `No certificate proves that the peer is site ${peer.site}. Its subject or an alternative name must be the name of the site.`,
+      `The peer claims to be site ${peer.site}, but has no verified certificate with that name. The site name must be the certificate's common name or one of its DNS alternative names.`,
       { context: { names: names ?? [] } },
     );
   }
@@ -321,6 +324,6 @@ function checkProof(expected: Buffer, given: Buffer): void {
   if (sameProof(expected, given)) return;
   throw trunkError(
     "TRUNK_AUTHENTICATION",
-    "The proof of the secret is wrong, or the site is not known there. Both sites must have each other's name and the same secret.",
+    "Authentication failed because the secrets differ, or because the listening site does not know the dialing site. Configure both sites with each other's name and the same secret.",
   );
 }

@@ -23,7 +23,7 @@ export interface TrunkLimits {
   readonly handshakeMs: number;
 }
 
-/** The limits when none are given. */
+/** The default for each limit. */
 export const DEFAULT_TRUNK_LIMITS: TrunkLimits = {
   windowBytes: 1024 * 1024,
   keepAliveMs: 10_000,
@@ -48,7 +48,7 @@ export function trunkLimits(given: Partial<TrunkLimits> = {}): TrunkLimits {
     if (Number.isSafeInteger(value) && value >= SMALLEST[key]) continue;
     throw trunkError(
       "TRUNK_OPTIONS_INVALID",
-      `The trunk's limit ${key} is ${value}; it must be a whole number, ${SMALLEST[key]} or more.`,
+      `The trunk limit ${key} is ${value}, but must be an integer of at least ${SMALLEST[key]}.`,
       { context: { limit: key } },
     );
   }

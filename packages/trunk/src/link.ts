@@ -53,14 +53,15 @@ export interface TrunkStatus {
   readonly peer: string;
   readonly link: string;
   readonly state: TrunkState;
-  /** The peer's address; undefined without a connection. */
+  /** The peer's address, or undefined while there is no connection. */
   readonly wire: string | undefined;
   /** How many times a session was resumed. */
   readonly resumptions: number;
-  /** Sessions that were lost. */
+  /** How many sessions have ended. */
   readonly losses: number;
-  /** `outgoingBytes` are waiting to be sent or acknowledged, and `incomingBytes` are waiting to be read. */
+  /** Bytes that are waiting to be sent or acknowledged. */
   readonly outgoingBytes: number;
+  /** Bytes that have arrived and are waiting to be read. */
   readonly incomingBytes: number;
   /** The counters of the current session. */
   readonly counters: Readonly<SessionCounters> | undefined;
@@ -181,7 +182,7 @@ export class TrunkLink {
 
   // ---- called by the dialing or accepting side
 
-  /** The session to ask for in a hello. */
+  /** The session that our next HELLO should ask to resume, if there is one. */
   resumption(): Resumption | undefined {
     const session = this.#session;
     return session === undefined ? undefined : { session: session.id, acknowledged: session.taken };
@@ -196,7 +197,9 @@ export class TrunkLink {
   start(resume: Resumption | undefined, terms: SessionTerms): SessionState {
     const session = this.#session;
     if (session !== undefined && resume?.session.equals(session.id)) {
-      this.#broken(trunkError("TRUNK_BROKEN", "The remote site has connected again."));
+      this.#broken(
+        trunkError("TRUNK_BROKEN", "The remote site has opened a new connection, which replaces this one."),
+      );
       return { session: session.id, resumed: true, acknowledged: session.taken };
     }
     this.#lose(trunkError("TRUNK_REPLACED", `Site ${this.peer} started a new session.`));
@@ -208,7 +211,7 @@ export class TrunkLink {
 
   /** Called on the accepting side when READY arrives. */
   ready(established: Established, wire: Wire): void {
-    // a later handshake may have replaced the session
+    // A later handshake may have replaced the session.
     if (this.#closed || !this.#session?.id.equals(established.session)) wire.close();
     else this.#attach(this.#session, established.acknowledged, wire);
   }
@@ -235,7 +238,7 @@ export class TrunkLink {
     }
   }
 
-  // ----
+  // ---- managing the session
 
   #newSession(id: Buffer, terms: SessionTerms): Session {
     const session: Session = new Session({
@@ -266,7 +269,9 @@ export class TrunkLink {
     try {
       session.attach(wire, peerReceived);
     } catch (error) {
-      this.#fail(isIsthmusError(error) ? error : malformed("see the cause", error));
+      this.#fail(
+        isIsthmusError(error) ? error : malformed("its data caused an unexpected error (see `cause`)", error),
+      );
       return;
     }
     const fields = { ...this.#fields(), wire: wire.description };
@@ -308,7 +313,7 @@ export class TrunkLink {
     });
   }
 
-  /** Ends the session. If it had a connection, asks for a new one for the next session. */
+  /** Ends the session. If the session was connected, this also asks the dialer for a new connection. */
   #fail(reason: IsthmusError): void {
     const connected = this.#wire !== undefined;
     this.#lose(reason);

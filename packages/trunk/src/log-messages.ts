@@ -8,7 +8,7 @@ export const TRUNK_LOG = {
   },
   "trunk cannot listen over NATS": {
     meaning:
-      "The NATS server denies the subscription on which other sites reach this one. The trunk keeps trying.",
+      "The NATS server does not let this site subscribe to the subject that other sites use to reach it. The trunk keeps trying.",
     cure: "Allow the NATS user to subscribe to the subject in `reason`.",
   },
   "trunk cannot reach NATS": {
@@ -23,7 +23,7 @@ export const TRUNK_LOG = {
     meaning: "The trunk is connected to the NATS server.",
   },
   "trunk listens": {
-    meaning: "The trunk listens for other sites.",
+    meaning: "The trunk is listening for connections from other sites.",
   },
   "trunk lost NATS": {
     meaning: "The connection to the NATS server broke. The trunk reconnects.",
@@ -37,7 +37,8 @@ export const TRUNK_LOG = {
     meaning: "The session continues over a new connection. Nothing is lost.",
   },
   "trunk suspended": {
-    meaning: "The connection to a site broke. Data waits up to `grace_ms` for a new connection.",
+    meaning:
+      "The connection to a site broke. Outgoing data is kept for up to `grace_ms` while the trunk reconnects.",
   },
   "trunk up": {
     meaning: "A new session with a site has started.",

@@ -20,12 +20,12 @@ export interface NatsConnection {
   status(): AsyncIterable<NatsEvent>;
 }
 
-/** An event of a connection. */
+/** A status event of a NATS connection. */
 interface NatsEvent {
   readonly type: string;
   /** Set by `nats` when the server denies an operation. */
   readonly permissionContext?: Denial;
-  /** The same information as `@nats-io/transport-node` reports it. */
+  /** Set by `@nats-io/transport-node` when the server denies an operation. */
   readonly error?: Partial<Denial>;
 }
 
@@ -51,15 +51,15 @@ const SUCCESSOR: string = "@nats-io/transport-node";
 const loadNats = (): Promise<NatsPackage> => import(/* @vite-ignore */ SUCCESSOR).catch(() => import("nats"));
 
 const DRAIN_MS = 2_000;
-/** The client gives up on a server when the third ping is due and two are unanswered, which is after 27 s at most. */
+/** The NATS client disconnects when two pings are unanswered and the third is due, which takes at most 27 s. */
 const HEARTBEAT = { pingInterval: 9_000, maxPingOut: 2 };
 /**
- * How long one server may take to accept a connection before the client tries the next. The client's own default of 20 s would
- * let one hanging server use up most of a session's grace time.
+ * How long one server may take to accept a connection before the client tries the next. With the client's default of 20 s,
+ * one unresponsive server could use up most of a session's grace period.
  */
 const CONNECT_TIMEOUT_MS = 4_000;
 /** The largest message that a trunk sends over NATS. */
-const LONGEST_BYTES = CONNECTION_ID_BYTES + MAX_MESSAGE_BYTES;
+const LARGEST_MESSAGE_BYTES = CONNECTION_ID_BYTES + MAX_MESSAGE_BYTES;
 
 /**
  * Connects to NATS with the client's own reconnection turned off. The trunk reconnects instead, and resends what was lost.
@@ -94,11 +94,11 @@ export async function connectNats(
     throw signal.reason;
   }
   const limit = connection.info?.max_payload ?? 0;
-  if (limit >= LONGEST_BYTES) return connection;
+  if (limit >= LARGEST_MESSAGE_BYTES) return connection;
   await connection.close();
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    `The NATS server accepts messages of up to ${limit} bytes, but a trunk needs ${LONGEST_BYTES}. Raise max_payload on the server.`,
+    `The NATS server accepts messages of up to ${limit} bytes, but a trunk needs ${LARGEST_MESSAGE_BYTES}. Raise max_payload on the server.`,
     { context: { limit } },
   );
 }
@@ -124,7 +124,7 @@ export async function watchDenied(
 export function natsDenied(what: "publish" | "subscribe", subject: string): IsthmusError {
   return trunkError(
     "TRUNK_DENIED",
-    `The NATS server does not let us ${what} to ${subject}. Give its user that permission.`,
+    `The NATS server does not let us ${what} to ${subject}. Give this site's NATS user that permission.`,
     { context: { subject } },
   );
 }

@@ -19,7 +19,7 @@ export interface NatsDialerOptions extends NatsOptions {
   /** The names of our site and the remote site, as given to {@link dialTrunk}. */
   readonly site: string;
   readonly peer: string;
-  /** @default loads the npm package `nats` */
+  /** Loads the NATS client library. @default loads the npm package `nats` */
   readonly load?: () => Promise<NatsPackage>;
 }
 
@@ -49,7 +49,12 @@ export function natsDialer(options: NatsDialerOptions): OpenWire {
     connection.subscribe(subjects.listening, {
       callback: (error) => {
         if (error === null)
-          wire.fail(trunkError("TRUNK_BROKEN", "The remote site has started to listen again."));
+          wire.fail(
+            trunkError(
+              "TRUNK_BROKEN",
+              "The remote site has restarted its NATS listener, so this connection is no longer valid.",
+            ),
+          );
       },
     });
     void watchDenied(connection, (subject) => wire.denied(subject));

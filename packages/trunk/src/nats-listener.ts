@@ -28,17 +28,17 @@ export interface NatsListenerOptions extends NatsOptions {
   readonly acceptor: TrunkAcceptor;
   /** Delays between attempts to reach NATS. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
-  /** Return without a connection when NATS cannot be reached yet. @default false */
+  /** If NATS cannot be reached at startup, keep trying in the background instead of throwing. @default false */
   readonly connectInBackground?: boolean;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** @default loads the npm package `nats` */
+  /** Loads the NATS client library. @default loads the npm package `nats` */
   readonly load?: () => Promise<NatsPackage>;
 }
 
 /** Accepts connections of remote sites over NATS. */
 export interface NatsListener extends AsyncDisposable {
-  /** Whether it is connected to NATS. */
+  /** Whether the listener is connected to NATS. */
   readonly connected: boolean;
   /** Stops accepting connections and closes the open ones, but not their links. It is safe to call more than once. */
   close(): Promise<void>;
@@ -146,8 +146,8 @@ class Listener implements NatsListener {
   }
 
   /**
-   * Subscribes without a queue group. A server that hangs keeps our old subscription alive for minutes, and a queue group would
-   * send half of the hellos there.
+   * Subscribes to the first message of each new connection. We do not use a queue group, because an unresponsive server
+   * keeps our old subscription alive for minutes, and a queue group would send half of the messages there.
    */
   #subscribe(connection: NatsConnection): void {
     const hellos = this.#subjects.hellos(this.#options.acceptor.site);
@@ -159,7 +159,10 @@ class Listener implements NatsListener {
     });
   }
 
-  /** The server has dropped the subscription and will not restore it when the permission is granted, so we keep asking. */
+  /**
+   * Handles a denied subscription by trying again later. The server does not restore the subscription by itself when the
+   * permission is granted.
+   */
   #refused(connection: NatsConnection, subject: string): void {
     if (this.#connection !== connection) return;
     const { code, message } = natsDenied("subscribe", subject);

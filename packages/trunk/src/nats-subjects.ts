@@ -4,8 +4,9 @@ import { trunkError } from "./errors.ts";
 export interface LinkSubjects {
   /** The dialing site publishes the first message of a connection here. */
   readonly hello: string;
-  /** All other messages use these two subjects, one for each direction. */
+  /** The subject on which we publish all other messages. */
   readonly outgoing: string;
+  /** The subject on which we receive the remote site's messages. */
   readonly incoming: string;
   /**
    * The listening site publishes here when it starts to listen, which means that its earlier connections are
@@ -25,7 +26,10 @@ export class NatsSubjects {
   /** @throws IsthmusError `TRUNK_OPTIONS_INVALID` */
   constructor(prefix = "isthmus.trunk") {
     if (!/^[^\s.*>]+(\.[^\s.*>]+)*$/.test(prefix)) {
-      throw trunkError("TRUNK_OPTIONS_INVALID", "The prefix of the NATS subjects is not a valid subject.");
+      throw trunkError(
+        "TRUNK_OPTIONS_INVALID",
+        "The NATS subject prefix is invalid. Use words separated by dots, without spaces or wildcards, such as isthmus.trunk.",
+      );
     }
     this.#prefix = prefix;
   }
@@ -45,7 +49,7 @@ export class NatsSubjects {
     return `${this.#prefix}.*.${token(site)}.hello.>`;
   }
 
-  /** The subjects of the listening site for a connection whose first message came over `hello`. */
+  /** The listening site's subjects for a connection whose first message arrived on the subject `hello`. */
   accepting(hello: string): LinkSubjects {
     const [from = "", to = "", , ...link] = hello.slice(this.#prefix.length + 1).split(".");
     return this.#link(from, to, link.join("."), false);
@@ -72,7 +76,10 @@ function token(name: string): string {
   ).join("");
 }
 
-/** Like {@link token}, for a cluster name within a link name, where everything except dots is already escaped. */
+/**
+ * Like {@link token}, but for a cluster name inside a link name. Such a name is already escaped except for its dots, so
+ * existing escapes are kept.
+ */
 function clusterToken(word: string): string {
   if (word === "") return "=";
   return word

@@ -17,7 +17,7 @@ export interface NatsOptions {
     readonly ca?: string;
     readonly cert?: string;
     readonly key?: string;
-    /** Encrypt before the server says anything, for servers with `handshake_first`. @default false */
+    /** Start TLS before the server sends its greeting. Servers with `handshake_first` need this. @default false */
     readonly handshakeFirst?: boolean;
   };
   /** The prefix of all subjects. @default "isthmus.trunk" */
@@ -63,7 +63,7 @@ function parseServer(server: string): URL {
     decodeURIComponent(url.username + url.password);
   } catch {
     throw invalid(
-      'The login in the address of a NATS server has a "%" that is not an escape. Write it as %25.',
+      'The login in the address of a NATS server contains a "%" that does not start a percent-encoded character. Write it as %25.',
     );
   }
   return url;
@@ -74,8 +74,8 @@ function invalid(message: string): Error {
 }
 
 /**
- * When a server is given by IP address, the NATS client checks its certificate against "localhost".
- * @returns a check that uses the configured addresses in that case
+ * Returns a function that checks a server's certificate. When a server is given by IP address, the NATS client would check
+ * the certificate against "localhost", so the function uses the configured addresses instead.
  */
 function identityCheck(
   hosts: readonly string[],

@@ -53,7 +53,7 @@ export class NatsWire implements Wire {
     else this.fail(trunkError("TRUNK_BROKEN", "The remote site closed the connection over NATS."));
   }
 
-  /** Fails the wire if it needs `subject`, which the server has not allowed us to publish to. */
+  /** Called when the server denies publishing to `subject`. Fails the wire if the wire uses that subject. */
   denied(subject: string): void {
     const { hello, outgoing } = this.#options.subjects;
     if (subject === hello || subject === outgoing) this.fail(natsDenied("publish", subject));
@@ -77,7 +77,7 @@ export class NatsWire implements Wire {
 
   #publish(message: Buffer): void {
     const { connection, id } = this.#options;
-    // If the NATS connection is gone, its owner will close this wire.
+    // If the NATS connection has ended, the dialer or listener that owns it will close this wire.
     if (connection.isClosed() || connection.isDraining()) return;
     connection.publish(this.#subject, Buffer.concat([id, message]));
   }

@@ -1,3 +1,5 @@
+// The constants and message types of the trunk protocol, which docs/trunk-protocol.md describes.
+
 /**
  * A protocol version. Different major versions are incompatible, and a higher minor version only adds
  * features.
@@ -7,7 +9,7 @@ export type TrunkVersion = readonly [major: number, minor: number];
 /** The versions that this implementation speaks, best first. */
 export const TRUNK_VERSIONS: readonly TrunkVersion[] = [[2, 0]];
 
-/** Subprotocol of the WebSocket. */
+/** The WebSocket subprotocol that both sides must name. */
 export const SUBPROTOCOL = "isthmus-trunk";
 
 /**
@@ -43,7 +45,7 @@ export const FRAME = {
   ACK: 2,
 } as const;
 
-/** First byte of the shortest MessagePack array. */
+/** The lowest byte that a MessagePack array can start with. */
 export const FIRST_ARRAY = 0x90;
 /** The size of a frame header. Headers count toward the position, so the window also limits the number of tiny frames. */
 export const HEADER_BYTES = 13;
@@ -51,15 +53,15 @@ export const HEADER_BYTES = 13;
 export const CHUNK_BYTES: number = 64 * 1024;
 /** The maximum size of any message. */
 export const MAX_MESSAGE_BYTES: number = HEADER_BYTES + CHUNK_BYTES;
-/** Each message over NATS starts with the connection's id. */
+/** The length of the connection ID with which each message over NATS starts. */
 export const CONNECTION_ID_BYTES = 12;
 /** The maximum size of a message from a peer that has not authenticated yet. */
 export const MAX_HANDSHAKE_BYTES = 4 * 1024;
 /** The smallest window that a site may announce. */
 export const MIN_WINDOW_BYTES: number = 2 * CHUNK_BYTES;
-/** Length of nonces and proofs. */
+/** The length of a nonce or a proof. */
 export const NONCE_BYTES = 32;
-/** Length of session ids. */
+/** The length of a session ID. */
 export const SESSION_BYTES = 16;
 /** The maximum length of a site or link name, in UTF-8 bytes. */
 export const MAX_NAME_BYTES = 255;
@@ -88,7 +90,7 @@ export interface Hello {
   readonly window: number;
   /** How long a session waits for a new connection, in milliseconds. The shorter value of the two hellos applies. */
   readonly grace: number;
-  /** See `LinkOptions.metadata`. */
+  /** Application data for the remote site. See `LinkOptions.metadata`. */
   readonly metadata: Buffer;
   readonly resume: Resumption | undefined;
 }

@@ -6,15 +6,16 @@ import type { Wire } from "./wire.ts";
 
 /** Receives the outcome of a handshake. Exactly one of the two methods is called, once. */
 export interface HandshakeResult {
-  /** The callee must set `wire.events` before it returns. */
+  /** Called when the handshake has succeeded. This method must set `wire.events` before it returns. */
   established(established: Established): void;
-  /** Called after the wire has been closed. */
+  /** Called when the handshake has failed. The wire is already closed. */
   failed(reason: IsthmusError): void;
 }
 
 /**
- * Runs a handshake over a wire. The peer may already consider the handshake complete and have a session. Sending it a refusal
- * ends that session, while merely closing the connection lets it resume.
+ * Runs a handshake over a wire. When it fails on our side, the peer may already consider it complete and have a session. A
+ * GOODBYE would end that session, so after a timeout or a lost message we only close the connection, and the peer can
+ * resume.
  * @returns a function that aborts the handshake, after which `result` is not called
  */
 export function runHandshake(
@@ -51,7 +52,9 @@ export function runHandshake(
         const answer = handshake.receive(message);
         if (answer !== undefined) wire.send(answer);
       } catch (error) {
-        const reason = isIsthmusError(error) ? error : malformed("see the cause", error);
+        const reason = isIsthmusError(error)
+          ? error
+          : malformed("its data caused an unexpected error (see `cause`)", error);
         fail(reason, reason.code !== "TRUNK_GAP");
         return;
       }

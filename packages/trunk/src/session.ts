@@ -31,7 +31,7 @@ interface Frame {
   readonly end: number;
 }
 
-/** Counters of a session. */
+/** Traffic statistics since the session started. */
 export interface SessionCounters {
   bytesSent: number;
   bytesReceived: number;
@@ -49,7 +49,7 @@ export interface SessionOwner {
   failed(reason: IsthmusError): void;
   /** The stream was closed on our side. */
   closed(): void;
-  /** Everything was acknowledged. */
+  /** The peer has acknowledged everything that was written. */
   idle(): void;
 }
 
@@ -96,7 +96,7 @@ export class Session extends Duplex implements CopyingStream {
   #sent = 0;
   /** The value of `#sent` when a connection was last lost. */
   #sentBefore = 0;
-  /** The write in progress, and how much of it has not been put into frames yet. */
+  /** The write in progress. `#index` and `#offset` point to the first byte that has not been put into a frame yet. */
   #chunks: Chunks = [];
   #index = 0;
   #offset = 0;
@@ -106,7 +106,7 @@ export class Session extends Duplex implements CopyingStream {
 
   // The receiving side.
   #received = 0;
-  /** Position that we have acknowledged. */
+  /** The position up to which we have acknowledged the peer's data. */
   #confirmed = 0;
   /** An upper bound on the number of frames that the application has not read yet. */
   #waitingFrames = 0;
@@ -132,14 +132,17 @@ export class Session extends Duplex implements CopyingStream {
     this.once("finish", () => this.destroy());
   }
 
-  /** The position up to which the application has certainly read. It may have read a little further. */
+  /**
+   * The position up to which the application has read. This is a lower bound, because the count of unread headers is an
+   * estimate.
+   */
   get taken(): number {
     const waiting = this.readableLength;
     if (waiting === 0) this.#waitingFrames = 0;
     return Math.max(this.#confirmed, this.#received - waiting - this.#waitingFrames * HEADER_BYTES);
   }
 
-  /** Everything that was written has been acknowledged. */
+  /** Whether the peer has acknowledged everything that was written. */
   get idle(): boolean {
     return this.#acknowledged === this.#sent && this.writableLength === 0;
   }
@@ -181,7 +184,9 @@ export class Session extends Duplex implements CopyingStream {
     try {
       data = this.#decode(message);
     } catch (error) {
-      const reason = isIsthmusError(error) ? error : malformed("see the cause", error);
+      const reason = isIsthmusError(error)
+        ? error
+        : malformed("its data caused an unexpected error (see `cause`)", error);
       if (reason.code === "TRUNK_GAP") this.#owner.broken(reason);
       else this.#owner.failed(reason);
       return;
@@ -224,14 +229,15 @@ export class Session extends Duplex implements CopyingStream {
     done(error);
   }
 
-  /** @returns data for the reader */
+  /** Handles a frame's header, and returns the frame's data unless the frame is a duplicate or has no data. */
   #decode(message: Buffer): Buffer | undefined {
     const kind = message[0];
     if (kind === undefined || (kind < FIRST_ARRAY && message.length < HEADER_BYTES))
       throw malformed("a message is too short");
     if (kind >= FIRST_ARRAY) {
       const goodbye = decodeMessage(message);
-      if (goodbye[0] !== KIND.GOODBYE) throw malformed("a message of the handshake came after it");
+      if (goodbye[0] !== KIND.GOODBYE)
+        throw malformed("it sent a handshake message after the handshake had finished");
       throw decodeGoodbye(goodbye);
     }
     // Ignore frame kinds that a later minor version has added.
@@ -239,7 +245,7 @@ export class Session extends Duplex implements CopyingStream {
     const position = message.readUIntBE(1, 6);
     this.#release(message.readUIntBE(7, 6));
     if (position > this.#received) {
-      throw trunkError("TRUNK_GAP", `${position - this.#received} bytes were lost on the way.`, {
+      throw trunkError("TRUNK_GAP", `${position - this.#received} bytes were lost in transit.`, {
         context: { expected: this.#received, received: position },
       });
     }
@@ -253,10 +259,10 @@ export class Session extends Duplex implements CopyingStream {
       return undefined;
     }
     const data = message.subarray(HEADER_BYTES);
-    if (data.length === 0 || data.length > CHUNK_BYTES) throw malformed("a frame has a wrong length");
+    if (data.length === 0 || data.length > CHUNK_BYTES) throw malformed("a data frame is empty or too large");
     this.#received += HEADER_BYTES + data.length;
     if (this.#received - this.#confirmed > this.terms.windowBytes + HEADER_BYTES + CHUNK_BYTES)
-      throw malformed("it sent more than the window");
+      throw malformed("it sent more unacknowledged data than the window allows");
     return data;
   }
 
@@ -265,7 +271,7 @@ export class Session extends Duplex implements CopyingStream {
    * waiting.
    */
   #release(position: number): void {
-    if (position > this.#sent) throw malformed("it acknowledged more than was sent");
+    if (position > this.#sent) throw malformed("it acknowledged more data than we have sent");
     if (position <= this.#acknowledged) return;
     this.#acknowledged = position;
     let done = 0;
@@ -338,7 +344,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#transmit(message);
   }
 
-  /** Every message carries an acknowledgement. */
+  /** Writes our current acknowledgement into the frame's header, and sends the frame. */
   #transmit(message: Buffer): void {
     if (this.#wire === undefined) return;
     this.#confirmed = this.taken;

@@ -22,9 +22,9 @@ export interface Wire {
   close(): void;
 }
 
-/** Events of a wire. */
+/** The callbacks through which a wire reports to its user. */
 export interface WireEvents {
-  /** The receiver may keep the buffer. */
+  /** Called with each message that arrives. The wire does not reuse the buffer. */
   message(message: Buffer): void;
   /** The connection ended without a call to `close`. This is the last event. */
   closed(reason: IsthmusError): void;

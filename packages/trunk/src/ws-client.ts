@@ -24,7 +24,7 @@ export interface WebSocketTls {
   readonly site?: string;
 }
 
-/** Where the remote site listens, and how to get there. */
+/** The remote site's address, and the TLS and proxy settings for reaching it. */
 export interface WebSocketOptions {
   /** `ws://host:port/path` or `wss://host:port/path`. */
   readonly url: string;
@@ -81,8 +81,8 @@ function open(
       headers: { ...headers },
       ...(secure ? tlsOptions(url, tls ?? {}) : {}),
       ...(proxy && { agent: new HttpsProxyAgent(proxy, proxyCa === undefined ? {} : { ca: proxyCa }) }),
-      // An all-zero mask saves a pass over the data. Masking protects proxies that inspect traffic (RFC 6455, 10.3), and they
-      // cannot see inside TLS.
+      // Clients mask their frames to protect proxies that inspect traffic (RFC 6455, 10.3). Proxies cannot see inside TLS,
+      // so there we use an all-zero mask, which saves a pass over the data.
       ...(secure && { generateMask: (mask: Buffer) => void mask.fill(0) }),
     });
     const abort = (): void => {
@@ -92,7 +92,7 @@ function open(
     let socket: Socket | undefined;
     signal.addEventListener("abort", abort, { once: true });
     webSocket.once("upgrade", (response) => {
-      // Bun's own WebSocket client exposes no socket, and sets this option itself.
+      // Bun's WebSocket client exposes no socket, and turns on TCP_NODELAY itself.
       socket = response.socket ?? undefined;
       socket?.setNoDelay(true);
     });
@@ -103,7 +103,7 @@ function open(
       reject(
         trunkError(
           "TRUNK_UNREACHABLE",
-          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message.replace(/\.$/, "")}.${certificateAdvice(error, "tls.ca")}${ownProblem(tls)}`,
+          `The trunk at ${url.host}${url.pathname} cannot be reached${through}: ${error.message.replace(/\.$/, "")}.${certificateAdvice(error, "tls.ca")}${ownCertificateAdvice(tls)}`,
           { cause: error, context: { host: url.host } },
         ),
       );
@@ -115,8 +115,11 @@ function open(
   });
 }
 
-/** A sentence to append if our own certificate has expired or is not valid yet. A site that refuses it rarely says why. */
-function ownProblem({ cert }: WebSocketTls = {}): string {
+/**
+ * A sentence to append to a connection error if our own certificate has expired or is not valid yet. A site that rejects
+ * such a certificate rarely says why.
+ */
+function ownCertificateAdvice({ cert }: WebSocketTls = {}): string {
   if (cert === undefined) return "";
   const { validFrom, validTo } = new X509Certificate(cert);
   const now = Date.now();
@@ -140,9 +143,13 @@ function tlsOptions(url: URL, { site, servername, ...files }: WebSocketTls): obj
 function checkSite(site: string, certificate: PeerCertificate): Error | undefined {
   const names = [certificate.subject?.CN ?? [], alternativeNames(certificate.subjectaltname)].flat();
   if (names.includes(site)) return undefined;
-  return trunkError("TRUNK_AUTHENTICATION", `The certificate is not that of site ${site}.`, {
-    context: { names },
-  });
+  return trunkError(
+    "TRUNK_AUTHENTICATION",
+    `The server's certificate does not contain the site name ${site}.`,
+    {
+      context: { names },
+    },
+  );
 }
 
 /** Environment variables by name, such as `process.env`. */
@@ -157,7 +164,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export function proxyFromEnvironment(url: URL, environment: Environment): URL | undefined {
   const read = (name: string): string => environment[name.toLowerCase()] || environment[name] || "";
   const address = read(url.protocol === "wss:" ? "HTTPS_PROXY" : "HTTP_PROXY") || read("ALL_PROXY");
-  if (address === "" || isExcepted(url, read("NO_PROXY"))) return undefined;
+  if (address === "" || bypassesProxy(url, read("NO_PROXY"))) return undefined;
   return proxyUrl(address.includes("://") ? address : `http://${address}`);
 }
 
@@ -168,7 +175,7 @@ export function proxyUrl(address: string): URL {
   // The address is left out of the message, because it may contain a password.
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    "The address of the proxy is wrong. Write it as http://host:port or https://host:port.",
+    "The address of the proxy is invalid. Write it as http://host:port or https://host:port.",
   );
 }
 
@@ -176,7 +183,7 @@ export function proxyUrl(address: string): URL {
  * Whether the URL matches a `NO_PROXY` list. An entry is `*`, a host name (which includes its subdomains), an
  * IP address, or a CIDR range such as `10.0.0.0/8`. Names and addresses may have a port.
  */
-function isExcepted(url: URL, list: string): boolean {
+function bypassesProxy(url: URL, list: string): boolean {
   const host = url.hostname.replace(/^\[|\]$/g, "").toLowerCase();
   return list
     .toLowerCase()

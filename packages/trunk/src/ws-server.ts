@@ -34,7 +34,7 @@ export interface WebSocketListenerOptions {
    */
   readonly path?: string;
   readonly tls?: WebSocketListenerTls;
-  /** The maximum number of unauthenticated connections. Beyond it, the oldest is closed. @default 256 */
+  /** The maximum number of unauthenticated connections. When one more arrives, the oldest is closed. @default 256 */
   readonly maxConnections?: number;
   readonly logger?: Logger;
 }

@@ -9,7 +9,7 @@ import type { Wire, WireEvents } from "./wire.ts";
 export const WEB_SOCKET_OPTIONS = {
   perMessageDeflate: false,
   maxPayload: MAX_MESSAGE_BYTES,
-  // how long a peer may take to answer a close before the socket is destroyed
+  // How long a peer may take to answer a close frame before we destroy the socket, in milliseconds.
   closeTimeout: 2_000,
 } as const;
 
@@ -61,7 +61,10 @@ export class WebSocketWire implements Wire {
   }
 }
 
-/** The common name and the alternative names of the peer's certificate; undefined without a verified one. */
+/**
+ * Returns the common name and the alternative names in the peer's certificate, or undefined if there is no verified
+ * certificate.
+ */
 function certificateNames(socket: Socket | undefined): readonly string[] | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   const { subject, subjectaltname } = socket.getPeerCertificate();

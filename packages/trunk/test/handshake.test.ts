@@ -26,7 +26,8 @@ interface Setup {
 function setUp(setup: Setup = {}) {
   let started: SessionTerms | undefined;
   const accepted: AcceptedLink = {
-    ...{ site: "south", metadata: Buffer.from("of south") },
+    site: "south",
+    metadata: Buffer.from("of south"),
     limits: trunkLimits({ graceMs: 7000, windowBytes: 300_000 }),
     start: (resume, terms) => {
       started = terms;
@@ -34,7 +35,10 @@ function setUp(setup: Setup = {}) {
     },
   };
   const dialing = new DialingHandshake({
-    ...{ site: "north", link: "a", limits, metadata: Buffer.from("of north") },
+    site: "north",
+    link: "a",
+    limits,
+    metadata: Buffer.from("of north"),
     peer: setup.peer ?? "south",
     credentials: setup.dialing ?? secret(),
     resume: setup.resume === undefined ? undefined : { session, acknowledged: setup.resume },
@@ -42,7 +46,8 @@ function setUp(setup: Setup = {}) {
     ...(setup.offered === undefined ? {} : { versions: setup.offered }),
   });
   const accepting = new AcceptingHandshake({
-    ...{ site: "south", limits },
+    site: "south",
+    limits,
     lookup: (site, link) => ({
       credentials: site === (setup.known ?? "north") ? (setup.accepting ?? secret()) : undefined,
       link: site === (setup.known ?? "north") && link === (setup.link ?? "a") ? accepted : undefined,
@@ -72,7 +77,9 @@ describe("the handshake", () => {
     expect(dialing.established).toMatchObject({ session, resumed: false, acknowledged: 0 });
     expect(accepting.established).toMatchObject({ session, resumed: false, acknowledged: 0 });
     expect(dialing.established!.terms).toEqual({
-      ...{ version: [2, 0], windowBytes: 300_000, graceMs: 7000 },
+      version: [2, 0],
+      windowBytes: 300_000,
+      graceMs: 7000,
       metadata: Buffer.from("of south"),
     });
     expect(started()).toMatchObject({ windowBytes: 300_000, metadata: Buffer.from("of north") });
@@ -97,7 +104,7 @@ describe("the handshake", () => {
     const state = { session: Buffer.alloc(16, 8), resumed: true, acknowledged: 44 };
     const proof = acceptingProof(Buffer.from(SECRET), { dialing: dialing.first, accepting: hello }, state);
     const welcome = encodeMessage(KIND.WELCOME, state.session, true, 44, proof);
-    expect(() => dialing.receive(welcome)).toThrow(/resumed a session that was not asked for/);
+    expect(() => dialing.receive(welcome)).toThrow(/resumed a session that we did not ask to resume/);
     expect(dialing.established).toBeUndefined();
   });
 
@@ -249,7 +256,7 @@ describe("the handshake", () => {
     });
     expect(said("LEASE_LOST", "a\nb")).toMatchObject({
       code: "TRUNK_CLOSED",
-      message: "The remote site ended the trunk: something unreadable",
+      message: "The remote site ended the trunk: (its reason contains unprintable characters)",
     });
   });
 });

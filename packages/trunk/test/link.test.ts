@@ -60,7 +60,10 @@ describe("a trunk", () => {
     ]);
     expect(sites.north.lines).toEqual(["up", "suspended TRUNK_BROKEN", "resumed", "data eins zwei"]);
     expect(sites.dialed.status()).toMatchObject({
-      ...{ state: "up", resumptions: 1, losses: 0, wire: "dialing end" },
+      state: "up",
+      resumptions: 1,
+      losses: 0,
+      wire: "dialing end",
       counters: { bytesSent: 13, bytesReceived: 9, resent: 1, repeated: 0 },
       lastReason: { code: "TRUNK_BROKEN" },
     });
@@ -150,7 +153,11 @@ describe("a trunk", () => {
     const second = new Notebook();
     const first = sites.cable!;
     dialTrunk({
-      ...{ site: "north", peer: "south", secret: SECRET, clock: sites.clock, onSession: second.onSession },
+      site: "north",
+      peer: "south",
+      secret: SECRET,
+      clock: sites.clock,
+      onSession: second.onSession,
       open: async () => {
         sites.cable = new Cable();
         sites.acceptor.take(sites.cable.accepting);
@@ -234,7 +241,12 @@ describe("a trunk", () => {
     const clock = new FakeClock();
     const { onSession } = new Notebook();
     const link = dialTrunk({
-      ...{ site: "north", peer: "south", secret: SECRET, onSession, clock, random: () => 0 },
+      site: "north",
+      peer: "south",
+      secret: SECRET,
+      onSession,
+      clock,
+      random: () => 0,
       backoff: { firstMs: 100, maxMs: 400 },
       open: async () => {
         at.push(clock.now());
@@ -291,8 +303,14 @@ describe("several links between two sites", () => {
   const second = (sites: TwoSites, link: string, notebook: Notebook) => {
     const cables: Cable[] = [];
     const dialed = dialTrunk({
-      ...{ site: "north", peer: "south", link, secret: SECRET, clock: sites.clock, random: () => 0 },
-      ...{ onSession: notebook.onSession, logger: notebook.logger },
+      site: "north",
+      peer: "south",
+      link,
+      secret: SECRET,
+      clock: sites.clock,
+      random: () => 0,
+      onSession: notebook.onSession,
+      logger: notebook.logger,
       open: async () => {
         const cable = new Cable();
         cables.push(cable);

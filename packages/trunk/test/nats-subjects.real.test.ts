@@ -58,7 +58,13 @@ async function twoSites(
     const { onSession, logger } = ledger;
     const pair = { site: "north", peer: "south" };
     const dialed = dialTrunk({
-      ...{ ...pair, link, secret: SECRET, onSession, logger, backoff, limits },
+      ...pair,
+      link,
+      secret: SECRET,
+      onSession,
+      logger,
+      backoff,
+      limits,
       open: natsDialer({ ...nats.as("north"), ...pair }),
     });
     ends.push(() => dialed.close());
@@ -221,7 +227,11 @@ describe("subjects of a trunk over NATS", () => {
     ends.push(() => listener.close());
     const pair = { site: "north", peer: "south" };
     const link = dialTrunk({
-      ...{ ...pair, secret: SECRET, onSession: () => undefined, backoff, logger },
+      ...pair,
+      secret: SECRET,
+      onSession: () => undefined,
+      backoff,
+      logger,
       open: natsDialer({ ...nats.as("none"), ...pair }),
     });
     ends.push(() => link.close());

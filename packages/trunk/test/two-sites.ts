@@ -87,12 +87,19 @@ export class TwoSites {
     const { clock, north, south } = this;
     this.acceptor = new TrunkAcceptor({ site: "south", clock, logger: south.logger });
     this.accepted = this.acceptor.accept({
-      ...{ peer: "north", secret: SECRET, onSession: south.onSession },
+      peer: "north",
+      secret: SECRET,
+      onSession: south.onSession,
       ...accept,
     });
     this.dialed = dialTrunk({
-      ...{ clock, site: "north", peer: "south", secret: SECRET, random: () => 0 },
-      ...{ onSession: north.onSession, logger: north.logger },
+      clock,
+      site: "north",
+      peer: "south",
+      secret: SECRET,
+      random: () => 0,
+      onSession: north.onSession,
+      logger: north.logger,
       open: async () => {
         if (!this.reachable) throw new Error("no route");
         this.cable = new Cable(names);
