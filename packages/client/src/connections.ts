@@ -14,7 +14,7 @@ const DELAYS = backoffDelays({ firstMs: 100, maxMs: 3000 }, Math.random);
 /** When a node comes back, calls to it wait at most this long for the subscriptions to be restored. */
 const MAX_PREPARING_MS = 1000;
 
-/** Which of several connected nodes gets a request; see `ConnectOptions.balance`. */
+/** Chooses which of several connected nodes gets a request. See `ConnectOptions.balance`. */
 export type ClientBalance = "first" | "round-robin" | ((nodes: readonly string[]) => string);
 
 /** The events that a client emits about its connections. */
@@ -61,9 +61,9 @@ export class ClientConnections {
   readonly #balance: ClientBalance;
   readonly #discovered: NodeFinder | undefined;
   #names: readonly Atom[] = [];
-  /** Nodes that discovery has dropped. They are still used until they disconnect. */
+  /** Nodes that discovery no longer reports. They are still used until they disconnect. */
   #leaving: readonly string[] = [];
-  #isKept = false;
+  #keepsConnected = false;
   /** Nodes that we are reconnecting to. */
   readonly #reconnecting = new Set<string>();
   /**
@@ -75,7 +75,7 @@ export class ClientConnections {
   /** Connected nodes that get no calls until their subscriptions are restored. */
   readonly #preparing = new Map<string, Promise<void>>();
   #turn = 0;
-  /** Number of connections that were lost. */
+  /** How many connections have been lost since the client started. */
   lost = 0;
 
   constructor({
@@ -116,14 +116,14 @@ export class ClientConnections {
     this.#leaving = this.names.filter((name) => !names.includes(name) && this.#connected(atom(name)));
     this.#names = [...names, ...this.#leaving].map((name) => atom(name));
     this.#forget();
-    if (this.#isKept) this.keep();
+    if (this.#keepsConnected) this.keep();
   }
 
   /**
    * Resolves with the first node that is connected and ready.
    * @param timeoutMs how long to keep trying after temporary errors
-   * @throws IsthmusError the error of `HiddenNode.connect`, `NODES_UNREACHABLE` when all of several have failed; the
-   * signal's reason
+   * @throws IsthmusError the error of `HiddenNode.connect` if there is one node, or else `NODES_UNREACHABLE`. If aborted,
+   *   it throws the signal's reason.
    */
   async connect(signal?: AbortSignal, timeoutMs = 0): Promise<Atom> {
     const end = performance.now() + timeoutMs;
@@ -144,8 +144,8 @@ export class ClientConnections {
   }
 
   /**
-   * Whether any of the other nodes refuses our name. That happens when the name belongs to another client
-   * that is not connected to the first node. Nodes that are slow to answer are ignored.
+   * Whether any node refuses our node name as taken. The first node may have accepted the name while another client uses it
+   * on a different node. Nodes that are slow to answer are ignored.
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>
@@ -165,8 +165,9 @@ export class ClientConnections {
     try {
       await this.node.connect(name, options);
     } catch (error) {
-      if (!this.#isKept || this.#nextName === undefined || !hasCause(error, ["NODE_NAME_TAKEN"])) throw error;
-      // another client took our generated name while we were frozen or disconnected
+      if (!this.#keepsConnected || this.#nextName === undefined || !hasCause(error, ["NODE_NAME_TAKEN"]))
+        throw error;
+      // Another client took our generated name while we were frozen or disconnected.
       if (this.node.name === ownName) this.#renaming ??= this.#rename(this.#nextName);
       await this.#renaming;
       await this.node.connect(name, options);
@@ -198,15 +199,15 @@ export class ClientConnections {
       const reasons = errors.map(({ message }) => message).join(" ");
       const text =
         errors.length === 0
-          ? "No node was discovered yet. Check the source of the names."
-          : `None of ${errors.length} nodes can be connected. ${reasons}`;
+          ? "No node was discovered yet. Check the node names or the discovery strategy that you passed to connect()."
+          : `Could not connect to any of the ${errors.length} nodes. ${reasons}`;
       throw clientError("NODES_UNREACHABLE", text, { cause: error });
     }
   }
 
   /** Connects to all nodes, and keeps reconnecting until the client is closed. */
   keep(): void {
-    this.#isKept = true;
+    this.#keepsConnected = true;
     for (const name of this.names) void this.#reconnect(name);
   }
 
@@ -235,7 +236,7 @@ export class ClientConnections {
         const names = this.#names.join(", ");
         throw clientError(
           "NODES_UNREACHABLE",
-          `There was no connection with ${names} within ${timeoutMs} ms. Check that the host can be reached.`,
+          `Could not connect to ${names} within ${timeoutMs} ms. Check that the host can be reached.`,
         );
       },
     );
@@ -245,7 +246,7 @@ export class ClientConnections {
   /** @throws IsthmusError `NODE_CLOSED` after the client was closed */
   checkOpen(): void {
     if (this.closing.aborted)
-      throw new IsthmusError("NODE_CLOSED", "This client is closed. Call connect again.");
+      throw new IsthmusError("NODE_CLOSED", "This client is closed. Call connect() to create a new one.");
   }
 
   #pick(): Atom | undefined {
@@ -318,7 +319,7 @@ export class ClientConnections {
       try {
         await this.#dial(name);
         if (this.#connected(atom(name))) break;
-        // the node has dropped us right after the handshake
+        // The node closed the connection right after the handshake.
         pause = this.#pauseAfterLoss(name);
       } catch (error) {
         const { code, message } = error as IsthmusError;
@@ -355,7 +356,7 @@ export function hasCause(error: unknown, codes: readonly string[]): boolean {
   return causesOf(error).some((cause) => isIsthmusError(cause) && codes.includes(cause.code));
 }
 
-/** Unpacks an error that combines the failures of several nodes. Any other error is its own only cause. */
+/** Returns the individual errors if `error` combines the failures of several nodes, and otherwise just `error`. */
 function causesOf(error: unknown): readonly unknown[] {
   const { cause } = error as Error;
   return cause instanceof AggregateError && cause.errors.length > 0 ? cause.errors : [error];

@@ -73,7 +73,7 @@ export class NodeFinder {
 
   /**
    * Waits until the source has reported at least one node, and returns the list.
-   * @throws IsthmusError `NODES_UNREACHABLE` when no node is found in time; the signal's reason
+   * @throws IsthmusError `NODES_UNREACHABLE` if no node is found in time. If aborted, it throws the signal's reason.
    */
   async first(signal: AbortSignal | undefined, timeoutMs: number): Promise<readonly string[]> {
     signal?.throwIfAborted();

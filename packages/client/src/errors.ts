@@ -6,19 +6,21 @@ export const CLIENT_ERRORS = {
   VALUE_INVALID: {
     meaning:
       "A JavaScript value cannot be converted to a term, or does not fit the type of the value it replaces.",
-    cure: "Write it as the table of values in the client's guide shows.",
+    cure: "Follow the advice in the message, or see the table of values in the client's guide.",
   },
   ATOM_LIMIT: {
-    meaning: "The program has sent 10,000 different names as atoms, which a BEAM never frees.",
-    cure: "Send untrusted data with `stringKeys`.",
+    meaning:
+      "Your application has sent 10,000 different keys or strings as atoms. The client refuses to create more, because a BEAM never frees atoms.",
+    cure: "Wrap untrusted data in `stringKeys`, so that its keys are sent as strings.",
   },
   NODES_UNREACHABLE: {
     meaning: "The client could not connect to any node, so the request was not sent.",
     cure: "Fix the cause that the message gives, and try again.",
   },
   ERROR_REPLY: {
-    meaning: "`ok` was given `:error` or a tuple that starts with it. The reason is in `context.reason`.",
-    cure: "Handle the reason.",
+    meaning:
+      "The reply passed to `ok()` was `:error`, or a tuple that starts with `:error`. The reason is in `context.reason`.",
+    cure: "Catch the error and handle that reason, or correct the request.",
   },
   SCHEMA_MISMATCH: {
     meaning: "A value does not match your schema. The details are in `context.issues`.",

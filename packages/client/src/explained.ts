@@ -1,11 +1,11 @@
-/** Adds what was sent to the error of a request, with advice on the usual mistakes. */
+/** Adds the arguments of a failed request to its error message, along with advice on common mistakes. */
 import { elixirText } from "@isthmus/core/internal";
 import { type Term, TermMap, Tuple } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Request } from "./requests.ts";
 
 /** Errors that happen on the remote node. Their messages do not say what was sent. */
-const FAILED_THERE: ReadonlySet<string> = new Set(["CALL_EXIT", "RPC_FAILED"]);
+const REMOTE_FAILURES: ReadonlySet<string> = new Set(["CALL_EXIT", "RPC_FAILED"]);
 
 /**
  * Returns the error that the application sees for a failed request. The error is created anew so that its
@@ -16,7 +16,7 @@ export function explained(error: unknown, request: Request, showsValues: boolean
   if (!isIsthmusError(error)) return error;
   const { code, cause, context } = error;
   let { message } = error;
-  if (FAILED_THERE.has(code)) {
+  if (REMOTE_FAILURES.has(code)) {
     const subject = request.kind === "function" ? "The arguments were" : "The request was";
     const advice = /function.clause/i.test(message) ? adviceFor(request) : "";
     message += ` ${subject} ${elixirText(request.sent, showsValues)}.${advice}`;
@@ -24,11 +24,11 @@ export function explained(error: unknown, request: Request, showsValues: boolean
   return new IsthmusError(code, message, { cause, context });
 }
 
-/** The likely mistake when Elixir has no function clause for what was sent. */
+/** Guesses the caller's mistake after a `FunctionClauseError`, and returns a sentence of advice or an empty string. */
 function adviceFor({ kind, sent }: Request): string {
   const parts = sent instanceof Tuple ? sent.elements.slice(1) : Array.isArray(sent) ? (sent as Term[]) : [];
   if (kind !== "function" && parts.length === 1 && Array.isArray(parts[0]))
-    return " Arguments follow the name without an array: call(name, 1, 2).";
+    return " Pass the arguments one by one instead of in an array, as in call(name, 1, 2).";
   if (parts.some((part) => typeof part === "string" && /^[a-z_]\w{0,60}$/.test(part)))
     return ' If Elixir expects an atom where you sent a string, write atom("name").';
   return parts.some((part) => part instanceof TermMap)

@@ -1,4 +1,4 @@
-// Programs that use this package get the types of Node.js, also where `tsc --init` has written `"types": []`.
+// This reference gives users of the package the Node.js types, even if their tsconfig.json has `"types": []`.
 /// <reference types="node" preserve="true" />
 /**
  * Talk to Elixir and Erlang from Node.js: call GenServers and functions, receive events.

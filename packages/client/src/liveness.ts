@@ -32,7 +32,7 @@ export class Liveness {
   constructor(node: HiddenNode, tickTimeMs: number, closing: AbortSignal) {
     this.#node = node;
     this.#tickTimeMs = tickTimeMs;
-    // this timer also keeps the program running while the client is open and no node is connected
+    // This timer also keeps the process from exiting while the client is open and no node is connected.
     const timer = setInterval(() => this.#heartbeat(), Math.min(HEARTBEAT_MS, tickTimeMs / 4));
     closing.addEventListener("abort", () => clearInterval(timer), { once: true });
   }
@@ -63,7 +63,8 @@ export class Liveness {
     const verify = async ({ node }: { node: string }): Promise<void> => {
       const late = setTimeout(PING_MS, true, { ref: false });
       const isSilent = await Promise.race([this.#ping(node), late]);
-      // After a whole tick time the node has disconnected us, even if we never saw the connection close.
+      // If we were frozen for longer than the tick time, a silent node has disconnected us, even if we never saw the socket
+      // close.
       if (isSilent === true && frozenMs > this.#tickTimeMs) this.#node.disconnect(node);
     };
     await Promise.all(this.#node.nodes().map(verify));

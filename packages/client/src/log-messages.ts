@@ -9,7 +9,7 @@ export const CLIENT_LOG = {
   "node disconnected": {
     meaning:
       "A node has disconnected. The client reconnects, and sends requests to its other nodes meanwhile.",
-    cure: "If the node should be running, check it.",
+    cure: "If the node was not stopped on purpose, check its log and the network.",
   },
   "events may be missed": {
     meaning: "A subscription was interrupted. The events from that time will not be delivered.",

@@ -47,7 +47,7 @@ export class ClientName implements Disposable {
     const machine = hostname()
       .replaceAll(/[^\w-]/g, "-")
       .slice(0, 100);
-    // Swarm and libring ignore nodes whose names start with "remsh"
+    // The prefix makes Swarm and libring ignore this node, as they do with remote shells.
     this.text = `remsh-js-${machine}-${number}@${host}`;
   }
 
@@ -55,7 +55,7 @@ export class ClientName implements Disposable {
   async #hold(): Promise<boolean> {
     if (LOCKS === undefined) return true;
     const error = await new Promise<unknown>((resolve) => {
-      // without `exclusive`, the workers of node:cluster would share the lock
+      // Without `exclusive`, the workers of node:cluster would share the lock.
       const lock = { path: `${LOCKS}isthmus-client-${this.#number}`, exclusive: true };
       this.#lock.on("error", resolve).listen(lock, () => resolve(undefined));
     }).catch((refused: unknown) => refused);
@@ -68,7 +68,10 @@ export class ClientName implements Disposable {
   }
 }
 
-/** Containers may share a host name without seeing each other's locks. Their IP addresses differ, so each gets its own range. */
+/**
+ * Picks the first number to try from our IP address. Containers may share a host name without seeing each other's locks,
+ * but their addresses differ, so each container gets its own range of numbers.
+ */
 function firstNumber(): number {
   try {
     const own = Object.values(networkInterfaces())

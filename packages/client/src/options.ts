@@ -10,12 +10,12 @@ export function withLimits<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(options: Options): Options {
   const { timeoutMs = 0, signal } = options;
-  // many calls may share one signal
+  // Many calls may share one signal, so turn off the warning about too many listeners.
   if (signal instanceof EventTarget) setMaxListeners(0, signal);
   if (Number.isNaN(Number(timeoutMs)))
     throw new IsthmusError(
       "OPTION_INVALID",
-      `timeoutMs is ${timeoutMs}. Write a number of milliseconds, or Infinity.`,
+      `timeoutMs is ${timeoutMs}, but must be a number of milliseconds or Infinity.`,
     );
   return timeoutMs > MAX_TIMER_MS ? { ...options, timeoutMs: Number.POSITIVE_INFINITY } : options;
 }
@@ -37,5 +37,5 @@ export function checkSubscription(
   if (typeof topic !== "string")
     throw new IsthmusError("OPTION_INVALID", `The topic must be a string, but its type is ${typeof topic}.`);
   if (!(maxWaiting >= 1))
-    throw new IsthmusError("OPTION_INVALID", `maxWaiting is ${maxWaiting}. Write a number of 1 or more.`);
+    throw new IsthmusError("OPTION_INVALID", `maxWaiting is ${maxWaiting}, but must be at least 1.`);
 }

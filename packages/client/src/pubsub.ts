@@ -23,8 +23,8 @@ import { clientError } from "./errors.ts";
 import type { EventSink, EventSource } from "./subscription.ts";
 
 /**
- * How many of the pool's groups we join before any node has told us its pool size. Joining too many does no
- * harm.
+ * A PubSub server has one `pg` group for each partition of its `pool_size`. We join this many groups until a node has told
+ * us the real size. Joining too many does no harm.
  */
 const POOL_SIZE = 64;
 /** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
@@ -44,7 +44,7 @@ const POLL_GROWTH = 1.2;
 const DISCOVER_MS = 100;
 
 const STARTING = atom("starting");
-const EVER = new Date(0);
+const EPOCH = new Date(0);
 
 interface Topic {
   readonly topic: string;
@@ -62,15 +62,15 @@ interface Server {
   readonly topics: Set<Topic>;
   /** Aborted when the last subscription has ended. */
   readonly left: AbortController;
-  /** The nodes whose gap has not been reported yet, each with the start of that gap. */
+  /**
+   * The nodes whose events we may be missing, each with the time when the gap began. A node is removed when its gap is
+   * reported.
+   */
   readonly away: Map<string, Date>;
   readonly watcher: Process;
 }
 
-/**
- * The `Phoenix.PubSub` servers that our node has joined. It stays in each for as long as it has subscriptions
- * there.
- */
+/** The `Phoenix.PubSub` servers that our node has joined. The node leaves a server when its last subscription there ends. */
 export class PubSubs {
   readonly #node: HiddenNode;
   readonly #connected: (signal: AbortSignal) => Promise<unknown>;
@@ -104,7 +104,7 @@ export class PubSubs {
         stopped.abort();
         server.topics.delete(entry);
         if (server.topics.size > 0 || this.#servers.get(key) !== server) return;
-        // otherwise every broadcast of the PubSub server would still be sent to this node
+        // Leave the PubSub server, or all of its broadcasts would still be sent to this node.
         this.#servers.delete(key);
         server.left.abort();
         if (server.watcher.alive) server.watcher.exit();
@@ -140,10 +140,10 @@ export class PubSubs {
   /**
    * Waits until a node that has just connected is sending us its events, and then reports a gap to all
    * subscriptions.
-   * @param since when we began to miss its events. Undefined for a new node
+   * @param since when we began to miss the node's events, or undefined for a new node
    * @returns undefined when there are no subscriptions
    */
-  returned(node: string, since = EVER): Promise<void> | undefined {
+  returned(node: string, since = EPOCH): Promise<void> | undefined {
     if (this.#servers.size === 0) return undefined;
     const all = Array.from(this.#servers.values(), (server) => {
       this.#watch(server, node);
@@ -180,7 +180,10 @@ export class PubSubs {
     return server;
   }
 
-  /** Monitors a node's `pg` scope. If that process restarts, the node forgets us although the connection stays up. */
+  /**
+   * Monitors a node's `pg` scope process. If that process restarts, the node forgets our group memberships even though the
+   * connection stays up.
+   */
   #watch(server: Server, node: string, connection = this.#node.connection(atom(node))): void {
     if (!this.#isCurrent(server, node, connection)) return;
     const again = (): void => void setTimer(() => this.#watch(server, node, connection), DISCOVER_MS).unref();
@@ -196,8 +199,9 @@ export class PubSubs {
   }
 
   /**
-   * Reports a gap once a node sends us its events again. If it disconnects before that, the gap continues.
-   * @param isStarting whether to also wait for its PubSub server, so that the application is up when `onGap` reloads its state
+   * Waits until a node sends us its events again, and then reports the gap. If the node disconnects first, the gap
+   * continues.
+   * @param isStarting whether to also wait for the node's PubSub server, so that its application is up when `onGap` runs
    */
   async #rejoin(
     server: Server,
@@ -273,7 +277,8 @@ export class PubSubs {
   async #members(node: string, { pubSub }: Server, signal: AbortSignal) {
     const first = pubSub.groups[0] as Atom;
     const isOfNode = (pid: Pid): boolean => pid.node.text === node;
-    // Once we know about the node's groups we have joined all of them, and the node sees our joins in order.
+    // Once we know the node's groups, we have joined all of them. The node handles our joins in order, so it is enough to
+    // check that we are in the last group.
     const knowsPool = this.#scope?.members(first).some(isOfNode) === true;
     const [members, ofLast] = await Promise.all(
       [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, signal)),
@@ -293,8 +298,8 @@ export class PubSubs {
       return (await ask()) as Pid[];
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
-      // A Node.js node, such as one in a test, has no `pg:get_members`. Use our own view of the group
-      // instead. If we know that node's members, it will know ours by the time it answers another call.
+      // A Node.js node, such as one in a test, has no `pg:get_members`, so we use our own view of the group. If we have
+      // received that node's members, it will have received ours by the time it answers one more call.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);
@@ -315,6 +320,6 @@ function reportGap({ name, topics, away }: Server, node: string): void {
 function missing(node: string, name: string): Error {
   return clientError(
     "PUBSUB_MISSING",
-    `${node} has no PubSub server ${name}. Check its name, and that it is started.`,
+    `${node} has no PubSub server ${name}. Check the name, and that the server has been started.`,
   );
 }

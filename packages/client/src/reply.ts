@@ -1,4 +1,4 @@
-/** Replies of the form `{:ok, value}` and `{:error, reason}`. */
+/** Unwraps replies of the form `{:ok, value}`, and turns `{:error, reason}` into an exception. */
 import { contextWith, elixirText } from "@isthmus/core/internal";
 import { Atom, type Term, Tuple } from "@isthmus/etf";
 import { adoptTerm } from "@isthmus/etf/internal";
@@ -10,7 +10,7 @@ import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
 /** The type that {@link ok} returns for a reply. */
-export type OkOf<Reply> = 0 extends 1 & Reply // only for `any`
+export type OkOf<Reply> = 0 extends 1 & Reply // This condition is true only for `any`.
   ? Reply
   : Reply extends readonly ["ok", infer Value]
     ? Value
@@ -34,9 +34,8 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
   // Accept a promise too. Otherwise `await ok(orders.call(...))` would let every error through.
   const later = promiseOf(reply);
   if (later !== undefined) return later.then(ok) as OkOf<Reply>;
-  // Both the atom `:error` and the string "error" arrive as the same JavaScript string. `readReply` records
-  // which it was, and that works because `ok(await ...)` runs in the event loop turn in which the reply
-  // arrived.
+  // The atom `:error` and the binary "error" both arrive as the same JavaScript string, so `readReply` records which one it
+  // was. The record lasts for one turn of the event loop, which is enough for `ok(await ...)`.
   if (reply === "error" && errorsAreStrings.shift() === true) return reply as OkOf<Reply>;
   const [tag, ...rest] = elementsOf(adoptTerm(reply));
   const name = tag instanceof Atom ? tag.text : tag;
@@ -94,7 +93,7 @@ export interface ValueSettings {
   readonly showsValues: boolean;
 }
 
-/** Converts a reply for the program. The Erlang profile also applies {@link ok} to it. */
+/** Converts a reply to plain JavaScript. With the Erlang profile, {@link ok} is also applied to it. */
 export async function readReply(
   term: Term,
   { profile, showsValues }: ValueSettings,

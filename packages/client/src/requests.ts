@@ -32,7 +32,7 @@ export interface Request {
   readonly to: Atom | Pid;
   /** The message, or the name of the function. */
   readonly operation: string;
-  /** What is sent, as a term. */
+  /** The message or the function's arguments, as a term. */
   readonly sent: Term;
 }
 
@@ -107,13 +107,13 @@ export class Requests {
       this.connections.checkOpen();
       const traced: typeof send = (node, left) => withActiveSpan(() => send(node, left));
       const limits = withLimits(options);
-      // a pid determines its node, while a name is looked up on any connected node
+      // A request to a pid must go to the pid's node. A request to a name can go to any connected node.
       const result = await this.connections.request(limits, traced, to instanceof Pid ? to.node : undefined);
       this.#succeeded++;
       return result;
     } catch (error) {
       this.#failed++;
-      // a new error, because the original's stack does not include the caller
+      // Throw a new error, because the original's stack trace does not include the caller.
       throw explained(error, request, this.settings.showsValues);
     } finally {
       this.#running--;

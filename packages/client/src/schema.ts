@@ -30,7 +30,7 @@ export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output 
  *
  * It returns a promise only if the schema is asynchronous. That way, all other requests are sent immediately
  * and in order, before the application can change their arguments.
- * @param what the subject of the error: "The reply to get"
+ * @param what how the error message refers to the value, such as "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */
 export function validate(
@@ -68,6 +68,6 @@ function withoutValue(message: string, value: unknown): string {
   const type = `<${value === null ? "null" : Array.isArray(value) ? "array" : typeof value}>`;
   const text = message.replace(/\b(received) .*/is, `$1 ${type}`).replace(/\(was .*/s, `(was ${type})`);
   const isScalar = typeof value === "string" || typeof value === "number" || typeof value === "bigint";
-  // a shorter value would match parts of ordinary words
+  // Very short values are not replaced, because they would match parts of ordinary words.
   return isScalar && `${value}`.length > 3 ? text.replaceAll(`${value}`, type) : text;
 }

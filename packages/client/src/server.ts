@@ -14,9 +14,9 @@ import { toTerm } from "./values/to-term.ts";
 
 /** Schemas for one message to a server. */
 export interface MessageSchema {
-  /** Checks the array of arguments. The schema's output is what gets sent. */
+  /** A schema for the array of arguments. The schema's output is what gets sent. */
   readonly args?: Schema<unknown, readonly unknown[]> | undefined;
-  /** Checks the reply. */
+  /** A schema that the reply must match. */
   readonly reply?: Schema | undefined;
 }
 
@@ -37,8 +37,8 @@ export interface ServerCallOptions extends CallOptions, TextOptions {
 }
 
 /**
- * A GenServer, or another process that is called like one. It is only an address with options, so it is cheap to make one for
- * each request: `shop.server("MyApp.Orders", { signal: request.signal })`.
+ * A handle for a GenServer, or for another process that is called like one. It holds only an address and options, so it is
+ * cheap to create one for each request: `shop.server("MyApp.Orders", { signal: request.signal })`.
  */
 export class Server<Messages extends object = AnyFunctions> {
   readonly #requests: Requests;
@@ -127,7 +127,7 @@ export class Server<Messages extends object = AnyFunctions> {
     if (name === undefined) {
       if (args.length === 0) return toTerm(message, this.#profile);
       const text =
-        "Only a name can be followed by arguments. Send tuple(first, second), and give options to server().";
+        "Extra arguments are allowed only after a message name. To send several values, wrap them in tuple(first, second). Options belong in server(name, options).";
       throw clientError("VALUE_INVALID", text);
     }
     const build = (parts: unknown): Term => {

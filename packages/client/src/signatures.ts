@@ -1,5 +1,5 @@
 /**
- * Functions of the other side by module and name, as `isthmus types` writes them:
+ * The types of the nodes' functions, by module and function name. `isthmus types` generates an interface of this shape:
  *
  * ```ts
  * interface Shop {
@@ -12,7 +12,7 @@
  * const shop = await connect<Shop>("shop1@10.0.0.5", { cookie });
  * ```
  *
- * Modules are named as for `Client.call`. Several arities, or several clauses of a specification, are a union. An argument
+ * Modules have the same names as in `Client.call`. A function with several arities or specs has a union type. An argument
  * that plain JavaScript cannot express has the type of its constructor: `AtomOf<"asc">`, `TupleOf<[number, string]>`,
  * `KeywordOf<{ limit: number }>`, `StructOf<"Decimal">`.
  */

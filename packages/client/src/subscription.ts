@@ -2,8 +2,8 @@ import { clientError } from "./errors.ts";
 
 const END = Symbol("end");
 
-/** A {@link Gap} in the queue of events. */
-class Mark {
+/** Marks the position of a {@link Gap} in the queue of events. */
+class GapMarker {
   readonly gap: Gap;
 
   constructor(gap: Gap) {
@@ -15,7 +15,7 @@ const DEFAULT_MAX_WAITING = 10_000;
 
 /** How a subscription ends, and what it does when events are lost. */
 export interface SubscriptionLimits {
-  /** Ends the iteration. */
+  /** Aborting this signal ends the subscription. */
   readonly signal?: AbortSignal | undefined;
   /** How many unread events are buffered. If more arrive, the loop fails with `EVENTS_LOST`. @default 10000 */
   readonly maxWaiting?: number | undefined;
@@ -45,7 +45,7 @@ export interface EventSink {
   fail(error: Error): void;
 }
 
-/** Where events come from. */
+/** Controls the delivery of events to one subscription. */
 export interface EventSource {
   stop(): void;
   /** Resolves once the nodes are sending their events to us. */
@@ -85,7 +85,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     this.#onGap = onGap;
     this.#source = start({
       event: (event) => this.#put(event),
-      gap: (gap) => this.#put(new Mark(gap)),
+      gap: (gap) => this.#put(new GapMarker(gap)),
       fail: (error) => {
         this.#error = error;
         this.close();
@@ -146,7 +146,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
         await new Promise<void>((resolve) => this.#readers.push(resolve));
       }
       const event = this.#events.shift();
-      if (!(event instanceof Mark)) return event;
+      if (!(event instanceof GapMarker)) return event;
       this.#isHandling = true;
       try {
         await this.#onGap(event.gap);
@@ -198,7 +198,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     this.close();
     return clientError(
       "EVENTS_LOST",
-      `${lost} events were lost, because ${this.#maxWaiting} others had not been read. Read faster, raise maxWaiting, or subscribe to less.`,
+      `${lost} events were lost, because the buffer was full with ${this.#maxWaiting} unread events. Read faster, raise maxWaiting, or subscribe to fewer events.`,
       { context: { lost } },
     );
   }

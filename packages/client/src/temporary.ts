@@ -23,8 +23,8 @@ const TEMPORARY: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Whether the same request may succeed later, without any change to the program. After `CALL_TIMEOUT` and
- * `NO_CONNECTION` the request may already have been executed, so retry only requests that are idempotent.
+ * Whether the same request may succeed if you retry it later. After `CALL_TIMEOUT` and `NO_CONNECTION` the request may
+ * already have been executed, so retry only requests that are idempotent.
  */
 export function isTemporary(error: unknown): boolean {
   return isIsthmusError(error) && TEMPORARY.has(error.code);

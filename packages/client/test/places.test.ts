@@ -119,7 +119,9 @@ describe("a new value takes the type that is there, never a value:", () => {
   it("what JSON makes of pids, bytes and dates is what they were", () => {
     const value = received({ pid: new Pid(bareAtom("a@b"), 1, 2, 3), id: Buffer.of(255), at: new Date(5) });
     expect(sent(like(value, JSON.parse(JSON.stringify(value))))).toBe(sent(value));
-    expect(() => sent(like(value, structuredClone(value)))).toThrow("pid: A term such as a pid");
+    expect(() => sent(like(value, structuredClone(value)))).toThrow(
+      "pid: This is a copy of a term such as a pid",
+    );
   });
 
   it.each(["2027-02-01T10:00:00", "2027-02-01 12:00:00+02", "Mon, 01 Feb 2027 10:00:00 GMT"])(
@@ -130,7 +132,7 @@ describe("a new value takes the type that is there, never a value:", () => {
   );
 
   it.each(["room 1", "01/02/2027", "2027-02-31T10:00:00Z"])("%s is no DateTime", (text) => {
-    expect(() => struct("DateTime", text)).toThrow("cannot be a DateTime");
+    expect(() => struct("DateTime", text)).toThrow("cannot be converted to a DateTime");
   });
 
   it("a date in a list has the microseconds of no other", () => {
@@ -145,34 +147,38 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
   [
     "an element without some fields",
     ({ lines }) => void lines.push({ item: "cup" }),
-    "lines[2]: Line needs all its fields, and this one lacks id, kind, weight. Write null for a field without a value.",
+    "lines[2]: The struct Line needs all its fields, but this object lacks id, kind, weight. Use null for a field that has no value.",
   ],
   [
     "an object without some fields in the place of a struct",
     (value) => {
       value.address = { street: "New 2" };
     },
-    "address: Address needs all its fields, and this one lacks line2.",
+    "address: The struct Address needs all its fields, but this object lacks line2.",
   ],
   [
     "a new struct without some fields",
     ({ lines }) => void lines.push(struct("Line", { id: 9 })),
-    "lines[2]: Line needs all its fields",
+    "lines[2]: The struct Line needs all its fields",
   ],
   [
     "a property of a keyword list",
     (value) => {
       value.address.line2 = Object.assign(keyword({ limit: 1 }), { limit: 2 });
     },
-    'address.line2: The property "limit" of an array is not sent.',
+    'address.line2: The property "limit" of an array cannot be sent.',
   ],
-  ["half of a character", ({ tags }) => void tags.push("😀".slice(1)), "tags[2]: This text has half"],
+  [
+    "half of a character",
+    ({ tags }) => void tags.push("😀".slice(1)),
+    "tags[2]: This string contains a lone surrogate",
+  ],
   [
     "a struct whose field was deleted",
     (value) => {
       delete value.address.line2;
     },
-    "this one lacks line2",
+    "this object lacks line2",
   ],
   [
     "a copy of a struct where there is none of its name",
@@ -184,7 +190,7 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
   [
     "an object in a list of several structs",
     ({ entries }) => void entries.push({ amount: 5 }),
-    "entries[2]: Beside it are %Debit{} and %Credit{}, so its type is not clear. Write struct(name, fields)",
+    "entries[2]: The type of this new value is ambiguous, because the values next to it have the types %Debit{} and %Credit{}. Write struct(name, fields)",
   ],
   [
     "an object in the place of a list",
@@ -196,7 +202,7 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
   [
     "a number that does not exist",
     ({ weights }) => void weights.push(Number.NaN),
-    "weights[2]: There is no term for NaN.",
+    "weights[2]: NaN cannot be sent, because the BEAM has no such number.",
   ],
 ])("what cannot be meant is refused with its place: %s", (_, change, message) => {
   const value = order();
@@ -208,7 +214,7 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
 it("the keys of a map have one type, or the error says so", () => {
   const numbers = received(new Map([[1, "a"]]));
   expect(() => sent(Object.assign(numbers, { x: 1 }))).toThrow(
-    "x: The keys of this map are integers, but this one is not.",
+    "x: The keys of this map are integers, but this key is not an integer.",
   );
   const mixed = received(
     new Map<unknown, number>([
@@ -216,7 +222,9 @@ it("the keys of a map have one type, or the error says so", () => {
       ["b", 2],
     ]),
   );
-  expect(() => sent(Object.assign(mixed, { c: 1 }))).toThrow("c: The keys of this map are integer and text");
+  expect(() => sent(Object.assign(mixed, { c: 1 }))).toThrow(
+    "c: The type of this new key is ambiguous, because the map's other keys have the types integer and text",
+  );
   const roles = received({ ada: atom("admin"), bob: atom("guest") });
   expect(() => sent(Object.assign(roles, { eve: "guest" }))).toThrow(
     "eve: All other values of this map are atoms. Write atom(text) for an atom",

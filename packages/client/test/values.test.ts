@@ -188,16 +188,28 @@ describe("a changed part has the type of the old value", () => {
 });
 
 it.each<[string, () => unknown, string]>([
-  ["a function", () => [() => 1], "There is no term for a function."],
+  ["a function", () => [() => 1], "Cannot convert a function to a term."],
   [
     "a class",
     () => ({ at: new URL("http://localhost") }),
-    "There is no term for an object of the class URL.",
+    "Cannot convert an object of the class URL to a term.",
   ],
-  ["a date that does not exist", () => struct("Date", "2027-02-30"), "This value cannot be a Date."],
-  ["a time in place of a date", () => struct("Date", "12:00:00"), "This value cannot be a Date."],
-  ["a text in place of a decimal", () => struct("Decimal", "much"), "This value cannot be a Decimal."],
-  ["an invalid date", () => new Date(Number.NaN), "This value cannot be a DateTime."],
+  [
+    "a date that does not exist",
+    () => struct("Date", "2027-02-30"),
+    "This value cannot be converted to a Date.",
+  ],
+  [
+    "a time in place of a date",
+    () => struct("Date", "12:00:00"),
+    "This value cannot be converted to a Date.",
+  ],
+  [
+    "a text in place of a decimal",
+    () => struct("Decimal", "much"),
+    "This value cannot be converted to a Decimal.",
+  ],
+  ["an invalid date", () => new Date(Number.NaN), "This value cannot be converted to a DateTime."],
   [
     "a field that a struct does not have",
     () => Object.assign(received(struct("MyApp.Line", { item: 1 })), { itme: 2 }),
@@ -210,7 +222,7 @@ it.each<[string, () => unknown, string]>([
       object["self"] = object;
       return object;
     },
-    "A value is nested deeper than 250.",
+    "A value is nested more than 250 levels deep.",
   ],
 ])("%s is refused", (_, make, message) => {
   expect(() => sent(make())).toThrow(message);

@@ -1,4 +1,7 @@
-/** Recognizes scalars and copied objects as values that came from Elixir, although they do not remember their origin. */
+/**
+ * Matches scalars and copied objects with the terms that they came from. Unlike the objects that `from-term.ts` creates,
+ * they cannot remember their original term, so they are compared by value. `to-term.ts` explains the design.
+ */
 import { isDate, isMap } from "node:util/types";
 import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
 import { isCharacters, propertiesOf, scalarOf, textOfCharacters } from "./from-term.ts";
@@ -7,18 +10,18 @@ import { structForm } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** At most this many parts of an element are compared. */
+/** How many fields of a list element are compared when looking for the original of a copy. */
 const MAX_PARTS = 64;
 
 /**
- * Whether the scalar or date `value` is what `term` was converted to, or what that becomes after a round trip
- * through JSON.
+ * Whether `value`, a scalar or a `Date`, is the unchanged JavaScript form of `term`. A value that has been through JSON
+ * also counts as unchanged.
  */
 export function isSame(term: Term, value: unknown, profile: Profile): boolean {
   if (typeof term !== "object") return term === value;
   const form = structForm(term);
   if (form === undefined) {
-    const got = gotFor(term, profile);
+    const got = convertedValue(term, profile);
     return got === value || (typeof value === "string" && isOpaque(got) && `${got}` === value);
   }
   const before = form.fromStruct(term as Fields, (part) => scalarOf(part, profile));
@@ -27,7 +30,7 @@ export function isSame(term: Term, value: unknown, profile: Profile): boolean {
 }
 
 /** The scalar or `Date` that a term was converted to. For a container, it returns the term itself. */
-export function gotFor(term: Term, profile: Profile): unknown {
+export function convertedValue(term: Term, profile: Profile): unknown {
   if (Array.isArray(term) && profile.charlists && isCharacters(term)) return textOfCharacters(term);
   const form = structForm(term);
   return form?.written.includes("text") === true
@@ -35,7 +38,7 @@ export function gotFor(term: Term, profile: Profile): unknown {
     : scalarOf(term, profile);
 }
 
-/** Pids, atoms, bytes and the like: terms that have no plain JavaScript form. */
+/** Whether a value is a term object such as a pid, an atom or a `Buffer`. Such a value is sent without conversion. */
 export function isTermObject(value: object): value is Term & object {
   return !Array.isArray(value) && !isMap(value) && kindOf(value) !== undefined;
 }
@@ -58,8 +61,9 @@ export function isBrokenCopy(value: object, here: Term | undefined): boolean {
 }
 
 /**
- * The elements that have been removed from a list. Code such as `lines.filter(isOpen).map((line) => ({ ...line }))` puts copies at
- * the indexes of other elements, whose types may differ. So a copy is matched with the element that shares most of its scalars.
+ * The elements that have been removed from a list. Code such as `lines.filter(isOpen).map((line) => ({ ...line }))`
+ * replaces elements with copies at different indexes, so the index does not tell which element a copy should take its types
+ * from. Instead, a copy is matched with the removed element that has the most field values in common with it.
  */
 export class Removed {
   readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
@@ -68,7 +72,7 @@ export class Removed {
 
   constructor(terms: readonly Term[], profile: Profile) {
     for (const term of terms) {
-      const scalars = new Map(partsOf(term).map(([name, part]) => [name, gotFor(part, profile)]));
+      const scalars = new Map(partsOf(term).map(([name, part]) => [name, convertedValue(part, profile)]));
       this.#scalars.set(term, scalars);
       for (const [name, scalar] of scalars) {
         const having = this.#having.get(name) ?? new Map<unknown, Term>();
@@ -84,7 +88,7 @@ export class Removed {
    */
   originalOf(copy: object, here: Term): Term {
     const entries = Object.entries(Array.isArray(copy) ? copy.slice(0, MAX_PARTS) : copy).slice(0, MAX_PARTS);
-    const likeness = (term: Term): number => {
+    const similarity = (term: Term): number => {
       const scalars = this.#scalars.get(term);
       let count = 0;
       // A matching struct name or tuple tag outweighs all the other fields.
@@ -93,9 +97,9 @@ export class Removed {
       return count;
     };
     let best = here;
-    let most = likeness(here);
+    let most = similarity(here);
     for (const other of new Set(entries.map(([name, part]) => this.#having.get(name)?.get(part) ?? here))) {
-      const count = likeness(other);
+      const count = similarity(other);
       if (count > most) [best, most] = [other, count];
     }
     return best;

@@ -11,11 +11,14 @@ import { rememberNew } from "./memory.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 import { STRUCT, structForm } from "./structs.ts";
 
-/** The conversion is recursive, and the other node decides how deep a term is. This depth uses about a quarter of the stack. */
+/**
+ * The conversion is recursive, so without a limit a deeply nested reply could overflow the stack. This depth uses about a
+ * quarter of it.
+ */
 export const MAX_DEPTH = 250;
 const ELIXIR = "Elixir.";
 
-/** Options of {@link fromTerm}, and of calls and subscriptions. */
+/** Controls how {@link fromTerm}, calls and subscriptions convert binaries and charlists. */
 export interface TextOptions {
   /**
    * Whether a binary that is valid UTF-8 arrives as a string. With `false`, every binary is a `Buffer` and every charlist is an
@@ -33,30 +36,30 @@ export function fromTerm(
   profile: ProfileName = "elixir",
   { text = true }: TextOptions = {},
 ): unknown {
-  return new Reading(PROFILES[profile], text, false).value(term, 0);
+  return new TermConverter(PROFILES[profile], text, false).value(term, 0);
 }
 
 /**
- * Like {@link fromTerm}, for a term that has just arrived and that nobody else uses. The binaries inside the term are replaced by
- * strings or copies, so that keeping a small part of a large reply does not keep all of it in memory. A large term is converted in
- * slices, and then the result is a promise.
+ * Like {@link fromTerm}, but may modify the term, so use it only for a term that has just arrived. The binaries inside the
+ * term are replaced by strings or copies, so that keeping a small part of a large reply does not keep all of it in memory.
+ * A large term is converted over several turns of the event loop, and then the result is a promise.
  */
 export function fromReceived(term: Term, profile: ProfileName, { text = true }: TextOptions): unknown {
-  const reading = new Reading(PROFILES[profile], text, true);
-  return spare(term, MANY_PARTS) < 0 ? reading.inSlices(term) : reading.value(term, 0);
+  const reading = new TermConverter(PROFILES[profile], text, true);
+  return subtractSize(term, MANY_PARTS) < 0 ? reading.inSlices(term) : reading.value(term, 0);
 }
 
-/** Terms with more parts, at any depth, are converted in slices. */
+/** A term with more nested elements than this is converted in time slices, so that it does not block the event loop. */
 const MANY_PARTS = 1000;
 /** The longest that one slice blocks the event loop. */
 const SLICE_MS = 10;
 const NO_PARTS: readonly Term[] = [];
 
-/** Subtracts the number of a term's parts from `count`. It stops counting once the result is negative. */
-function spare(term: Term, count: number): number {
+/** Subtracts the number of nested elements in `term` from `count`. It stops counting once the result is negative. */
+function subtractSize(term: Term, count: number): number {
   const parts = partsOf(term);
   let left = count - parts.length;
-  for (let i = 0; i < parts.length && left >= 0; i++) left = spare(parts[i] as Term, left);
+  for (let i = 0; i < parts.length && left >= 0; i++) left = subtractSize(parts[i] as Term, left);
   return left;
 }
 
@@ -67,13 +70,13 @@ function partsOf(term: Term): readonly Term[] {
   return Array.isArray(term) ? term : NO_PARTS;
 }
 
-/** The conversion of one term with all its parts. */
-class Reading {
+/** Converts one term, including everything nested in it, to JavaScript. */
+class TermConverter {
   readonly #profile: Profile;
   readonly #text: boolean;
   /** Whether we own the term, and so may replace its binaries with their converted values. */
   readonly #owns: boolean;
-  /** Parts that are converted already. */
+  /** The nested terms that `inSlices` has already converted, with their values. */
   #ready: ReadonlyMap<Term, unknown> | undefined;
 
   constructor(profile: Profile, text: boolean, owns: boolean) {
@@ -98,23 +101,24 @@ class Reading {
     return this.#owns ? detached(term) : term;
   }
 
-  /** {@link Reading.value} for a large term. It yields to the event loop between the parts. */
+  /** Like {@link TermConverter.value}, but yields to the event loop from time to time. It is used for large terms. */
   async inSlices(term: Term): Promise<unknown> {
     const ready = new Map<Term, unknown>();
     this.#ready = ready;
     let start = performance.now();
-    /** Parts since the last clock check. */
+    /** How many elements have been converted since we last checked the clock. */
     let done = 0;
     const prepare = async (container: Term, depth: number): Promise<void> => {
       if (depth > MAX_DEPTH) throw tooDeep();
       const parts = partsOf(container);
       const isList = Array.isArray(container);
-      // The map inside a MapSet is not converted to a value of its own.
+      // A struct with a special form, such as a MapSet, is converted as a whole, so its fields are not converted one by
+      // one.
       const isForm = structForm(container) !== undefined;
       const made: unknown[] = [];
       for (let i = 0; i < parts.length; i++) {
         const part = parts[i] as Term;
-        const left = spare(part, MANY_PARTS);
+        const left = subtractSize(part, MANY_PARTS);
         if (left < 0) await prepare(part, depth + 1);
         if (isForm) continue;
         const value = this.#part(parts, i, depth);
@@ -184,7 +188,7 @@ class Reading {
       const name = names[i] as string;
       const value = this.#part(flat, i * 2 + 1, depth);
       if (this.#owns && flat[i * 2] instanceof Uint8Array) (flat as Term[])[i * 2] = name;
-      // an assignment to __proto__ would change the prototype
+      // Assigning to `__proto__` would change the object's prototype.
       if (!hasPrototype || name !== "__proto__") made[name] = value;
       else Object.defineProperty(made, name, { value, enumerable: true, writable: true, configurable: true });
     }
@@ -198,7 +202,8 @@ function copyOfPart(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Prepares a term that the application gets unconverted, by removing its references to the message's buffer.
+ * Copies the binaries in a term that the application gets unconverted, so that the term does not keep the whole message's
+ * buffer in memory.
  */
 function detached(term: Term): Term {
   if (term instanceof Uint8Array) return copyOfPart(term);
@@ -220,7 +225,10 @@ interface Layout {
   readonly hasPrototype: boolean;
 }
 
-/** A cache for maps whose keys are atoms or short strings, because the rows of a table all have the same keys. */
+/**
+ * Caches the layouts of maps whose keys are atoms or short strings. Many maps have the same keys, such as the rows of a
+ * query result.
+ */
 const layouts: ({ readonly keys: readonly Term[]; readonly layout: Layout | undefined } | undefined)[] = [];
 const MAX_LAYOUTS = 256;
 
@@ -271,7 +279,7 @@ function newLayout(flat: readonly Term[]): Layout | undefined {
     isText &&= key instanceof Uint8Array || typeof key === "string";
     names.push(name);
   }
-  // only mixed keys, such as :a and "a", can collide
+  // Two keys can become the same name only if their types differ, such as :a and "a".
   if (!isText && new Set(names).size < names.length) return undefined;
   return { names, isStruct: !isText && flat.includes(STRUCT), hasPrototype: names.includes("__proto__") };
 }
@@ -285,7 +293,10 @@ function nameOf(key: Term): string | undefined {
     : String(key);
 }
 
-/** The entries of a map by property names; undefined when it becomes a `Map`. */
+/**
+ * Returns a map's entries by JavaScript property name, or undefined if the map is converted to a `Map` and not to an
+ * object.
+ */
 export function propertiesOf(
   map: ReadonlyMap<Term, Term>,
 ): Map<string, readonly [key: Term, value: Term]> | undefined {
@@ -294,7 +305,7 @@ export function propertiesOf(
   return names && new Map(names.map((name, i) => [name, [flat[i * 2] as Term, flat[i * 2 + 1] as Term]]));
 }
 
-/** The JavaScript value of a term without parts. Pids, functions and others are returned as they are. */
+/** Converts an atom, a binary or a float to its JavaScript value. Any other term is returned unchanged. */
 export function scalarOf(term: Term, { none }: Profile): unknown {
   if (term instanceof Atom) return term === none ? null : atomText(term);
   if (term instanceof Uint8Array) return textOf(term) ?? term;
@@ -306,17 +317,20 @@ export function atomText({ text }: Atom): string {
   return text.startsWith(ELIXIR) ? text.slice(ELIXIR.length) : text;
 }
 
-/** The text of a binary; undefined when it is not UTF-8. */
+/** Decodes a binary to a string, or returns undefined if it is not valid UTF-8. */
 function textOf(binary: Uint8Array): string | undefined {
   const bytes = Buffer.isBuffer(binary)
     ? binary
     : Buffer.from(binary.buffer, binary.byteOffset, binary.length);
   const text = bytes.toString();
-  // the replacement character may stand for invalid UTF-8, or may really be in the text
+  // U+FFFD may mark invalid UTF-8, but it may also really be in the text.
   return text.includes("\ufffd") && !isUtf8(binary) ? undefined : text;
 }
 
-/** Whether a list is Erlang text: not empty, and all its elements are printable characters (`io_lib:printable_unicode_list/1`). */
+/**
+ * Whether a list looks like an Erlang string, which means that it is not empty and has only printable characters. See
+ * `io_lib:printable_unicode_list/1`.
+ */
 export function isCharacters(list: readonly Term[]): list is readonly number[] {
   return list.length > 0 && list.every(isPrintable);
 }
@@ -330,7 +344,7 @@ function isPrintable(code: Term): boolean {
 /** Converts a charlist to a string. */
 export function textOfCharacters(list: readonly number[]): string {
   let text = "";
-  // in chunks, because the number of arguments is limited
+  // Convert in chunks, because a function call can take only a limited number of arguments.
   for (let i = 0; i < list.length; i += 8192) text += String.fromCodePoint(...list.slice(i, i + 8192));
   return text;
 }
@@ -338,6 +352,6 @@ export function textOfCharacters(list: readonly number[]): string {
 export function tooDeep(): Error {
   return clientError(
     "VALUE_INVALID",
-    `A value is nested deeper than ${MAX_DEPTH}. Send less at once, and check that it does not contain itself.`,
+    `A value is nested more than ${MAX_DEPTH} levels deep. Flatten it, and check that it has no circular reference.`,
   );
 }

@@ -23,7 +23,7 @@ export type KeywordOf<Fields extends object> = [keyof Fields & string, Fields[ke
 /** A struct whose JavaScript form is a string, such as `Decimal`. */
 export type StructOf<Name extends string> = TermMap & { readonly [KIND]: Name };
 
-/** A placeholder in an origin. The value in its place is converted by the default rules. */
+/** A placeholder for a value of unknown type in a remembered term. Such a value is converted by the default rules. */
 const ANY = undefined as unknown as Term;
 
 /**
@@ -70,8 +70,9 @@ export interface TimeOptions {
 }
 
 /**
- * A struct. `struct("MyApp.Order", { id: 42, count: 1 })` must have all the struct's fields. `Decimal`, `Date`, `Time`,
- * `NaiveDateTime` and `DateTime` are made from a string, and the last two also from a `Date`.
+ * Creates a struct, such as `struct("MyApp.Order", { id: 42, count: 1
+ * })`. You must give all of its fields. `Decimal`, `Date`, `Time`, `NaiveDateTime` and `DateTime` are created from a
+ * string, and the last two also from a JavaScript `Date`.
  * @example `struct("Decimal", "12.50")`, `struct("DateTime", new Date(), { precision: "second" })`
  * @throws IsthmusError `VALUE_INVALID`
  */
@@ -93,7 +94,7 @@ export function struct(name: string, value: object | string, { precision }: Time
   }
   if (typeof value !== "object" || isDate(value) || Symbol.iterator in value)
     throw invalid(
-      `The struct ${name} is made from an object with its fields. Write struct("${name}", { ... }).`,
+      `The struct ${name} must be created from an object that has its fields. Write struct("${name}", { ... }).`,
     );
   // A copy of a struct already has a `__struct__` property, which `name` replaces.
   const { __struct__: _, ...rest } = value as Record<string, unknown>;
@@ -102,9 +103,9 @@ export function struct(name: string, value: object | string, { precision }: Time
 }
 
 /**
- * Sends an object with string keys, `%{"name" => "ada"}`, like the params in Phoenix. Use it for data from outside, such as a
- * request body, because the keys of other objects become atoms, which a BEAM never frees. Properties that are `undefined` are
- * left out.
+ * Marks an object to be sent with string keys, such as `%{"name" => "ada"}`, like the params in Phoenix. Use it for
+ * untrusted data such as a request body, because keys otherwise become atoms, which a BEAM never frees. Properties that are
+ * `undefined` are left out.
  */
 export function stringKeys(data: unknown): unknown {
   if (Array.isArray(data)) return originOf(data) instanceof Tuple ? data : data.map(stringKeys);

@@ -1,14 +1,14 @@
 /**
- * How an object remembers the term that it was made from (its origin).
+ * Lets an object remember the term that it was converted from, which we call its origin.
  *
- * The memory is shared through `globalThis`, because a program can contain several copies of this package. Next.js, for example,
- * bundles it once for each kind of route, so one copy may make a value and another may send it.
+ * The origins are shared through `globalThis`, because an application can contain several copies of this package. Next.js,
+ * for example, bundles it once for each kind of route, so one copy may create a value and another copy may send it.
  */
 import { type Term, Tuple } from "@isthmus/etf";
 import { adoptTermDeeply } from "@isthmus/etf/internal";
 
 /** Lets a subclass add a private field to an existing object. */
-class Given {
+class ExistingObject {
   constructor(object: object) {
     // biome-ignore lint/correctness/noConstructorReturn: `super(object)` then adds the field to it
     return object;
@@ -16,10 +16,10 @@ class Given {
 }
 
 /**
- * Keeps the origin in a private field of the object itself. Copies and loggers do not see such a field, and it costs a tenth of an
- * entry in a `WeakMap`.
+ * Keeps the origin in a private field of the object itself. Such a field is invisible to spreading and to loggers, and is
+ * about ten times cheaper than an entry in a `WeakMap`.
  */
-class OriginField extends Given {
+class OriginField extends ExistingObject {
   #term: Term;
 
   constructor(object: object, term: Term) {
@@ -37,18 +37,21 @@ class OriginField extends Given {
   }
 }
 
-/** What all copies of this package share. Later releases may add members, but must keep these. */
+/** The state that all copies of this package share. Later releases may add members, but must keep the existing ones. */
 const created = {
   Origin: OriginField,
   /** The origins of frozen objects, which cannot take a new field. */
   ofFrozen: new WeakMap<object, Term>(),
-  /** The model that {@link like} was given for a value. */
+  /** For each value that was passed to {@link like}, the object that it takes its types from. */
   models: new WeakMap<object, object>(),
   /** Replies of clients that have the option `showValuesInErrors`. */
   shownReplies: new WeakSet<object>(),
   /** For each reply `"error"` in this turn of the event loop, whether it was a string and not an atom. */
   errorsAreStrings: [] as boolean[],
-  /** Identifies the first copy's `@isthmus/etf`. If another one is loaded, origins may have that one's classes. */
+  /**
+   * The `Tuple` class of the first copy that was loaded. If a later copy has a different class, then `@isthmus/etf` is
+   * loaded twice. That sets `isMixed`, and origins must then be converted to our own classes before use.
+   */
   Tuple,
   isMixed: false,
 };
@@ -63,8 +66,8 @@ export const { shownReplies, errorsAreStrings } = memory;
 const adopted = new WeakMap<object, Term>();
 
 /**
- * The term that `value` was made from, which tells whether `"open"` was an atom, a binary or a charlist. Undefined for scalars
- * and for objects that the program has made itself.
+ * Returns the term that `value` was converted from, which tells whether a field such as `"open"` was an atom, a binary or a
+ * charlist. Returns undefined for scalars and for plain objects that the application has created itself.
  */
 export function originOf(value: unknown): Term | undefined {
   if (typeof value !== "object" || value === null) return undefined;
@@ -98,7 +101,7 @@ export function like<T extends object>(model: object, value: T): T {
   return remember(value, origin);
 }
 
-/** The model that {@link like} was given for `value`. */
+/** Returns the object that `value` takes its types from, if `value` was passed to {@link like}. */
 export function modelOf(value: object): object | undefined {
   return models.get(value);
 }

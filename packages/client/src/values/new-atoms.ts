@@ -5,12 +5,15 @@ import { clientError } from "../errors.ts";
 const MAX_NEW_ATOMS = 10_000;
 const made = new Set<string>();
 
-/** The atom of a property name, or of a string that replaces an atom. */
+/**
+ * Returns the atom for a property name, or for a string that replaces an atom. Throws once too many different atoms have
+ * been created.
+ */
 export function newAtom(text: string): Atom {
   if (made.size >= MAX_NEW_ATOMS && !made.has(text)) {
     throw clientError(
       "ATOM_LIMIT",
-      `${MAX_NEW_ATOMS} names were sent as atoms, which a BEAM never frees. Send data from outside with stringKeys(data).`,
+      `This process has already sent ${MAX_NEW_ATOMS} different names as atoms, which a BEAM never frees. Wrap untrusted data in stringKeys(data), so that its keys are sent as strings.`,
     );
   }
   made.add(text);

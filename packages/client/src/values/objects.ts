@@ -6,8 +6,10 @@ import { isKeyword, type Siblings } from "./siblings.ts";
 import { structName } from "./structs.ts";
 
 /**
- * The type for the value of a key that was added to a map: the type that all other values share, if there is one. A map with atom
- * keys may be a record of unrelated fields, so there a string never silently becomes an atom, nor an unrelated object a struct.
+ * Finds the type for a value that was added to a map under a new key. If all other values have the same type, the new value
+ * gets that type. A map with atom keys may be a record of unrelated fields, so it is treated more carefully. There, a
+ * string is refused instead of becoming an atom, and an object becomes a struct only if all its keys are fields of that
+ * struct.
  */
 export function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
   if (isObject(value) && typeof value["__struct__"] === "string") return others;
@@ -23,8 +25,11 @@ export function newValueType(value: unknown, others: Siblings, isRecord: boolean
   return others;
 }
 
-/** A property that was set on a keyword list or a `Map` as if it were an object. */
-export function strayProperty(value: object, here: Term | undefined): string | undefined {
+/**
+ * Finds a property that was mistakenly set on a keyword list or a `Map`, as if it were a plain object. It would not be
+ * sent.
+ */
+export function misplacedProperty(value: object, here: Term | undefined): string | undefined {
   if (isMap(value)) return Object.keys(value)[0];
   const mayBeKeyword = Array.isArray(here) && (here.length === 0 || isKeyword(here));
   return mayBeKeyword && Array.isArray(value) ? Object.keys(value)[value.length] : undefined;
@@ -34,7 +39,10 @@ export function isObject(value: unknown): value is Plain {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The name of the struct that an object claims to be. Undefined when `__struct__` is an ordinary key. */
+/**
+ * Returns the struct name in an object's `__struct__` property. Returns undefined if there is none, or if the original map
+ * had `"__struct__"` as an ordinary string key.
+ */
 export function ownName(value: Plain, here: Term | undefined): string | undefined {
   const name = Object.hasOwn(value, "__struct__") ? value["__struct__"] : undefined;
   const isKey =
@@ -44,22 +52,28 @@ export function ownName(value: Plain, here: Term | undefined): string | undefine
   return typeof name === "string" && !isKey ? name : undefined;
 }
 
-/** As in JSON, a property that is `undefined` does not exist. Sending it as `nil` would clear a database column. */
+/**
+ * Returns an object's entries without those that are `undefined`, as JSON does. Sending them as `nil` could clear a
+ * database column.
+ */
 export function definedEntries(value: object): [string, unknown][] {
   return Object.entries(value).filter(([, part]) => part !== undefined);
 }
 
 export type Plain = Readonly<Record<string, unknown>>;
 
-/** This also works for objects from another realm. Jest, for example, has its own `Object`. */
+/**
+ * Whether a value is a plain object. This also works for objects from another realm, such as Jest's, which has its own
+ * `Object`.
+ */
 export function isPlainObject(value: object): value is Plain {
   const prototype = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 /**
- * Whether a value has no types of its own, and so takes them from the term it replaces or from its siblings.
- * That includes the result of `struct()`, which knows only its name.
+ * Whether a value takes its types from the term that it replaces or from its siblings, because it remembers none of its
+ * own. That can include the result of `struct()`, which knows the struct's name but not the types of its fields.
  */
 export function takesTypes(
   origin: Term | undefined,

@@ -1,17 +1,17 @@
 import { Atom, atom, kindOf, type Term, type TermMap, Tuple } from "@isthmus/etf";
 import { isCharacters, propertiesOf } from "./from-term.ts";
-import { structForm, structName, type Written } from "./structs.ts";
+import { type JsKind, structForm, structName } from "./structs.ts";
 
 const MAP = atom("map");
 
-/** Whether a list has only pairs of an atom and a value, and at least one. */
+/** Whether a term is a keyword list that is not empty. */
 export function isKeyword(term: Term): boolean {
   const isPair = (pair: Term) => pair instanceof Tuple && pair.size === 2 && pair.elements[0] instanceof Atom;
   return Array.isArray(term) && term.length > 0 && term.every(isPair);
 }
 
-/** The kinds of JavaScript value that can stand for this term's type. */
-export function writtenAs(term: Term): readonly Written[] {
+/** The kinds of JavaScript value that can be converted to this term's type. */
+export function jsKindsOf(term: Term): readonly JsKind[] {
   switch (kindOf(term)) {
     case "atom":
       return typeof term === "boolean" ? [] : ["text"];
@@ -48,13 +48,14 @@ function typeName(term: Term): string {
   return kind === "binary" ? "text" : `${kind}`;
 }
 
-/** A field of a map: its key, its previous term, and the terms of the same field in sibling maps. */
+/** A field of a map: its key, its original value, and the values of the same field in sibling maps. */
 export type Field = readonly [key: Term, here: Term | undefined, beside?: Siblings];
 
 /**
- * The terms of one list or map, or of one field across all its elements. A newly added value takes its type from them, but no
- * data: a new line of an order becomes a `%Line{}`, without getting any field from another line. Results are cached, so adding many
- * values costs no more than adding one.
+ * A group of terms from which a newly added value infers its type. The group is the elements of one list or map, or the
+ * values of one field across those elements. Only the type is inferred, never any data. For example, an object that is
+ * pushed onto a list of `%Line{}` structs becomes a `%Line{}`, but gets no field values from the other lines. Results are
+ * cached, so the terms are scanned only once.
  */
 export class Siblings {
   readonly terms: readonly Term[];
@@ -70,15 +71,15 @@ export class Siblings {
     this.none = none;
   }
 
-  /** The names of their types. */
+  /** The distinct type names of the terms. */
   get types(): readonly string[] {
     this.#types ??= [...new Set(this.terms.map(typeName))];
     return this.#types;
   }
 
-  /** The terms whose type this kind of JavaScript value can stand for. */
-  written(written: Written): Siblings {
-    return this.#part(written, (term) => (writtenAs(term).includes(written) ? [term] : []));
+  /** The terms whose type a JavaScript value of this kind can be converted to. */
+  written(written: JsKind): Siblings {
+    return this.#part(written, (term) => (jsKindsOf(term).includes(written) ? [term] : []));
   }
 
   /** The structs with this name. */
@@ -115,7 +116,7 @@ export class Siblings {
     return this.#tagged.get(tag);
   }
 
-  /** The fields of all maps by the names of their properties. */
+  /** The fields of all the maps in this group, by JavaScript property name. */
   get fields(): ReadonlyMap<string, Field> {
     if (this.#fields !== undefined) return this.#fields;
     const found = new Map<string, { key: Term; values: Term[] }>();

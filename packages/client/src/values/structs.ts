@@ -5,14 +5,20 @@ import { clientError } from "../errors.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** A kind of JavaScript value. One kind can stand for several Elixir types: a string may be an atom, a binary or a date. */
-export type Written = "text" | "number" | "array" | "object" | "date" | "set";
+/**
+ * A kind of JavaScript value. One kind can represent several Elixir types. For example, a string may be an atom, a binary
+ * or a date.
+ */
+export type JsKind = "text" | "number" | "array" | "object" | "date" | "set";
 
-/** Converts one struct. */
+/** Converts one kind of struct to and from its JavaScript form. */
 interface StructForm {
-  /** The kinds of JavaScript value that are accepted for it. */
-  readonly written: readonly Written[];
-  /** Undefined when the fields are not as expected; then the struct becomes a plain object. */
+  /** The kinds of JavaScript value that can be converted to this struct. */
+  readonly written: readonly JsKind[];
+  /**
+   * Returns the struct's JavaScript form, or undefined if its fields are not as expected. The struct then becomes a plain
+   * object.
+   */
   fromStruct(struct: Fields, convert: (part: Term) => unknown): unknown;
   /**
    * Converts a JavaScript value to the struct's fields. Returns undefined if the value is not in an accepted
@@ -30,7 +36,7 @@ const ISO_CALENDAR = atom("Elixir.Calendar.ISO");
 const NAN = atom("NaN");
 const INFINITY = atom("inf");
 
-/** The module of a struct; undefined for other terms. */
+/** Returns a struct's module, or undefined if the term is not a struct. */
 export function structName(term: Term | undefined): Atom | undefined {
   if (term instanceof TermMap) {
     const { flat } = term;
@@ -43,7 +49,7 @@ export function structName(term: Term | undefined): Atom | undefined {
   return name instanceof Atom ? name : undefined;
 }
 
-/** The form of a struct; undefined for a map, and for a struct that becomes a plain object. */
+/** Returns the converter for a struct with a special JavaScript form, such as a date, and undefined for any other term. */
 export function structForm(term: Term | undefined): StructForm | undefined {
   const name = structName(term);
   return name && FORMS.get(name.text);
@@ -60,7 +66,7 @@ export function structOf(
   if (fields === undefined) {
     throw clientError(
       "VALUE_INVALID",
-      `This value cannot be a ${name.text.slice("Elixir.".length)}. Write ${EXAMPLES[name.text]}.`,
+      `This value cannot be converted to a ${name.text.slice("Elixir.".length)}. Write it like ${EXAMPLES[name.text]}.`,
     );
   }
   const made = new Map<Term, Term>([...(old ?? []), [STRUCT, name]]);
@@ -69,17 +75,20 @@ export function structOf(
 }
 
 const EXAMPLES: Readonly<Record<string, string>> = {
-  "Elixir.Date": '"2027-01-31", as date.toISOString().slice(0, 10) gives it',
+  "Elixir.Date": '"2027-01-31", for example with date.toISOString().slice(0, 10)',
   "Elixir.Time": '"12:00:00"',
-  "Elixir.NaiveDateTime": '"2027-01-31T12:00:00", or a Date in UTC',
-  "Elixir.DateTime": 'a Date, or "2027-01-31T12:00:00Z"',
+  "Elixir.NaiveDateTime": '"2027-01-31T12:00:00", or pass a Date, which is read in UTC',
+  "Elixir.DateTime": '"2027-01-31T12:00:00Z", or pass a Date',
   "Elixir.Decimal": '"12.50"',
   "Elixir.MapSet": "new Set([1, 2])",
 };
 
 const DIGITS: Readonly<Record<string, number>> = { second: 0, millisecond: 3, microsecond: 6 };
 
-/** Returns a time with another precision, like `DateTime.truncate/2`, which can only lower it. @throws IsthmusError `VALUE_INVALID` */
+/**
+ * Changes the precision of a time. Unlike `DateTime.truncate/2`, this can also raise the precision.
+ * @throws IsthmusError `VALUE_INVALID`
+ */
 export function withPrecision(time: TermMap, precision: string | number): TermMap {
   const [count] = microsecond(time) ?? [];
   if (count === undefined)
@@ -94,7 +103,7 @@ export function withPrecision(time: TermMap, precision: string | number): TermMa
 
 const field = (struct: Fields, name: string): Term | undefined => struct.get(atom(name));
 
-/** Fields that must be integers; undefined when one is not. */
+/** Returns the values of the named fields, or undefined if any of them is not an integer. */
 function integers<Names extends string[]>(
   struct: Fields,
   ...names: Names
@@ -119,9 +128,9 @@ function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
       return date === undefined || time === undefined ? undefined : [date, time].filter(Boolean).join("T");
     },
     toFields(value, old) {
-      // in UTC, because the local time zone differs from machine to machine
+      // A `Date` is read in UTC, because the local time zone differs from machine to machine.
       const given = isDate(value) && hasDate && hasTime ? isoText(value) : textOf(value);
-      // a Date that has been through JSON ends in Z
+      // A `Date` that has been through JSON is a string that ends in Z.
       const text = hasDate && hasTime ? given.replace(/Z$/, "") : given;
       const [, date, time] = /^(\d{4}-\d\d-\d\d)?(?:[T ]?(\d\d:\d\d:\d\d(?:\.\d{1,6})?))?$/.exec(text) ?? [];
       if ((date !== undefined) !== hasDate || (time !== undefined) !== hasTime) return undefined;
@@ -137,7 +146,7 @@ function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
   };
 }
 
-/** A `Date` in UTC, without its `Z`; empty when it is invalid. */
+/** Formats a `Date` as ISO 8601 in UTC, without the final `Z`. An invalid date gives an empty string. */
 function isoText(date: Date): string {
   return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, -1);
 }
@@ -157,7 +166,7 @@ function timeText(struct: Fields): string | undefined {
   return `${time.map((part) => digits(part)).join(":")}${rest === "" ? "" : `.${rest}`}`;
 }
 
-/** `{Microseconds, Digits}` */
+/** Reads a struct's `microsecond` field, which is a tuple of the microseconds and the number of significant digits. */
 function microsecond(struct: Fields): [count: number, precision: number] | undefined {
   const value = field(struct, "microsecond");
   if (!(value instanceof Tuple)) return undefined;
@@ -184,7 +193,7 @@ function timeFields(moment: Date, text: string, old: Fields | undefined): FieldV
   };
 }
 
-/** A JavaScript `Date` is a moment in UTC with milliseconds. */
+/** A `DateTime` becomes a JavaScript `Date`, which has no time zone and only millisecond precision. */
 const dateTimeForm: StructForm = {
   written: ["date", "text"],
   fromStruct(struct) {
@@ -201,7 +210,7 @@ const dateTimeForm: StructForm = {
     return Number.isNaN(moment.getTime()) ? undefined : moment;
   },
   toFields(value, old) {
-    const moment = isDate(value) ? value : momentOf(textOf(value));
+    const moment = isDate(value) ? value : parseTimestamp(textOf(value));
     if (Number.isNaN(moment.getTime())) return undefined;
     return {
       calendar: ISO_CALENDAR,
@@ -215,8 +224,11 @@ const dateTimeForm: StructForm = {
   },
 };
 
-/** Stricter than `new Date(text)`, which accepts almost any string and assumes local time. A string without a zone is UTC here. */
-function momentOf(text: string): Date {
+/**
+ * Parses a timestamp. This is stricter than `new Date(text)`, which accepts almost any string. A string without a zone is
+ * read as UTC, not as local time.
+ */
+function parseTimestamp(text: string): Date {
   if (/\d\d:\d\d (GMT|UTC)/.test(text)) return new Date(text);
   const [, date = "none", time = "00:00", zone = "Z"] =
     /^((?:[+-]\d\d)?\d{4}-\d\d-\d\d)(?:[T ]([\d:.]+) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i.exec(text) ?? [];
@@ -232,7 +244,7 @@ function textOf(value: unknown): string {
   return Array.isArray(value) || isDate(value) ? "" : `${value}`;
 }
 
-/** A decimal is a string, because a `number` would round it: `"12.50"`. */
+/** A `Decimal` becomes a string such as `"12.50"`, because a `number` could round it. */
 const decimalForm: StructForm = {
   written: ["text", "number"],
   fromStruct(struct) {

@@ -27,7 +27,7 @@ import { Atom, atom, Float, kindOf, type Term, TermMap, Tuple } from "@isthmus/e
 import { adoptTerm, clientValues } from "@isthmus/etf/internal";
 import { isIsthmusError, nearest, pathText } from "@isthmus/wire";
 import { clientError } from "../errors.ts";
-import { gotFor, isBrokenCopy, isSame, isTermObject, Removed } from "./copies.ts";
+import { convertedValue, isBrokenCopy, isSame, isTermObject, Removed } from "./copies.ts";
 import { atomText, MAX_DEPTH, propertiesOf, tooDeep } from "./from-term.ts";
 import { modelOf, originOf } from "./memory.ts";
 import { newAtom } from "./new-atoms.ts";
@@ -36,15 +36,15 @@ import {
   invalid,
   isObject,
   isPlainObject,
+  misplacedProperty,
   newValueType,
   ownName,
   type Plain,
-  strayProperty,
   takesTypes,
 } from "./objects.ts";
 import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
-import { elementsOf, type Field, isKeyword, Siblings, writtenAs } from "./siblings.ts";
-import { STRUCT, structForm, structName, structOf, type Written } from "./structs.ts";
+import { elementsOf, type Field, isKeyword, jsKindsOf, Siblings } from "./siblings.ts";
+import { type JsKind, STRUCT, structForm, structName, structOf } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
@@ -68,10 +68,11 @@ export function toTerm(value: unknown, profile: ProfileName = "elixir", here?: T
   }
 }
 
-// lets `encode`, and with it every function of @isthmus/core, send `tuple(...)` as a tuple and not as a list
+// This hook lets `encode`, and so every function of @isthmus/core, send the result of `tuple(...)` as a tuple and not as a
+// list.
 clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : toTerm(value));
 
-/** The conversion of one value with all its parts. */
+/** Converts one JavaScript value, including everything nested in it, to a term. */
 class Conversion {
   readonly #profile: Profile;
   readonly #nothing: Siblings;
@@ -84,7 +85,7 @@ class Conversion {
     this.#nothing = new Siblings([], profile.none);
   }
 
-  /** Where the current part is: `lines[1].count`. */
+  /** The path of the value that is being converted, such as `lines[1].count`. */
   get path(): string {
     const text = pathText(this.#keys.slice(0, this.#depth));
     return text.length > 100 ? `...${text.slice(-100)}` : text;
@@ -111,7 +112,7 @@ class Conversion {
       : this.#object(value, origin, undefined, depth);
   }
 
-  /** Converts the part of a value at a key or an index. */
+  /** Converts a nested value, and records its key or index for error messages. */
   #part(
     key: string | number,
     value: unknown,
@@ -124,15 +125,17 @@ class Conversion {
   }
 
   /** The terms that determine a new value's type: the one it replaces, or else its siblings. */
-  #types(written: Written, here: Term | undefined, beside: Siblings | undefined): Siblings {
-    // a date or a decimal can only be replaced by another one, so any other value must be refused
-    if (here !== undefined && (structForm(here) !== undefined || writtenAs(here).includes(written)))
+  #types(written: JsKind, here: Term | undefined, beside: Siblings | undefined): Siblings {
+    // A date or a decimal always keeps its type, so a replacement that cannot be converted to it is refused later.
+    if (here !== undefined && (structForm(here) !== undefined || jsKindsOf(here).includes(written)))
       return new Siblings([here], this.#profile.none);
     const fitting = beside?.written(written) ?? this.#nothing;
     if (fitting.types.length < 2) return fitting;
     if (written === "number" && !fitting.types.includes("%Decimal{}")) return this.#nothing;
     const types = fitting.types.join(" and ");
-    throw invalid(`Beside it are ${types}, so its type is not clear. Write ${EXPLICIT[written]}.`);
+    throw invalid(
+      `The type of this new value is ambiguous, because the values next to it have the types ${types}. Write ${EXPLICIT[written]}.`,
+    );
   }
 
   #scalar(value: unknown, here: Term | undefined, beside: Siblings | undefined): Term {
@@ -147,12 +150,14 @@ class Conversion {
     if (struct !== undefined) return structOf(struct, value, type as Fields, noParts);
     if (isText) return this.#text(value, terms);
     if (typeof value === "number" && !Number.isFinite(value))
-      throw invalid(`There is no term for ${value}. Send null, or an atom.`);
+      throw invalid(
+        `${value} cannot be sent, because the BEAM has no such number. Send null or an atom instead.`,
+      );
     if (kindOf(type) === "float" && Number.isInteger(Number(value))) return new Float(Number(value));
     if (typeof value !== "number" || !Number.isInteger(value)) return value;
     if (!Number.isSafeInteger(value))
       throw invalid(
-        "This number is beyond 2^53, so it may have been rounded. Send a bigint, or float(number).",
+        "This number is beyond 2^53, so it may have been rounded. Use a bigint for an exact integer, or float(number) for a float.",
       );
     return value;
   }
@@ -160,7 +165,9 @@ class Conversion {
   #text(text: string, types: readonly Term[]): Term {
     const [type] = types;
     if (!text.isWellFormed())
-      throw invalid("This text has half of a character, as slice() can leave it. Send text.toWellFormed().");
+      throw invalid(
+        "This string contains a lone surrogate, which can happen when slice() cuts a character in half. Call toWellFormed() on it first.",
+      );
     if (type instanceof Atom) {
       const hasModules = types.some((term) => (term as Atom).text !== atomText(term as Atom));
       const isModule = hasModules ? /^[A-Z]/.test(text) : /^[A-Z]\w*(\.[A-Z]\w*)+$/.test(text);
@@ -176,27 +183,29 @@ class Conversion {
       const [type] = this.#types("date", here, beside).terms;
       return structOf(structName(type) ?? DATE_TIME, value, type as Fields | undefined, noParts);
     }
-    const stray = strayProperty(value, here);
+    const stray = misplacedProperty(value, here);
     if (stray !== undefined) {
       const advice = isMap(value)
-        ? "Call set(key, value)."
+        ? "Use map.set(key, value) to add an entry."
         : `A keyword list is an array of pairs, so update or add ["${stray}", value].`;
       throw invalid(
-        `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} is not sent. ${advice}`,
+        `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} cannot be sent. ${advice}`,
       );
     }
     if (isMap(value)) return this.#jsMap(value, kindOf(here) === "map" ? (here as Fields) : undefined, depth);
     if (isSet(value) || Array.isArray(value)) return this.#array(value, here, beside, depth);
     if (!isPlainObject(value)) throw unsupported(`an object of the class ${value.constructor?.name}`);
     if (isBrokenCopy(value, here))
-      throw invalid("A term such as a pid or an atom is lost in a copy. Take this part from the original.");
-    // a Buffer that has been through JSON
+      throw invalid(
+        "This is a copy of a term such as a pid or an atom, and copying has removed its class. Use the original value instead.",
+      );
+    // Restore a `Buffer` that has been through JSON.
     if (kindOf(here) === "binary" && value["type"] === "Buffer" && Array.isArray(value["data"]))
       return Buffer.from(value["data"]);
     return this.#plain(value, here, beside, depth);
   }
 
-  /** A list, a tuple or a `MapSet`. */
+  /** Converts an array or a `Set` to a list, a tuple or a `MapSet`. */
   #array(
     value: readonly unknown[] | ReadonlySet<unknown>,
     here: Term | undefined,
@@ -234,8 +243,8 @@ class Conversion {
   }
 
   /**
-   * Converts the elements of a list or set. An element that was there before gives the same term, even if it has moved. A new
-   * element takes the type of the one it replaces, or the type that all elements share.
+   * Converts the elements of a list or set. An element that was there before keeps its original term, even if it has moved.
+   * A new element takes the type of the element that it replaces, or else the type that all elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;
@@ -253,7 +262,8 @@ class Conversion {
         if (same !== undefined) return (same.length > 1 ? same.shift() : same[0]) as Term;
       }
       present ??= new Set(parts.map((other) => originOf(other) ?? other));
-      const isGone = (term: Term) => !present?.has(term) && !present?.has(gotFor(term, this.#profile));
+      const isGone = (term: Term) =>
+        !present?.has(term) && !present?.has(convertedValue(term, this.#profile));
       if (here === undefined || !isGone(here))
         return this.#part(index, part, undefined, types.elements, depth);
       if (!(Array.isArray(part) || (isObject(part) && isPlainObject(part))))
@@ -267,7 +277,7 @@ class Conversion {
   #byValue(old: readonly Term[]): Map<unknown, Term[]> {
     const known = new Map<unknown, Term[]>();
     for (const term of old) {
-      const value = gotFor(term, this.#profile);
+      const value = convertedValue(term, this.#profile);
       const same = known.get(value);
       if (same === undefined) known.set(value, [term]);
       else same.push(term);
@@ -275,7 +285,7 @@ class Conversion {
     return known;
   }
 
-  /** A plain object: a map, a struct, or options in place of a keyword list. */
+  /** Converts a plain object to a map or a struct, or to a keyword list if it replaces one. */
   #plain(value: Plain, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
     const given = ownName(value, here);
     if (given !== undefined) {
@@ -325,7 +335,7 @@ class Conversion {
     const missing = model === undefined ? names.filter((field) => !Object.hasOwn(value, field)) : [];
     if (missing.length > 0) {
       throw invalid(
-        `${name} needs all its fields, and this one lacks ${missing.join(", ")}. Write null for a field without a value.`,
+        `The struct ${name} needs all its fields, but this object lacks ${missing.join(", ")}. Use null for a field that has no value.`,
       );
     }
     const entries = Array.from(fields, ([field, [key, here, beside]]): [Term, Term] => {
@@ -341,7 +351,7 @@ class Conversion {
     let others: { readonly keys: Siblings; readonly values: Siblings } | undefined;
     const entries: [Term, Term][] = [];
     for (const [name, part] of Object.entries(value)) {
-      // as in JSON, a property that is undefined does not exist
+      // As in JSON, a property that is undefined is left out.
       if (part === undefined) continue;
       let [key, here, beside] = fields.get(name) ?? [];
       if (key === undefined) {
@@ -375,16 +385,18 @@ class Conversion {
   #newKey(name: string, keys: Siblings): Term {
     if (keys.types.length > 1) {
       throw invalid(
-        `The keys of this map are ${keys.types.join(" and ")}, so the type of a new one is not clear. Send a Map, new Map([[key, value]]).`,
+        `The type of this new key is ambiguous, because the map's other keys have the types ${keys.types.join(" and ")}. Send new Map([[key, value]]) instead of an object.`,
       );
     }
     if (keys.types[0] !== "integer") return this.#text(name, keys.terms.length === 0 ? [STRUCT] : keys.terms);
     if (!/^(0|-?[1-9]\d*)$/.test(name))
-      throw invalid("The keys of this map are integers, but this one is not. Correct it, or send a Map.");
+      throw invalid(
+        "The keys of this map are integers, but this key is not an integer. Correct it, or send a Map instead of an object.",
+      );
     return Number.isSafeInteger(Number(name)) ? Number(name) : BigInt(name);
   }
 
-  /** The keys of a `Map` keep their JavaScript types, so a string key is a binary and not an atom. */
+  /** Converts a `Map`. Its keys keep their JavaScript types, so a string key becomes a binary and not an atom. */
   #jsMap(value: ReadonlyMap<unknown, unknown>, here: Fields | undefined, depth: number): Term {
     const others = here && new Siblings([...here.values()], this.#profile.none);
     const old = new Set<unknown>(here?.keys());
@@ -417,10 +429,10 @@ class Conversion {
 const NO_FIELDS: ReadonlyMap<string, Field> = new Map();
 const DATE_TIME = atom("Elixir.DateTime");
 const MAP_SET = atom("Elixir.MapSet");
-/** Fields of a struct that belong to its type. */
+/** The fields that identify a struct's type. They are always copied from the original. */
 const FIXED: ReadonlySet<string> = new Set(["__struct__", "__exception__"]);
 /** How to write each kind of value so that its type is explicit. For error messages. */
-const EXPLICIT: Readonly<Record<Written, string>> = {
+const EXPLICIT: Readonly<Record<JsKind, string>> = {
   text: 'atom("name") or Buffer.from("text")',
   number: 'struct("Decimal", "12.50") or float(12)',
   array: "tuple(1, 2), or a list of the same kind",
@@ -436,5 +448,5 @@ export function charlist(text: string): number[] {
 }
 
 function unsupported(what: string): Error {
-  return invalid(`There is no term for ${what}. Send plain data, and bytes as a Buffer.`);
+  return invalid(`Cannot convert ${what} to a term. Send plain data instead, and use a Buffer for bytes.`);
 }
