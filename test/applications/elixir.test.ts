@@ -87,7 +87,7 @@ describe.skipIf(elixir === undefined)(elixir === undefined ? MISSING : "an Elixi
     [
       "no term",
       exitOf(
-        '{:js_error, "An object of class Object is not a term. Use the constructors of @isthmus/etf, or toTerm of @isthmus/client."}',
+        '{:js_error, "An object of class Object is not a term. Build terms with the constructors in @isthmus/etf, or convert the value with toTerm from @isthmus/client."}',
         ":object",
       ),
     ],

@@ -1,7 +1,7 @@
 /**
- * Converts between the objects of the npm package `erlang_js` and terms. Bytes always come from the codec of this package, because
- * `erlang_js` 2.0.7 truncates integers beyond 32 bits, refuses `bigint`, encodes non-ASCII atoms incorrectly, and fails on deeply
- * nested terms (test/erlang-js.test.ts).
+ * Converts between terms and the objects of the npm package `erlang_js`. Encoding and decoding always use our own codec,
+ * because `erlang_js` 2.0.7 truncates integers beyond 32 bits, refuses `bigint`, encodes non-ASCII atoms incorrectly, and
+ * fails on deeply nested terms (see test/erlang-js.test.ts).
  *
  * @example
  * ```ts
@@ -52,7 +52,7 @@ export interface ErlangJsOptions {
    * integer.
    */
   readonly wholeFloats?: "keep" | "number";
-  /** Maximum nesting (`ETF_DEPTH_LIMIT`). Default 10 000. */
+  /** The maximum nesting depth. A deeper value fails with `ETF_DEPTH_LIMIT`. The default is 10,000. */
   readonly maxDepth?: number;
 }
 
@@ -110,7 +110,7 @@ interface Fields {
 function openValue(erlang: ErlangJsNamespace, nothing: Atom, value: unknown): Term | Branch<unknown, Term> {
   if (value === null) return nothing;
   if (typeof value === "number") {
-    // erlang_js treats a whole number as an integer, and a double represents it exactly
+    // erlang_js treats every whole number as an integer. Beyond 2^53, our encoder needs it as a bigint.
     return Number.isInteger(value) && !Number.isSafeInteger(value) ? BigInt(value) : value;
   }
   if (typeof value === "string") return byteList(value);
@@ -150,7 +150,7 @@ function openValue(erlang: ErlangJsNamespace, nothing: Atom, value: unknown): Te
   if (typeof value === "object" && Object.getPrototypeOf(value) === Object.prototype) return openMap(value);
   throw etfError(
     "ETF_CONVERSION",
-    `erlang_js has no value of type ${typeof value}. Use its classes or terms.`,
+    `The erlang_js adapter cannot convert this value of type ${typeof value}. Use plain data or the classes of erlang_js.`,
   );
 }
 
@@ -211,7 +211,7 @@ function openTerm(
     case "bitstring":
       return make(erlang.OtpErlangBinary, (term as BitString).bytes, (term as BitString).bits);
     case "list":
-      // erlang_js represents STRING_EXT as a string
+      // erlang_js represents a list of bytes (STRING_EXT) as a string.
       if (isString(term as readonly Term[])) return Buffer.from(term as number[]).toString("latin1");
       return new Branch<Term, unknown>(term as readonly Term[], (built) =>
         make(erlang.OtpErlangList, built, false),

@@ -1,19 +1,19 @@
 import { type ErrorOf, IsthmusError, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 
-/** The codes that this package throws. Errors about bytes have `context.offset`, the index in the input. */
+/** The codes that this package throws. For invalid input, `context.offset` is the index of the offending byte. */
 export const ETF_ERRORS = {
   ETF_TRUNCATED: {
     meaning: "The input ends in the middle of a term.",
     cure: "Pass the complete term.",
   },
   ETF_VERSION: {
-    meaning: "The first byte is not 131.",
+    meaning: "The first byte is not 131, the version byte of the external term format.",
     cure: "Pass the output of `term_to_binary`.",
   },
   ETF_TRAILING_BYTES: {
-    meaning: "Bytes follow the term.",
-    cure: "Use `decodePrefix` if you expect them.",
+    meaning: "The input has extra bytes after the term.",
+    cure: "Use `decodePrefix` if the input may contain more than one term.",
   },
   ETF_TAG_UNKNOWN: {
     meaning: "A tag is unknown, or not allowed at this point.",
@@ -24,15 +24,15 @@ export const ETF_ERRORS = {
     cure: "Check the sender, because the data is corrupt.",
   },
   ETF_ATOM_INVALID: {
-    meaning: "An atom is not UTF-8, too long, or missing in the atom cache.",
+    meaning: "An atom is too long, is not valid UTF-8, or refers to an atom cache entry that does not exist.",
     cure: "Use a different name. If the atom was received, check the sender.",
   },
   ETF_DUPLICATE_KEY: {
     meaning: "A map has the same key twice.",
-    cure: "Remove one of them. If the map was received, check the sender.",
+    cure: "Remove one of the two entries. If the map was received, check the sender.",
   },
   ETF_COMPRESSED_INVALID: {
-    meaning: "Compressed data is damaged, or its size differs from the announced one.",
+    meaning: "A compressed term is corrupt, or does not expand to the size that its header declares.",
     cure: "Check the sender.",
   },
   ETF_DEPTH_LIMIT: {
@@ -53,10 +53,10 @@ export const ETF_ERRORS = {
   },
   ETF_UNEXPECTED_TERM: {
     meaning: "The next term does not have the requested type.",
-    cure: "Read it with `term`, or refuse the message.",
+    cure: "Use `TermReader.term`, which reads a term of any type, or reject the message.",
   },
   ETF_NUMBER_UNSAFE: {
-    meaning: "A whole `number` is beyond 2^53 and may be rounded.",
+    meaning: "An integer given as a `number` is beyond 2^53, so it may have been rounded.",
     cure: "Use a `bigint`, or `new Float(value)`.",
   },
   ETF_UNREPRESENTABLE: {
@@ -64,12 +64,12 @@ export const ETF_ERRORS = {
     cure: "Use the constructors of this package, or `toTerm` of `@isthmus/client`. If the receiver is too old for the term, upgrade it.",
   },
   ETF_SIZE_LIMIT: {
-    meaning: "Part of a term is larger than the format or the copier allows.",
+    meaning: "A term or a part of it is too large to encode or to forward.",
     cure: "Split the term.",
   },
   ETF_TEXT_INVALID: {
     meaning: "The text for `parseTerm` is not a valid literal.",
-    cure: "Correct it at the line and column in the message.",
+    cure: "Correct the text at the line and column that the message gives.",
   },
   ETF_CONVERSION: {
     meaning: "The `erlang_js` adapter cannot convert a value.",
@@ -85,11 +85,11 @@ export type EtfErrorCode = keyof typeof ETF_ERRORS;
 
 export const etfError: ErrorOf<EtfErrorCode> = newError;
 
-/** An error about the byte at `offset`. */
+/** Creates an error for invalid input, and adds the byte offset to its message and context. */
 export function errorAt(code: EtfErrorCode, message: string, offset: number, cause?: unknown): IsthmusError {
   return new IsthmusError(code, `${message} (at byte ${offset})`, { context: { offset }, cause });
 }
 
 export function truncatedAt(offset: number): IsthmusError {
-  return errorAt("ETF_TRUNCATED", "The input ends within a term. Pass all of it.", offset);
+  return errorAt("ETF_TRUNCATED", "The input ends in the middle of a term. Pass the complete term.", offset);
 }

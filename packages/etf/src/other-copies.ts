@@ -30,7 +30,10 @@ export const clientValues: ClientValues = shared[KEY];
 
 const ownAtom = ({ text }: Atom): Atom => internWeakly(text);
 
-/** Converts a term of another copy to this copy's class, but not its elements. Returns any other value as it is. */
+/**
+ * If `value` is a term from another copy of this package, converts it to this copy's class. Nested terms are not converted.
+ * Any other value is returned unchanged.
+ */
 export function adoptTerm<T>(value: T): T {
   return isOfOtherCopy(value) ? (rebuilt(value) as T) : value;
 }

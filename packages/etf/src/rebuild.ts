@@ -1,6 +1,6 @@
 import { etfError } from "./errors.ts";
 
-/** A value with parts. `build` creates the result from the converted parts. */
+/** An inner node of the tree that {@link rebuild} converts. `build` creates its result from its converted children. */
 export class Branch<In, Out> {
   readonly parts: readonly In[];
   readonly build: (built: Out[]) => Out;
@@ -29,7 +29,7 @@ export function rebuild<In, Out>(
       if (branches.length >= maxDepth) {
         throw etfError(
           "ETF_DEPTH_LIMIT",
-          `The value is nested deeper than ${maxDepth}. Raise maxDepth, unless the value contains itself.`,
+          `The value is nested deeper than ${maxDepth}. Check it for a circular reference, or raise maxDepth.`,
         );
       }
       branches.push(value);

@@ -10,15 +10,15 @@ import type { TermMap } from "./terms/term-map.ts";
  *
  * | Erlang | here |
  * |---|---|
- * | integer | `number` when safe, `bigint` beyond |
+ * | integer | `number` if it is a safe integer, otherwise `bigint` |
  * | float | `number` when it has a fraction, {@link Float} when whole (`1.0`, `-0.0`, `1.0e300`) |
  * | `true`, `false` | `boolean` |
  * | other atoms | {@link Atom}, interned: compare with `===` |
  * | binary | `Uint8Array`, decoded as `Buffer`; a `string` encodes as its UTF-8 bytes |
  * | bit string | {@link BitString} |
- * | list, charlist | array; with another tail than `[]` {@link ImproperList} |
+ * | list, charlist | array, or {@link ImproperList} if the tail is not `[]` |
  * | tuple | {@link Tuple} |
- * | map | {@link TermMap}; any `Map` encodes |
+ * | map | {@link TermMap}; a JavaScript `Map` can also be encoded |
  * | pid, port, reference | {@link Pid}, {@link Port}, {@link Reference} |
  * | fun | {@link ExportFun} (`fun m:f/a`), {@link Fun} (closure) |
  * | native record (OTP 29) | {@link NativeRecord} |

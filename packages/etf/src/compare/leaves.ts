@@ -1,3 +1,5 @@
+// Compares the terms that contain no other terms, such as numbers, atoms, binaries and pids. `order.ts` handles containers.
+
 import type { Atom } from "../terms/atom.ts";
 import type { ExportFun } from "../terms/funs.ts";
 import type { Pid, Port, Reference } from "../terms/identifiers.ts";
@@ -6,8 +8,8 @@ import type { BitString, Float } from "../terms/scalars.ts";
 export type Numeric = number | bigint | Float;
 
 /**
- * Compares by value, without rounding. With `exact`, as for map keys, integers are less than floats, and `-0.0` is less
- * than `0.0`.
+ * Compares two numbers by value, without rounding. With `exact`, which is the order of map keys, every integer is less than
+ * every float, and `-0.0` is less than `0.0`.
  */
 export function compareNumbers(a: Numeric, b: Numeric, exact: boolean): number {
   const x = typeof a === "object" ? a.value : a;
@@ -83,7 +85,7 @@ function compareNodes(a: Pid | Port | Reference, b: Pid | Port | Reference): num
   return compareAtoms(a.node, b.node) || a.creation - b.creation;
 }
 
-/** Like erts, compares the numbers of a pid before its node. */
+/** Compares the numbers of two pids before their nodes, as a BEAM does. */
 export function comparePids(a: Pid, b: Pid): number {
   return a.serial - b.serial || a.id - b.id || compareNodes(a, b);
 }

@@ -1,3 +1,5 @@
+// Erlang's term order. Nested terms are compared with an explicit stack, so deep nesting cannot overflow the call stack.
+
 import { etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
@@ -19,7 +21,7 @@ import {
   type Numeric,
 } from "./leaves.ts";
 
-/** The order of types (erts `erts_cmp`). The empty list counts as a type of its own. */
+/** The order of the types, as in `erts_cmp` in erts. The empty list counts as a type of its own. */
 const RANK: Readonly<Record<TermKind, number>> = {
   integer: 0,
   float: 0,
@@ -149,14 +151,14 @@ function listRows(
   const y = elementsOf(b);
   const restX = x.length > y.length ? LIST : tailOf(a);
   const restY = y.length > x.length ? LIST : tailOf(b);
-  // The remainders are compared after the common elements. If one still has elements, the other does not, so
-  // their types decide.
+  // The stack is last in, first out, so the common elements are compared first and then what remains of each list. At most
+  // one list has elements left, so comparing the types of the two remainders is enough.
   stack.push({ a: [restX], b: [restY], next: 0, length: 1, exact });
   stack.push({ a: x, b: y, next: 0, length: Math.min(x.length, y.length), exact });
   return 0;
 }
 
-/** Stands for any list that is not empty. */
+/** A placeholder for a non-empty list, used where only the type matters. */
 const LIST: readonly Term[] = [0];
 
 function elementsOf(list: readonly Term[] | ImproperList): readonly Term[] {
@@ -202,7 +204,7 @@ export function sortKeys(flat: readonly Term[]): readonly number[] {
   return order.sort((a, b) => compareTermsExact(flat[a] as Term, flat[b] as Term));
 }
 
-/** Like erts, compares the code of a fun, then its captured values, but not its creator. */
+/** Compares the code of two funs, and then their captured values. Like a BEAM, it ignores which process created them. */
 function funRows(a: Fun, b: Fun, exact: boolean, stack: Rows[]): number {
   return (
     compareText(a.module.text, b.module.text) ||
@@ -227,7 +229,7 @@ function recordRows(a: NativeRecord, b: NativeRecord, exact: boolean, stack: Row
   return 0;
 }
 
-/** `=:=` of Erlang. */
+/** Whether two terms are exactly equal, like `=:=` in Erlang and `===` in Elixir. */
 export function equals(a: Term, b: Term): boolean {
   return compareTermsExact(a, b) === 0;
 }

@@ -33,7 +33,7 @@ export function decode(input: Uint8Array | ArrayBufferLike, options?: DecodeOpti
   if (used < bytes.length) {
     throw errorAt(
       "ETF_TRAILING_BYTES",
-      `${bytes.length - used} bytes follow the term. Use decodePrefix if you expect them.`,
+      `${bytes.length - used} extra bytes follow the term. Use decodePrefix if the input may contain more than one term.`,
       used,
     );
   }

@@ -33,17 +33,18 @@ export function readU16(bytes: Buffer, at: number): number {
   return ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 }
 
-/** The creation of PID_EXT, PORT_EXT, REFERENCE_EXT and NEW_REFERENCE_EXT. */
+/** Reads the one-byte creation of the old formats PID_EXT, PORT_EXT, REFERENCE_EXT and NEW_REFERENCE_EXT. */
 export function readOldCreation(bytes: Buffer, at: number): number {
   const creation = bytes[at] as number;
-  if (creation >= OLD_CREATIONS) throw malformed("A creation is too large for its tag.", at);
+  if (creation >= OLD_CREATIONS)
+    throw malformed("An old-format pid, port or reference has a creation that does not fit in 2 bits.", at);
   return creation;
 }
 
 /** Checks that the first word of a REFERENCE_EXT or NEW_REFERENCE_EXT fits in 18 bits. */
 export function checkOldWord(bytes: Buffer, at: number): void {
   if (readU32(bytes, at) >= OLD_REFERENCE_WORD) {
-    throw malformed("A word of a reference is too large for its tag.", at);
+    throw malformed("The first word of an old-format reference does not fit in 18 bits.", at);
   }
 }
 

@@ -1,11 +1,11 @@
 import { inflateSync } from "node:zlib";
 import { errorAt } from "../errors.ts";
 
-/** Result of {@link inflateTerm}. */
+/** A decompressed term, and where its compressed form ends in the input. */
 export interface Inflated {
   /** The uncompressed term, without a version byte. */
   readonly bytes: Buffer;
-  /** End of the compressed data. */
+  /** The index in the input at which the compressed data ends. */
   readonly end: number;
 }
 
@@ -17,12 +17,16 @@ export interface Inflated {
  */
 export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedBytes: number): Inflated {
   if (end - at < 4)
-    throw errorAt("ETF_TRUNCATED", "The input ends within a compressed term. Pass all of it.", at);
+    throw errorAt(
+      "ETF_TRUNCATED",
+      "The input ends in the middle of a compressed term. Pass the complete term.",
+      at,
+    );
   const size = bytes.readUInt32BE(at);
   if (size > maxInflatedBytes) {
     throw errorAt(
       "ETF_INFLATED_LIMIT",
-      `A compressed term has ${size} bytes, but the limit is ${maxInflatedBytes}. Raise maxInflatedBytes if you expect such terms.`,
+      `A compressed term expands to ${size} bytes, but the limit is ${maxInflatedBytes}. Raise maxInflatedBytes if you expect such terms.`,
       at,
     );
   }
@@ -36,7 +40,7 @@ export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedB
   } catch (cause) {
     throw errorAt(
       "ETF_COMPRESSED_INVALID",
-      "Compressed data is damaged or has another size than announced. Check the sender.",
+      "A compressed term is corrupt, or expands to more bytes than its header declares. Check the sender.",
       at,
       cause,
     );
@@ -44,7 +48,7 @@ export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedB
   if (inflated.buffer.length !== size) {
     throw errorAt(
       "ETF_COMPRESSED_INVALID",
-      `Compressed data has ${inflated.buffer.length} bytes, but announces ${size}. Check the sender.`,
+      `A compressed term expands to ${inflated.buffer.length} bytes, but its header declares ${size}. Check the sender.`,
       at,
     );
   }

@@ -1,4 +1,4 @@
-/** Length of the text in FLOAT_EXT. */
+/** FLOAT_EXT stores a float as a string of this many bytes. */
 export const FLOAT_TEXT_BYTES = 31;
 
 /**
@@ -7,7 +7,7 @@ export const FLOAT_TEXT_BYTES = 31;
  */
 const FLOAT_TEXT = /^[+-]?\d+[.,]\d+([eE][+-]?\d+)?$/;
 
-/** The value of a FLOAT_EXT; NaN when the text is not a float or is out of range. */
+/** Parses the string in a FLOAT_EXT. Returns NaN if it is not a valid float or is out of range. */
 export function parseFloatText(bytes: Buffer, start: number): number {
   let end = start;
   while (end < start + FLOAT_TEXT_BYTES && bytes[end] !== 0) end++;

@@ -1,7 +1,7 @@
 import { errorAt } from "../errors.ts";
 import type { TermLimits } from "../limits.ts";
 
-// Errors of the decoder and the copier. Offsets are indexes in the input.
+// The errors that the decoder and the copier throw for invalid input. `at` is the index of the offending byte.
 
 export function malformed(message: string, at: number): Error {
   return errorAt("ETF_MALFORMED", message, at);
@@ -12,11 +12,15 @@ export function invalidAtom(at: number): Error {
 }
 
 export function unknownAtomRef(at: number): Error {
-  return errorAt("ETF_ATOM_INVALID", "A reference to the atom cache has no atom.", at);
+  return errorAt("ETF_ATOM_INVALID", "A term refers to an atom cache entry that does not exist.", at);
 }
 
 export function unknownTag(tag: number, at: number): Error {
-  return errorAt("ETF_TAG_UNKNOWN", `The tag ${tag} is unknown, or not allowed here.`, at);
+  return errorAt(
+    "ETF_TAG_UNKNOWN",
+    `The term tag ${tag} is unknown, or is not allowed at this position.`,
+    at,
+  );
 }
 
 export function unexpected(wanted: string, tag: number, at: number): Error {
@@ -43,7 +47,7 @@ export function tooMany(limits: Pick<TermLimits, "maxElements">, at: number): Er
   );
 }
 
-export function bignumTooLong(length: number, limits: TermLimits, at: number): Error {
+export function bignumTooLarge(length: number, limits: TermLimits, at: number): Error {
   return errorAt(
     "ETF_BIGNUM_LIMIT",
     `An integer has ${length} bytes, but the limit is ${limits.maxBignumBytes}. Raise maxBignumBytes if you expect such numbers.`,

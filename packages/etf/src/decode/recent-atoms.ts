@@ -17,7 +17,7 @@ const texts = Buffer.alloc(SLOTS * WIDTH);
 const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
 
 /**
- * The atom with the text `bytes[start, start + length)`, in Latin-1 or UTF-8. The range must be within the input.
+ * Returns the atom whose text is `bytes[start, start + length)`, in Latin-1 or UTF-8. The caller must check the bounds.
  * @throws IsthmusError `ETF_ATOM_INVALID`
  */
 export function atomFromBytes(bytes: Buffer, start: number, length: number, latin1: boolean): Atom {

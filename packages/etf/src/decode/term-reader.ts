@@ -1,4 +1,6 @@
-// This file is long, because the decoder is one loop over the tags: a function call for each term would cost as much as
+// The decoder for the external term format.
+//
+// This file is long because the decoder is a single loop over the tags. A function call for each term would cost as much as
 // decoding a small term.
 import { truncatedAt } from "../errors.ts";
 import { completeLimits, type TermLimits } from "../limits.ts";
@@ -16,7 +18,7 @@ import { checkOldWord, readI32, readMagnitude, readOldCreation, readU16, readU32
 import { inflateTerm } from "./inflate.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "./number-text.ts";
 import {
-  bignumTooLong,
+  bignumTooLarge,
   duplicateKey,
   malformed,
   manyTermsCompressed,
@@ -43,7 +45,7 @@ export interface TermReaderOptions extends Partial<TermLimits> {
   readonly checkKeys?: boolean;
 }
 
-// kinds of containers
+// The kinds of container that the decoder can be inside.
 const TUPLE = 1;
 const LIST = 2;
 const MAP = 3;
@@ -68,7 +70,7 @@ const EMPTY: Term[] = [];
 const NO_ATOMS: readonly Atom[] = [];
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** The fields of a record before its values. */
+/** The header of a native record, which precedes its values. */
 interface RecordHead {
   readonly module: Atom;
   readonly name: Atom;
@@ -112,9 +114,9 @@ export class TermReader {
   readonly #modes: number[] = [];
   readonly #heads: (FunFields | RecordHead)[] = [];
   #paused: Paused | undefined;
-  /** Number of captured values of the current fun. */
+  /** How many captured values follow the fun header that was just read. */
   #freeCount = 0;
-  /** A cache, because the next pid is usually the same. */
+  /** The last pid that was decoded. It is reused if the next pid is the same, which is common. */
   #lastPid: Pid | undefined;
 
   constructor(options?: TermReaderOptions) {
@@ -130,7 +132,7 @@ export class TermReader {
 
   /**
    * Sets the input, `bytes[start, end)`.
-   * @param atomRefs the atoms that ATOM_CACHE_REF refers to; without it the tag is an error
+   * @param atomRefs the atoms that ATOM_CACHE_REF refers to. If they are left out, that tag is an error.
    */
   reset(bytes: Buffer, start: number, end: number, atomRefs?: readonly Atom[]): void {
     this.bytes = bytes;
@@ -200,7 +202,7 @@ export class TermReader {
       const start = at;
       const tag = bytes[at++] as number;
       let value: Term;
-      // the kind of container that this tag starts
+      // The kind of container that this tag starts, or 0 if it starts none.
       let opens = 0;
       let count = 0;
       // The cases are numeric literals because V8 builds a jump table for those, but not for imported
@@ -317,7 +319,8 @@ export class TermReader {
           // FLOAT_EXT
           if (end - at < FLOAT_TEXT_BYTES) throw truncatedAt(at);
           const number = parseFloatText(bytes, at);
-          if (Number.isNaN(number)) throw malformed("The text of a float is not valid.", start);
+          if (Number.isNaN(number))
+            throw malformed("A float in text format (FLOAT_EXT) is not a valid number.", start);
           value = Number.isInteger(number) ? new Float(number) : number;
           at += FLOAT_TEXT_BYTES;
           break;
@@ -408,7 +411,7 @@ export class TermReader {
           continue;
         }
       }
-      // add the value to its container, and complete full containers
+      // Add the value to its container. If that fills the container, add the container to its own parent, and so on.
       for (;;) {
         if (depth === 0) {
           this.offset = at;
@@ -511,7 +514,7 @@ export class TermReader {
     return this.#referenceAt(at);
   }
 
-  /** Reads the arity of a tuple; its elements are the next terms. */
+  /** Reads the header of a tuple and returns its size. The tuple's elements are the next terms. */
   tupleHeader(): number {
     const at = this.offset;
     const tag = this.#tag(at);
@@ -540,7 +543,7 @@ export class TermReader {
     return this.bytes[at] as number;
   }
 
-  /** SMALL_INTEGER_EXT or INTEGER_EXT. */
+  /** Decodes a SMALL_INTEGER_EXT or INTEGER_EXT. */
   #smallInteger(at: number): number {
     const tag = this.#tag(at);
     const bytes = this.bytes;
@@ -564,7 +567,7 @@ export class TermReader {
     const at = start + head;
     if (this.end - at < length) throw truncatedAt(this.end);
     if (length > this.limits.maxBignumBytes) {
-      throw bignumTooLong(length, this.limits, start);
+      throw bignumTooLarge(length, this.limits, start);
     }
     this.offset = at + length;
     return readMagnitude(bytes, at, length, bytes[at - 1] !== 0);
@@ -653,7 +656,7 @@ export class TermReader {
     if (this.end - start < 3) throw truncatedAt(this.end);
     const count = readU16(bytes, start + 1);
     if (count < 1 || count > MAX_REFERENCE_WORDS) {
-      throw malformed(`A reference has ${count} words; it must have 1 to ${MAX_REFERENCE_WORDS}.`, start);
+      throw malformed(`A reference has ${count} words, but must have 1 to ${MAX_REFERENCE_WORDS}.`, start);
     }
     const node = this.atomAt(start + 3);
     let at = this.offset;
@@ -676,7 +679,10 @@ export class TermReader {
     const bits = bytes[start + 5] as number;
     if (this.end - at < length) throw truncatedAt(at);
     if (length === 0 || bits === 0 || bits > 8) {
-      throw malformed(`A bit string has ${length} bytes and ${bits} bits in the last.`, start);
+      throw malformed(
+        `A bit string has an invalid size of ${length} bytes, with ${bits} bits in the last byte.`,
+        start,
+      );
     }
     const view = bytes.subarray(at, at + length);
     const data = this.#copy ? Buffer.from(view) : view;
@@ -689,7 +695,8 @@ export class TermReader {
     const name = this.atomAt(this.offset);
     const at = this.offset;
     const arity = this.#smallInteger(at);
-    if (arity < 0 || arity > 255) throw malformed(`A fun has the arity ${arity}.`, at);
+    if (arity < 0 || arity > 255)
+      throw malformed(`A fun has the arity ${arity}, which is not between 0 and 255.`, at);
     return new ExportFun(module, name, arity);
   }
 

@@ -2,13 +2,13 @@ import type { Atom } from "../terms/atom.ts";
 
 /** The maximum number of atoms in a distribution header (erts `external.h`: ERTS_MAX_INTERNAL_ATOM_CACHE_ENTRIES). */
 const MAX_ATOMS = 255;
-/** Slots in the hash table, a power of two. */
-const PLACES = 512;
+/** The number of slots in the hash table. It must be a power of two. */
+const SLOTS = 512;
 /**
- * A hash table slot holds an atom's index in its lowest eight bits. The other bits hold a message counter,
- * which goes up to this value, so that the table need not be cleared for each message.
+ * The largest value of the message counter. A hash table slot holds an atom's index in its lowest eight bits, and the
+ * counter in the other bits. A slot with an old counter is free, so the table need not be cleared for each message.
  */
-const MAX_LIST = 2 ** 23 - 1;
+const MAX_COUNTER = 2 ** 23 - 1;
 
 /**
  * Collects the atoms of one message for its distribution header. The message's terms refer to them by index
@@ -17,8 +17,8 @@ const MAX_LIST = 2 ** 23 - 1;
 export class AtomReferences {
   /** The atoms by index. An unused index holds undefined. */
   readonly atoms: (Atom | undefined)[] = new Array(MAX_ATOMS + 1).fill(undefined);
-  readonly #places = new Int32Array(PLACES);
-  #list = 1;
+  readonly #slots = new Int32Array(SLOTS);
+  #counter = 1;
   #next = 0;
   #end = 0;
 
@@ -28,9 +28,9 @@ export class AtomReferences {
     for (let i = 0; i < this.#end; i++) this.atoms[i] = undefined;
     this.#next = reserved;
     this.#end = reserved;
-    if (this.#list++ < MAX_LIST) return;
-    this.#places.fill(0);
-    this.#list = 1;
+    if (this.#counter++ < MAX_COUNTER) return;
+    this.#slots.fill(0);
+    this.#counter = 1;
   }
 
   /** Lets {@link AtomReferences.refer} use the reserved indexes that the caller did not fill. */
@@ -43,11 +43,11 @@ export class AtomReferences {
    * the atom must be written out in full.
    */
   refer(a: Atom): number {
-    const places = this.#places;
+    const slots = this.#slots;
     const { atoms } = this;
-    let place = a.id & (PLACES - 1);
-    for (; places[place]! >>> 8 === this.#list; place = (place + 1) & (PLACES - 1)) {
-      const number = places[place]! & 255;
+    let slot = a.id & (SLOTS - 1);
+    for (; slots[slot]! >>> 8 === this.#counter; slot = (slot + 1) & (SLOTS - 1)) {
+      const number = slots[slot]! & 255;
       if (atoms[number] === a) return number;
     }
     let next = this.#next;
@@ -55,7 +55,7 @@ export class AtomReferences {
     this.#next = next;
     if (next >= MAX_ATOMS) return -1;
     atoms[next] = a;
-    places[place] = (this.#list << 8) | next;
+    slots[slot] = (this.#counter << 8) | next;
     if (next >= this.#end) this.#end = next + 1;
     return next;
   }

@@ -17,7 +17,7 @@ export interface EncodeOptions {
    * format.
    */
   readonly otpRelease?: number;
-  /** Maximum nesting (`ETF_DEPTH_LIMIT`). Default 1 000 000. */
+  /** The maximum nesting depth. A deeper term fails with `ETF_DEPTH_LIMIT`. The default is 1,000,000. */
   readonly maxDepth?: number;
 }
 
@@ -73,7 +73,7 @@ function compress(plain: Buffer, level: number): Buffer {
   if (level !== -1 && !(Number.isInteger(level) && level >= 1 && level <= 9)) {
     throw etfError(
       "ETF_UNREPRESENTABLE",
-      `The compression level is ${level}, but must be an integer from 1 to 9. Correct the option.`,
+      `The compression level is ${level}, but must be an integer from 1 to 9.`,
     );
   }
   const packed = deflateSync(plain.subarray(1), { level });

@@ -41,8 +41,9 @@ export interface TermWriterOptions {
    */
   readonly attachBytes?: number;
   /**
-   * With {@link TermWriter.copiesBinaries}, a large binary is copied into memory of its own instead of the slab, and this function
-   * gets that copy. The caller can then free it as soon as the output has been sent.
+   * Lets the caller free large copies early. With {@link TermWriter.copiesBinaries}, a large binary is copied into its own
+   * buffer instead of the slab, and that buffer is passed to this function. The caller can free it once the output has been
+   * sent.
    * @internal
    */
   readonly onLargeCopy?: (copy: Buffer) => void;
@@ -50,7 +51,7 @@ export interface TermWriterOptions {
 
 /** A part of the output that refers to the caller's bytes instead of being copied into the slab. */
 interface Attachment {
-  /** Its position in the output, as a mark. */
+  /** Where the bytes belong in the output. See {@link TermWriter.mark}. */
   at: number;
   readonly bytes: Buffer;
 }
@@ -58,7 +59,10 @@ interface Attachment {
 const DEFAULT_SLAB_BYTES = 64 * 1024;
 /** Larger slabs are not reused, so that connections do not keep them after a burst. */
 const MAX_REUSED_BYTES = 256 * 1024;
-/** See {@link TermWriterOptions.onLargeCopy}. Freeing a smaller copy costs more than it saves. */
+/**
+ * The smallest binary for which {@link TermWriterOptions.onLargeCopy} is called. Freeing a smaller copy early costs more
+ * than it saves.
+ */
 const LARGE_COPY_BYTES = 128 * 1024;
 const DEFAULT_MAX_DEPTH = 1_000_000;
 const MAX_U32 = 0xffff_ffff;
@@ -83,10 +87,10 @@ const LOOP_STRING_LENGTH = 32;
 
 const NO_WORDS = new DataView(new ArrayBuffer(0));
 
-/** Markers for what follows a container's elements, other than a term. They are objects because V8 compares those fastest. */
+/** Markers for what to write after a container's last element. They are objects because V8 compares objects fastest. */
 const NOTHING: readonly Term[] = [];
 const NIL: readonly Term[] = [];
-/** The size of a fun is written after its captured values. */
+/** Marks that a fun's size field must be filled in once its captured values have been written. */
 const FUN_SIZE: readonly Term[] = [];
 const EMPTY: readonly Term[] = [];
 
@@ -130,9 +134,9 @@ export class TermWriter {
   bytes: Buffer;
   /** Index in `bytes` of the next byte. */
   position: number;
-  /** The memory of the slab. */
+  /** The `ArrayBuffer` behind the current slab. */
   #memory: ArrayBufferLike;
-  /** Views of the slab and of the last copied source, for copying by words. */
+  /** DataViews of the slab and of the last copied source, used to copy four bytes at a time. */
   #slab: DataView;
   #source: Uint8Array | undefined;
   #words: DataView = NO_WORDS;
@@ -153,7 +157,7 @@ export class TermWriter {
   readonly #shortPorts: boolean;
   readonly #attachBytes: number;
   readonly #onLargeCopy: TermWriterOptions["onLargeCopy"];
-  /** Bytes of the output that are not in the slab, in order, and their total length. */
+  /** The attached parts of the output, in order. `#attachedBytes` is their total length. */
   readonly #attached: Attachment[] = [];
   #attachedBytes = 0;
   readonly #containers = new Container(undefined);
@@ -184,7 +188,7 @@ export class TermWriter {
     return this.#attachedBytes > 0;
   }
 
-  /** Makes room for `n` bytes; may replace {@link TermWriter.bytes}. */
+  /** Reserves space for `n` more bytes. This may replace {@link TermWriter.bytes} with a new slab. */
   ensure(n: number): void {
     if (this.position + n > this.bytes.length) this.#grow(n);
   }
@@ -242,7 +246,7 @@ export class TermWriter {
     return index;
   }
 
-  /** Inserts room for `n` bytes at a mark. */
+  /** Inserts a gap of `n` bytes at a mark, for the caller to fill. */
   insert(at: number, n: number): void {
     this.ensure(n);
     const from = this.indexOf(at);
@@ -313,7 +317,7 @@ export class TermWriter {
     return true;
   }
 
-  /** Appends `source[start, end)` without a copy. Do not change it until the output is sent. */
+  /** Appends `source[start, end)` without copying it. Do not change those bytes until the output has been sent. */
   attach(source: Uint8Array, start: number, end: number): void {
     const bytes = Buffer.from(source.buffer, source.byteOffset + start, end - start);
     this.#attached.push({ at: this.mark(), bytes });
@@ -365,7 +369,7 @@ export class TermWriter {
     if (this.atomReferences !== undefined) {
       const number = this.atomReferences.refer(a);
       if (number >= 0) {
-        at = this.#room(2, at);
+        at = this.#reserve(2, at);
         this.bytes[at] = 82;
         this.bytes[at + 1] = number;
         return at + 2;
@@ -373,9 +377,9 @@ export class TermWriter {
     }
     if (this.#latin1Atoms && isLatin1(a.text)) return this.#latin1Atom(a.text, at);
     const size = a.size === 0 ? atomWire(a).length : a.size;
-    at = this.#room(size + 8, at);
+    at = this.#reserve(size + 8, at);
     const slab = this.#slab;
-    // the last word may write past the atom, but later output overwrites those bytes
+    // The last word may extend past the end of the atom, but later output overwrites those bytes.
     slab.setFloat64(at, a.head, true);
     if (size > 8) {
       const words = a.words as DataView;
@@ -385,20 +389,20 @@ export class TermWriter {
   }
 
   /**
-   * Makes room for `n` bytes at index `at`, and returns where to write them. The index changes if the output
-   * has to move to a larger slab.
+   * Reserves space for `n` bytes at index `at`, and returns where to write them. The index changes if the output has to
+   * move to a larger slab.
    */
-  #room(n: number, at: number): number {
+  #reserve(n: number, at: number): number {
     if (at + n <= this.bytes.length) return at;
     this.position = at;
     this.#grow(n);
     return this.position;
   }
 
-  /** NEW_PID_EXT. */
+  /** Appends a pid as NEW_PID_EXT. */
   pid(pid: Pid): void {
     this.u8(88);
-    const at = this.#room(12, this.#atom(pid.node, this.position));
+    const at = this.#reserve(12, this.#atom(pid.node, this.position));
     const slab = this.#slab;
     slab.setUint32(at, pid.id);
     slab.setUint32(at + 4, pid.serial);
@@ -406,7 +410,7 @@ export class TermWriter {
     this.position = at + 12;
   }
 
-  /** V4_PORT_EXT, or NEW_PORT_EXT for a small id in a writer with `shortPorts`. */
+  /** Appends a port as V4_PORT_EXT. With `shortPorts`, a port with a small ID is written as NEW_PORT_EXT. */
   port(port: Port): void {
     const short = this.#shortPorts && port.id < 1n << 28n;
     this.u8(short ? 89 : 120);
@@ -416,12 +420,12 @@ export class TermWriter {
     this.u32(port.creation);
   }
 
-  /** NEWER_REFERENCE_EXT. */
+  /** Appends a reference as NEWER_REFERENCE_EXT. */
   reference(reference: Reference): void {
     const words = reference.words;
     this.u8(90);
     this.u16(words.length);
-    let at = this.#room(4 + words.length * 4, this.#atom(reference.node, this.position));
+    let at = this.#reserve(4 + words.length * 4, this.#atom(reference.node, this.position));
     const slab = this.#slab;
     slab.setUint32(at, reference.creation);
     at += 4;
@@ -429,7 +433,7 @@ export class TermWriter {
     this.position = at;
   }
 
-  /** The header of a tuple; write its elements next. */
+  /** Appends the header of a tuple. Write its elements next. */
   tupleHeader(arity: number): void {
     this.ensure(5);
     this.position = this.#tupleHeader(arity, this.position);
@@ -468,7 +472,7 @@ export class TermWriter {
         const container = items[index++] as Term;
         let opened: readonly Term[] | undefined;
         let openedTail: Term = NOTHING;
-        const at = this.#room(16, this.position);
+        const at = this.#reserve(16, this.position);
         if (Array.isArray(container)) {
           opened = ofClient(container);
           const end = opened === undefined ? this.#byteList(container, at) : at;
@@ -517,7 +521,7 @@ export class TermWriter {
           this.#patches.length = patches;
           throw etfError(
             "ETF_DEPTH_LIMIT",
-            `The term is nested deeper than ${this.#maxDepth}. Raise maxDepth, unless the term contains itself.`,
+            `The term is nested deeper than ${this.#maxDepth}. Check it for a circular reference, or raise maxDepth.`,
           );
         }
         outer.items = items;
@@ -564,14 +568,14 @@ export class TermWriter {
     }
   }
 
-  /** Writes the numbers at the start of an array. @returns the index of the first other item */
+  /** Writes the numbers at the start of an array. @returns the index of the first item that is not a number */
   #numbers(items: readonly Term[], length: number): number {
     let index = 0;
     let at = this.position;
     for (let end = 0; index === end && index < length; ) {
       // Reserve space for a batch of numbers at once.
       end = Math.min(length, index + 64);
-      at = this.#room(11 * (end - index), at);
+      at = this.#reserve(11 * (end - index), at);
       for (; index < end; index++) {
         const item = items[index];
         if (typeof item !== "number") break;
@@ -591,7 +595,7 @@ export class TermWriter {
     for (; index < length; index++) {
       const item = items[index] as Term;
       const a = item === true ? ATOM_TRUE : item === false ? ATOM_FALSE : item;
-      if (typeof a === "number") at = this.#number(a, this.#room(11, at));
+      if (typeof a === "number") at = this.#number(a, this.#reserve(11, at));
       else if (a instanceof Atom) at = this.#atom(a, at);
       else if (ArrayBuffer.isView(a) && a instanceof Uint8Array) at = this.#binary(109, a, -1, at);
       else if (typeof a === "string") at = this.#string(a, at);
@@ -605,7 +609,7 @@ export class TermWriter {
   #number(n: number, at: number): number {
     const slab = this.#slab;
     const integer = n | 0;
-    if (integer !== n) return this.#longNumber(n, at);
+    if (integer !== n) return this.#largeNumber(n, at);
     if (integer >>> 8 === 0) {
       slab.setUint16(at, (97 << 8) | integer);
       return at + 2;
@@ -615,13 +619,13 @@ export class TermWriter {
     return at + 5;
   }
 
-  #longNumber(n: number, at: number): number {
+  #largeNumber(n: number, at: number): number {
     const bytes = this.bytes;
     if (!Number.isInteger(n)) return this.#float(n, at);
     if (!Number.isSafeInteger(n)) {
       throw etfError(
         "ETF_NUMBER_UNSAFE",
-        "A whole number is beyond 2^53 and may be rounded. Use a bigint for an integer, or new Float(value) for a float.",
+        "An integer is beyond 2^53, so it may have been rounded. Use a bigint for an integer, or new Float(value) for a float.",
       );
     }
     const magnitude = Math.abs(n);
@@ -659,7 +663,7 @@ export class TermWriter {
     const bytes = this.bytes;
     const at = this.position;
     let end = at + 3;
-    // writes the lowest 64 bits each time
+    // Each iteration writes the lowest 64 bits that remain.
     for (; magnitude > 0n; magnitude >>= 64n, end += 8) this.#slab.setBigUint64(end, magnitude, true);
     while (bytes[end - 1] === 0) end--;
     bytes[at] = 110;
@@ -671,18 +675,21 @@ export class TermWriter {
   /** The caller must have reserved 9 bytes. */
   #float(value: number, at: number): number {
     if (!Number.isFinite(value)) {
-      throw etfError("ETF_UNREPRESENTABLE", `Erlang has no number ${value}. Use an atom instead.`);
+      throw etfError(
+        "ETF_UNREPRESENTABLE",
+        `Erlang cannot represent the number ${value}. Use an atom instead.`,
+      );
     }
     this.bytes[at] = 70;
     this.#slab.setFloat64(at + 1, value);
     return at + 9;
   }
 
-  /** A string as a binary in UTF-8. */
+  /** Writes a string as a UTF-8 binary. */
   #string(text: string, at: number): number {
     const length = text.length;
     if (length <= LOOP_STRING_LENGTH) {
-      at = this.#room(5 + length, at);
+      at = this.#reserve(5 + length, at);
       const bytes = this.bytes;
       let i = 0;
       for (; i < length; i++) {
@@ -695,11 +702,11 @@ export class TermWriter {
     if (!text.isWellFormed()) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A string has an unpaired surrogate and cannot be encoded in UTF-8. Correct it.",
+        "A string has an unpaired surrogate and cannot be encoded in UTF-8. Call toWellFormed() on it first.",
       );
     }
     const size = Buffer.byteLength(text, "utf8");
-    at = this.#head(109, size, this.#room(5 + size, at));
+    at = this.#head(109, size, this.#reserve(5 + size, at));
     return at + this.bytes.write(text, at, size, "utf8");
   }
 
@@ -707,7 +714,10 @@ export class TermWriter {
   #binary(tag: number, data: Uint8Array, bits: number, at: number): number {
     const length = data.length;
     if (length > MAX_U32) {
-      throw etfError("ETF_SIZE_LIMIT", `A binary has ${length} bytes, too many for the format. Split it.`);
+      throw etfError(
+        "ETF_SIZE_LIMIT",
+        `A binary has ${length} bytes, which is more than the external term format allows. Split it into smaller binaries.`,
+      );
     }
     let isCopied = length < this.#attachBytes || this.copiesBinaries;
     if (length >= LARGE_COPY_BYTES && this.copiesBinaries && this.#onLargeCopy !== undefined) {
@@ -717,7 +727,7 @@ export class TermWriter {
       data = copy;
       isCopied = false;
     }
-    at = this.#room(isCopied ? length + 6 : 6, at);
+    at = this.#reserve(isCopied ? length + 6 : 6, at);
     at = this.#head(tag, length, at);
     const bytes = this.bytes;
     if (bits >= 0) bytes[at++] = bits;
@@ -751,7 +761,7 @@ export class TermWriter {
         return -1;
       }
     }
-    at = this.#room(3 + length, at);
+    at = this.#reserve(3 + length, at);
     const bytes = this.bytes;
     if (length === 0) {
       bytes[at] = 106;
@@ -774,7 +784,7 @@ export class TermWriter {
   }
 
   #latin1Atom(text: string, at: number): number {
-    at = this.#room(3 + text.length, at);
+    at = this.#reserve(3 + text.length, at);
     this.bytes[at] = 100;
     this.bytes[at + 1] = text.length >>> 8;
     this.bytes[at + 2] = text.length;
@@ -818,7 +828,7 @@ export class TermWriter {
     } else if (term instanceof LocalTerm) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A local term cannot be part of another term or of a message. Encode it alone.",
+        "A LocalTerm cannot be nested in another term or sent in a message. Pass it directly to encode().",
       );
     } else {
       const what =
@@ -829,7 +839,7 @@ export class TermWriter {
             : `A value of type ${typeof term}`;
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        `${what} is not a term. Use the constructors of @isthmus/etf, or toTerm of @isthmus/client.`,
+        `${what} is not a term. Build terms with the constructors in @isthmus/etf, or convert the value with toTerm from @isthmus/client.`,
       );
     }
   }
@@ -845,7 +855,7 @@ export class TermWriter {
 
   #grow(n: number): void {
     const used = this.position - this.#start;
-    // The slab doubles when many small writes fill it, but is not doubled for a single large write.
+    // After many small writes, the slab doubles in size. For a single large write, it grows by little more than is needed.
     const size = Math.max(this.#slabBytes, used + Math.max(n + (used >>> 1), used) + 1024);
     const slab = Buffer.allocUnsafeSlow(size);
     slab.set(this.bytes.subarray(this.#start, this.position));

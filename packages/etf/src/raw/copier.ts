@@ -1,17 +1,16 @@
-// Copies an encoded term without decoding it. On the way, the term is validated, its pids, ports and
-// references are translated, and it is brought into canonical form.
+// Copies an encoded term without decoding it. The copier also validates the term, translates its pids, ports and
+// references, and rewrites it in canonical form.
 //
-// Most of the input needs no change, so the copier only scans it and leaves those bytes pending. When it
-// reaches something that must be rewritten, it copies the pending run in one go (`#flush`), writes the
-// replacement, and starts a new run (`#goOn`). A mark is a position in the output. For a pending byte, the
-// mark is its input position plus `#shift`.
+// Most of the input needs no change, so the copier only scans it and leaves those bytes pending. When it reaches something
+// that must be rewritten, it copies the pending run of bytes at once (`#flush`), writes the replacement, and starts a new
+// run (`#startRun`). A mark is a position in the output. For a pending byte, the mark is its input position plus `#shift`.
 //
-// Nesting is tracked on an explicit stack, so a large copy can stop between two terms and resume later. Work
-// is measured in units, where one unit is about the cost of copying one byte. Expensive work is charged by
-// moving the end of the current step (`#limit`) closer.
+// Nesting is tracked on an explicit stack, so a large copy can stop between two terms and resume later. Each such step has
+// a budget of work, measured in units of about one copied byte. The step ends at the input position `#limit`, and expensive
+// work is charged by lowering that position.
 //
-// This file is long because it is one loop over the tags. A function call for each term would cost as much as
-// copying a small term.
+// This file is long because it is one loop over the tags. A function call for each term would cost as much as copying a
+// small term.
 import { isUtf8 } from "node:buffer";
 import { checkOldWord, readOldCreation, readU16, readU32 } from "../decode/fields.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "../decode/number-text.ts";
@@ -51,7 +50,7 @@ export const FOUND = Object.freeze({
   RECORD: 4,
 });
 
-// kinds of containers
+// The kinds of container that the copier can be inside.
 const PLAIN = 0;
 /** A map whose keys must be checked for duplicates. */
 const MAP = 1;
@@ -76,7 +75,7 @@ const MAX_BYTES = 2 ** 30;
 const MAX_TUPLE = 2 ** 24 - 1;
 const MAX_CAPTURED = 255;
 const MAX_REFERENCE_WORDS = 5;
-/** A BEAM has no limit on the number of fields, but real records have few. */
+/** Our limit on the fields of a native record. A BEAM has no limit, but real records have few fields. */
 const MAX_FIELDS = 2 ** 16 - 1;
 const SHORT_RUN = 32;
 /** A BEAM has no limit on nesting, but each level costs us some memory on the stack. */
@@ -86,27 +85,27 @@ const KEPT_DEPTH = 1024;
 /** The number of integers in one stack frame. */
 const FRAME = 4;
 
-/** More units of work than any term needs. */
+/** A work budget that is large enough for any term. */
 const ALL = 2 ** 30;
 /** The cost of rewriting a term, in units of one copied byte. */
 const REWRITE_UNITS = 16;
-/** The cost multiplier for the slowest cases: non-ASCII atoms, floats in text form, and new node names. */
+/** How many times more than a rewrite the slowest cases cost: non-ASCII atoms, floats in text form, and new node names. */
 const SLOW = 8;
 /** Keys of this size or more are hashed in several steps. */
-const LONG_KEY_BYTES = 64 * 1024;
+const LARGE_KEY_BYTES = 64 * 1024;
 
 /**
- * How much larger than its input a copy may become: a fixed allowance, plus a factor for each byte read. Without an atom cache, a
- * two-byte reference expands to an atom of up to a thousand bytes. The allowance covers a header full of atoms, and the factor covers
- * a long list of names.
+ * A copy may grow by `GROWTH_BYTES`, plus `GROWTH_FACTOR` bytes for each byte of input. It grows when the receiver has no
+ * atom cache, because a two-byte cache reference then expands to an atom of up to a thousand bytes. The fixed part allows
+ * for a distribution header full of atoms, and the factor allows for a long list of atoms.
  */
 const GROWTH_BYTES = 16 * 1024;
 const GROWTH_FACTOR = 16;
-/** An absolute limit on that growth, which matters for large terms. */
+/** The most that a copy may grow, however large its input is. */
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
 /** Once a copy has grown by this much, we reserve space for the maximum growth. */
-const SOME_GROWTH_BYTES = 1024 * 1024;
-/** The maximum number of unknown node names in a term, because each creates an object. */
+const RESERVE_AFTER_GROWTH_BYTES = 1024 * 1024;
+/** The maximum number of new node names in one term. Each of them allocates an `Atom`. */
 const MAX_NEW_NODES = 10_000;
 const ERL_EVAL = /* @__PURE__ */ atom("erl_eval");
 const ERL_EVAL_TEXT = Buffer.from("erl_eval");
@@ -127,15 +126,16 @@ export class TermCopier {
   /** What the last copy found in the term, as bits of {@link FOUND}. */
   found = 0;
   /**
-   * The start and end of one term in the last copy, so that readers can skip a function's large arguments without scanning them. It
-   * is the last tuple or list at the third level that is followed by other terms, such as `X` in `{_, {X, _}}`. -1 if there is none.
+   * The position of one nested term in the last copy, which lets a reader skip a function call's large arguments without
+   * scanning them. The term is the last tuple or list at the third nesting level that is followed by other terms, such as
+   * `X` in `{_, {X, _}}`. `start` is -1 if there is no such term.
    */
   readonly inner: { start: number; end: number } = { start: -1, end: -1 };
   readonly #translator: IdentifierTranslator;
   readonly #maxDepth: number;
   readonly #identifier = new RawIdentifier();
   readonly #keys = new KeyHashes();
-  // set for each copy
+  // The fields below are set at the start of each copy.
   #bytes: Buffer = NO_BYTES;
   #end = 0;
   #atomRefs: readonly Atom[] = NO_ATOMS;
@@ -143,24 +143,27 @@ export class TermCopier {
   #out: TermWriter = NO_OUTPUT;
   #target: TermTarget | undefined;
   #names: KnownNames | undefined;
-  /** Start of the copy in the output. */
+  /** The mark at which the copy starts in the output. */
   #mark = 0;
   #newNodes = 0;
   /** The input position of the first byte that has been scanned but not copied yet. */
   #start = 0;
   /** Add this to the input position of a pending byte to get its mark in the output. */
   #shift = 0;
-  #mostShift = 0;
-  #someShift = 0;
+  #maxShift = 0;
+  #reserveShift = 0;
   /** The current step ends at this input position, or when `#shift` exceeds `#shiftLimit`. */
   #limit = 0;
   #shiftLimit = 0;
   /** The cost of one rewrite. It is `REWRITE_UNITS`, or 0 if the copy runs without a work limit. */
-  #price = 0;
+  #rewriteCost = 0;
   /**
-   * The stack, with one frame for each container around the current term. A frame holds the number of terms
-   * that remain, the kind of container, the mark where the nested container starts (for a map, the index of
-   * its first key), and the number of elements of a joined list.
+   * The stack, with one frame for each container around the current term. A frame has four integers:
+   *
+   * 0. the number of terms that remain in the outer container
+   * 1. the kind of the outer container
+   * 2. the mark at which the nested container starts, or for a map the index of its first key in `#keys`
+   * 3. the number of elements so far, for a `JOINED_LIST`
    */
   #frames: Int32Array = new Int32Array(KEPT_DEPTH * FRAME);
   // The saved state of a stopped copy.
@@ -169,11 +172,9 @@ export class TermCopier {
   #stoppedLeft = 0;
   #kind = PLAIN;
   #keyDepth = -1;
-  /**
-   * The mark of the last key that was hashed from the output, and whether a key check must be finished before
-   * the copy continues.
-   */
+  /** The mark of the last key that was hashed from the output. */
   #keyMark = 0;
+  /** Whether a check for duplicate keys must be finished before the copy can continue. */
   #inKeys = false;
   /** The last node name. If it is repeated, we recognize it by comparing bytes and skip the lookup. */
   #node: Atom = ERL_EVAL;
@@ -185,12 +186,12 @@ export class TermCopier {
   }
 
   /**
-   * Appends a canonical, translated copy of the term `bytes[start, end)`. `out` may refer to large binaries in `bytes`,
-   * and must not have `attachBytes`.
+   * Appends a canonical, translated copy of the term `bytes[start, end)` to `out`. Large binaries are not copied, so `out`
+   * may refer to `bytes` afterwards. `out` must have been created without the `attachBytes` option.
    * @param atomRefs the atoms that ATOM_CACHE_REF refers to
-   * @param target the receiver; the copy has only terms that it can decode
-   * @throws IsthmusError `ETF_UNREPRESENTABLE` for a valid term that `target` cannot decode, `ETF_DEPTH_LIMIT`, the
-   * codes of `decode` for invalid bytes, or what the translator throws. `out` is then unchanged
+   * @param target the receiver. The copy contains only terms that the receiver can decode.
+   * @throws IsthmusError `ETF_UNREPRESENTABLE` for a valid term that `target` cannot decode, `ETF_DEPTH_LIMIT`, the codes
+   *   of `decode` for invalid bytes, or any error from the translator. After an error, `out` is unchanged.
    */
   copy(
     bytes: Buffer,
@@ -202,8 +203,8 @@ export class TermCopier {
   ): void {
     this.#open(bytes, start, end, atomRefs, out, target);
     this.#limit = end;
-    this.#price = 0;
-    this.#shiftLimit = this.#mostShift;
+    this.#rewriteCost = 0;
+    this.#shiftLimit = this.#maxShift;
     this.#keys.units = ALL;
     let complete = this.#run(start, 0, 2, PLAIN, -1);
     while (!complete) complete = this.resume(ALL);
@@ -235,10 +236,10 @@ export class TermCopier {
    * @throws the same errors as `copy`, after restoring `out` to its state before `start`
    */
   resume(units: number): boolean {
-    // Reserve space for the rest now, so that a large output is not reallocated. Untouched memory costs
-    // nothing.
+    // Reserve space for the rest of the copy now, so that a large output is not reallocated. Reserving too much is cheap,
+    // because the operating system allocates pages only when they are written.
     const left = this.#end - this.#at;
-    this.#out.ensure(this.#shift > this.#someShift ? left + this.#mostShift - this.#shift : left * 3);
+    this.#out.ensure(this.#shift > this.#reserveShift ? left + this.#maxShift - this.#shift : left * 3);
     this.#allow(this.#at, units);
     return this.#run(this.#at, this.#depth, this.#stoppedLeft, this.#kind, this.#keyDepth);
   }
@@ -273,17 +274,17 @@ export class TermCopier {
     this.#newNodes = 0;
     this.#start = start;
     this.#shift = mark - start;
-    this.#someShift = this.#shift + SOME_GROWTH_BYTES;
-    this.#mostShift = this.#shift + Math.min(GROWTH_BYTES + (end - start) * GROWTH_FACTOR, MAX_GROWTH_BYTES);
+    this.#reserveShift = this.#shift + RESERVE_AFTER_GROWTH_BYTES;
+    this.#maxShift = this.#shift + Math.min(GROWTH_BYTES + (end - start) * GROWTH_FACTOR, MAX_GROWTH_BYTES);
     this.#keys.atoms = this.#references.atoms;
-    // each key and each value has at least one byte
-    this.#keys.most = (end - start) >>> 1;
+    // Each key and each value takes at least one byte, which bounds the number of keys.
+    this.#keys.maxKeys = (end - start) >>> 1;
   }
 
   #allow(at: number, units: number): void {
     this.#limit = Math.min(at + units, this.#end);
-    this.#price = REWRITE_UNITS;
-    this.#shiftLimit = Math.min(this.#shift + units, this.#mostShift);
+    this.#rewriteCost = REWRITE_UNITS;
+    this.#shiftLimit = Math.min(this.#shift + units, this.#maxShift);
     this.#keys.units = units;
   }
 
@@ -291,7 +292,7 @@ export class TermCopier {
     try {
       const stop = this.#walk(at, depth, left, kind, keyDepth);
       if (stop < 0) return false;
-      if (stop < this.#end) throw errorAt("ETF_TRAILING_BYTES", "Bytes follow the term.", stop);
+      if (stop < this.#end) throw errorAt("ETF_TRAILING_BYTES", "Extra bytes follow the term.", stop);
       this.#flush(stop);
     } catch (error) {
       this.#out.truncate(this.#mark);
@@ -315,7 +316,7 @@ export class TermCopier {
     if (this.#frames.length > KEPT_DEPTH * FRAME) this.#frames = new Int32Array(KEPT_DEPTH * FRAME);
   }
 
-  /** Saves the position after a complete term. */
+  /** Pauses the copy between two terms, and saves the state that `resume` needs. */
   #stop(at: number, depth: number, left: number, kind: number, keyDepth: number): -1 {
     this.#flush(at);
     this.#at = at;
@@ -356,7 +357,7 @@ export class TermCopier {
             if (left > end - at - 5) throw truncatedAt(end);
             this.#flush(at);
             at += 5;
-            this.#goOn(at);
+            this.#startRun(at);
             if (kind !== JOINED_LIST) frames[frame + 3] = this.#length(head);
             (frames[frame + 3] as number) += left;
             kind = JOINED_LIST;
@@ -437,7 +438,7 @@ export class TermCopier {
           else if (names.atoms.see(bytes, at, stop, true)) at = stop;
           if (at < stop) {
             checkAtom(bytes, start + 2, stop);
-            this.#limit -= this.#price * SLOW;
+            this.#limit -= this.#rewriteCost * SLOW;
             names?.atoms.see(bytes, start + 2, stop, false);
             at = stop;
           }
@@ -494,7 +495,7 @@ export class TermCopier {
           if (count < 256) {
             this.#flush(start);
             this.#out.tupleHeader(count);
-            this.#goOn(at);
+            this.#startRun(at);
           }
           break;
         case 106: // NIL_EXT
@@ -506,7 +507,7 @@ export class TermCopier {
           if (count === 0) {
             // A list without elements is equal to its tail.
             this.#flush(start);
-            this.#goOn(at);
+            this.#startRun(at);
             left++;
             continue;
           }
@@ -596,7 +597,7 @@ export class TermCopier {
       }
       if (at > end) throw truncatedAt(end);
       if (count > 0) {
-        // each element has at least one byte
+        // Each element takes at least one byte, so a larger count means that the input is truncated.
         if (count > end - at) throw truncatedAt(end);
         if (depth >= maxDepth) throw tooDeep({ maxDepth }, start);
         if (kind === MAP && (left & 1) === 0) keyDepth = depth;
@@ -616,7 +617,7 @@ export class TermCopier {
         // A key that was not rewritten can be hashed straight from the input. Floats and records are the
         // exception, because comparing their bytes is not enough.
         if (tag === 82) this.#keys.addAtom(this.#atomRefs[bytes[start + 1] as number] as Atom);
-        else if (this.#start <= start && tag !== 70 && tag !== 67 && at - start < LONG_KEY_BYTES)
+        else if (this.#start <= start && tag !== 70 && tag !== 67 && at - start < LARGE_KEY_BYTES)
           this.#keys.add(bytes, start, at);
         else if (!this.#key(mark, at)) return this.#stop(at, depth, left, kind, keyDepth);
       }
@@ -630,22 +631,22 @@ export class TermCopier {
     this.#start = to;
   }
 
-  /** Starts a new run at `at`, after rewritten bytes. */
-  #goOn(at: number): void {
+  /** Starts a new run of pending bytes at input position `at`. Call it after writing the replacement for a rewritten term. */
+  #startRun(at: number): void {
     this.#start = at;
-    this.#limit -= this.#price;
+    this.#limit -= this.#rewriteCost;
     this.#shift = this.#out.mark() - at;
     if (this.#shift > this.#shiftLimit) this.#grown();
   }
 
   /**
-   * Called when the copy has outgrown the limit for this step, which ends the step, or the overall limit,
-   * which is an error.
+   * Called when the output has grown beyond a limit. Exceeding the step's limit ends the step, and exceeding the overall
+   * limit is an error.
    */
   #grown(): void {
-    if (this.#shift > this.#mostShift) throw tooLong();
+    if (this.#shift > this.#maxShift) throw copyTooLarge();
     this.#limit = 0;
-    this.#shiftLimit = this.#mostShift;
+    this.#shiftLimit = this.#maxShift;
   }
 
   /** Writes an atom instead of the bytes `[start, stop)`. */
@@ -664,7 +665,7 @@ export class TermCopier {
     out.position = at;
     this.#shift += length - (stop - start);
     this.#start = stop;
-    this.#limit -= this.#price;
+    this.#limit -= this.#rewriteCost;
     if (this.#shift > this.#shiftLimit) this.#grown();
   }
 
@@ -690,7 +691,7 @@ export class TermCopier {
     const latin1 = tag === 115 || tag === 100;
     if (!latin1) {
       checkAtom(bytes, text, stop);
-      this.#limit -= this.#price * SLOW;
+      this.#limit -= this.#rewriteCost * SLOW;
     } else if (stop - text > 255) throw invalidAtom(start);
     if (tag === 119 || (tag === 118 && stop - text > 255)) {
       this.#names?.atoms.see(bytes, text, stop, false);
@@ -716,11 +717,11 @@ export class TermCopier {
       } else out.bytes[out.position++] = byte;
     }
     this.#names?.atoms.see(out.bytes, out.position - length, out.position, false);
-    this.#goOn(stop);
+    this.#startRun(stop);
     return stop;
   }
 
-  /** End of the atom at `start`. Does not check its text. */
+  /** Returns the end of the atom at `start`, without validating its text. */
   #atomEnd(start: number): number {
     const bytes = this.#bytes;
     const end = this.#end;
@@ -762,7 +763,10 @@ export class TermCopier {
     }
   }
 
-  /** Reads the node of an identifier, without writing it. */
+  /**
+   * Reads the node name of a pid, port or reference into `#identifier`, and returns where the name ends. It writes no
+   * output.
+   */
   #readNode(start: number): number {
     const bytes = this.#bytes;
     const end = this.#end;
@@ -785,7 +789,7 @@ export class TermCopier {
   }
 
   #otherNode(start: number): number {
-    this.#limit -= this.#price * SLOW;
+    this.#limit -= this.#rewriteCost * SLOW;
     const stop = this.#atomEnd(start);
     const known = internedAtomCount();
     this.#identifier.node = this.#node = this.#atomAt(start);
@@ -804,12 +808,12 @@ export class TermCopier {
     this.#translator.translate(identifier);
     if (identifier.isNew) {
       identifier.isNew = false;
-      this.#limit -= this.#price * SLOW * SLOW;
+      this.#limit -= this.#rewriteCost * SLOW * SLOW;
     }
     const run = this.#start;
     if (start > run) this.#out.copy(this.#bytes, run, start);
     writeIdentifier(this.#out, this.#identifier, this.#target as TermTarget);
-    this.#goOn(stop);
+    this.#startRun(stop);
   }
 
   #pid(start: number): number {
@@ -859,7 +863,7 @@ export class TermCopier {
     let at: number;
     let stop: number;
     if (tag === 101) {
-      // node, one word, creation
+      // The layout of REFERENCE_EXT is node, one word, creation.
       at = this.#readNode(start + 1);
       stop = at + 5;
       if (stop > end) throw truncatedAt(end);
@@ -868,7 +872,7 @@ export class TermCopier {
       if (end - start < 3) throw truncatedAt(end);
       words = readU16(bytes, start + 1);
       if (words < 1 || words > MAX_REFERENCE_WORDS)
-        throw malformed(`A reference has ${words} words; it must have 1 to ${MAX_REFERENCE_WORDS}.`, start);
+        throw malformed(`A reference has ${words} words, but must have 1 to ${MAX_REFERENCE_WORDS}.`, start);
       at = this.#readNode(start + 3) + (tag === 90 ? 4 : 1);
       stop = at + words * 4;
       if (stop > end) throw truncatedAt(end);
@@ -887,7 +891,7 @@ export class TermCopier {
     return stop;
   }
 
-  /** Copies the fields of a fun before its captured values: module, old index, old uniq, creator. */
+  /** Copies the fields that precede a fun's captured values: the module, old index, old uniq and creator. */
   #funHead(mark: number, module: number): number {
     const indexAt = this.#atom(module);
     this.#function(mark, indexAt);
@@ -900,7 +904,8 @@ export class TermCopier {
   }
 
   /**
-   * Charges the sender for the fun at `mark`, which has been read up to `at`, if it is new to the receiver.
+   * If the fun at `mark` is new to the receiver, counts it against the sender's limit on new names. The fun has been read
+   * up to `at`.
    */
   #function(mark: number, at: number): void {
     if (this.#names === undefined) return;
@@ -908,11 +913,11 @@ export class TermCopier {
     this.#names.function(this.#out.bytes, this.#out.indexOf(mark), this.#references.atoms);
   }
 
-  /** Whether the atom `[start, stop)` is `erl_eval`, with any tag. */
+  /** Whether the atom at `[start, stop)` is `erl_eval`, in any of the atom encodings. */
   #isErlEval(start: number, stop: number): boolean {
     if (this.#bytes[start] === 82) return this.#atomAt(start) === ERL_EVAL;
     const text = stop - ERL_EVAL_TEXT.length;
-    // for every tag, the byte before the text is its length
+    // In every atom encoding, the byte just before the text holds the text's length.
     return (
       text > start &&
       this.#bytes[text - 1] === 8 &&
@@ -926,17 +931,21 @@ export class TermCopier {
     this.#out.patchU32(mark + 1, this.#out.mark() - mark - 1);
   }
 
-  /** Starts `{Name, Value, ...}` in place of the record at `start`, whose module is at `at`. @returns where the values start */
+  /**
+   * Starts writing the record at `start` as the tuple `{Name, Value, ...}`, leaving out its module and field names.
+   * @param at the position of the record's module
+   * @returns the position of the record's first value
+   */
   #recordAsTuple(start: number, at: number, count: number): number {
     this.found |= FOUND.RECORD;
     this.#flush(start);
     this.#out.tupleHeader(count + 1);
     const name = this.#atomEnd(at);
-    this.#goOn(name);
+    this.#startRun(name);
     let values = this.#atom(name);
     this.#flush(values);
     for (let left = count; left > 0; left--) values = this.#atomEnd(values);
-    this.#goOn(values);
+    this.#startRun(values);
     return values;
   }
 
@@ -968,8 +977,8 @@ export class TermCopier {
    */
   #key(mark: number, at: number): boolean {
     this.#flush(at);
-    this.#limit -= this.#price;
-    if (this.#price > 0) this.#keys.units = this.#limit - at;
+    this.#limit -= this.#rewriteCost;
+    if (this.#rewriteCost > 0) this.#keys.units = this.#limit - at;
     this.#keyMark = mark;
     return this.#keysDone(this.#keys.addTerm(this.#out.bytes, this.#out.indexOf(mark)), at);
   }
@@ -1004,18 +1013,18 @@ export class TermCopier {
     this.#flush(start);
     this.#out.u8(97);
     this.#out.u8(value);
-    this.#goOn(stop);
+    this.#startRun(stop);
   }
 
   #bignum(start: number, at: number, length: number): number {
     const bytes = this.#bytes;
     const stop = at + length;
     if (stop > this.#end) throw truncatedAt(this.#end);
-    if (length > 2 * MAX_BIGNUM_BYTES) throw this.#tooLong(start);
+    if (length > 2 * MAX_BIGNUM_BYTES) throw this.#integerTooLarge(start);
     // The digits are little-endian, so trailing zeros are insignificant.
     let digits = length;
     while (digits > 0 && bytes[at + digits - 1] === 0) digits--;
-    if (digits > MAX_BIGNUM_BYTES) throw this.#tooLong(start);
+    if (digits > MAX_BIGNUM_BYTES) throw this.#integerTooLarge(start);
     const sign = bytes[at - 1] as number;
     if (digits > 4) {
       if (digits === length && sign <= 1 && digits > 255 === (bytes[start] === 111)) return stop;
@@ -1031,7 +1040,7 @@ export class TermCopier {
       this.#flush(start);
       this.#out.integer(sign === 0 ? value : -value);
     }
-    this.#goOn(stop);
+    this.#startRun(stop);
     return stop;
   }
 
@@ -1039,11 +1048,12 @@ export class TermCopier {
     const stop = start + 1 + FLOAT_TEXT_BYTES;
     if (stop > this.#end) throw truncatedAt(this.#end);
     const value = parseFloatText(this.#bytes, start + 1);
-    if (Number.isNaN(value)) throw malformed("The text of a float is not valid.", start);
+    if (Number.isNaN(value))
+      throw malformed("A float in text format (FLOAT_EXT) is not a valid number.", start);
     this.#flush(start);
     this.#out.term(new Float(value));
-    this.#limit -= this.#price * SLOW;
-    this.#goOn(stop);
+    this.#limit -= this.#rewriteCost * SLOW;
+    this.#startRun(stop);
     return stop;
   }
 
@@ -1062,11 +1072,14 @@ export class TermCopier {
       this.#out.u8(109);
       this.#out.u32(length);
       this.#out.copy(bytes, start + 6, stop);
-      this.#goOn(stop);
+      this.#startRun(stop);
       return stop;
     }
     if (length === 0 || bits === 0 || bits > 8)
-      throw malformed(`A bit string has ${length} bytes and ${bits} bits in the last.`, start);
+      throw malformed(
+        `A bit string has an invalid size of ${length} bytes, with ${bits} bits in the last byte.`,
+        start,
+      );
     const unused = 0xff >>> bits;
     if (((bytes[stop - 1] as number) & unused) !== 0) {
       this.#flush(stop - 1);
@@ -1080,10 +1093,10 @@ export class TermCopier {
   #nil(start: number, stop: number): void {
     this.#flush(start);
     this.#out.u8(106);
-    this.#goOn(stop);
+    this.#startRun(stop);
   }
 
-  /** Number of elements of the list at `mark`. */
+  /** Reads the number of elements from the list header at `mark` in the output. */
   #length(mark: number): number {
     return readU32(this.#out.bytes, this.#out.indexOf(mark + 1));
   }
@@ -1105,7 +1118,7 @@ export class TermCopier {
       out.u8(bytes[i] as number);
     }
     out.u8(106);
-    this.#goOn(stop);
+    this.#startRun(stop);
     this.#byteList(mark, stop);
     return stop;
   }
@@ -1130,10 +1143,10 @@ export class TermCopier {
     bytes[start + 2] = count;
     for (let i = 0; i < count; i++) bytes[start + 3 + i] = bytes[start + 6 + i * 2] as number;
     out.position = start + 3 + count;
-    this.#goOn(at);
+    this.#startRun(at);
   }
 
-  #tooLong(at: number): Error {
+  #integerTooLarge(at: number): Error {
     return this.#undecodable(`an integer of more than ${MAX_BIGNUM_BYTES} bytes`, at);
   }
 
@@ -1142,10 +1155,10 @@ export class TermCopier {
   }
 }
 
-function tooLong(): Error {
+function copyTooLarge(): Error {
   return etfError(
     "ETF_SIZE_LIMIT",
-    "A term becomes too long when its atoms are written in full, as its receiver needs them. Use shorter atoms, or binaries.",
+    "The receiver needs the atoms in this term written out in full, and that makes the term too large. Use shorter atoms, or use binaries instead.",
   );
 }
 
@@ -1158,7 +1171,7 @@ function mayBeByte(bytes: Buffer, at: number): boolean {
       return true;
     case 98:
       return readU32(bytes, at + 1) < 256;
-    case 108: // without elements, the next term replaces it
+    case 108: // A list header without elements is replaced by its tail, which may be a byte.
       return readU32(bytes, at + 1) === 0;
     default:
       return false;

@@ -19,9 +19,9 @@ export class RawIdentifier {
   node: Atom = NO_NODE;
   /** An unsigned 32-bit integer, like the ID fields below. */
   creation = 0;
-  /** Id of a pid, upper half of a port's number, second word of a reference. */
+  /** A pid's ID, the upper half of a port's number, or the second word of a reference. */
   high = 0;
-  /** Serial of a pid, lower half of a port's number, third word of a reference. */
+  /** A pid's serial, the lower half of a port's number, or the third word of a reference. */
   low = 0;
   /** First word of a reference, otherwise 0. */
   first = 0;
@@ -35,8 +35,8 @@ export class RawIdentifier {
    */
   words = 0;
   /**
-   * Whether a reference was padded. AtomVM expects its references back with two words, so in that case a
-   * translator sets `words` to 2.
+   * Whether a reference arrived with fewer than three words and was padded. AtomVM expects to get its references back with
+   * two words, so a translator sets `words` to 2 when it sends one back.
    */
   isPadded = false;
   /** Set by a translator that had to record a new node. An incremental copy counts this as expensive work. */
@@ -55,9 +55,15 @@ export interface IdentifierTranslator {
 export interface TermTarget {
   /** The receiver's node name, for error messages. */
   readonly node: Atom;
-  /** V4_NC: 64-bit pids and ports. Every BEAM since OTP 24 supports them, but not every foreign node. */
+  /**
+   * Whether the receiver supports 64-bit pids and ports (the V4_NC flag). Every BEAM since OTP 24 does, but some other
+   * implementations do not.
+   */
   readonly wide: boolean;
-  /** NATIVE_RECORDS: native records, since OTP 29. Without it they are copied as tuples. */
+  /**
+   * Whether the receiver supports native records (the NATIVE_RECORDS flag, since OTP 29). If not, they are copied as
+   * tuples.
+   */
   readonly records: boolean;
   /**
    * DIST_HDR_ATOM_CACHE: the receiver has an atom cache, so a copy may refer to atoms by their index in the
@@ -65,13 +71,13 @@ export interface TermTarget {
    */
   readonly atomCache?: boolean;
   /**
-   * The atoms and functions that the receiver already knows. The sender is charged for new ones, except for
-   * node names, which the translator handles.
+   * The atoms and functions that the receiver already knows. New ones count against the sender's limit. Node names are not
+   * counted here, because the translator handles them.
    */
   readonly names?: KnownNames | undefined;
 }
 
-// Limits of a node without V4_NC.
+// The largest identifiers that a node without the V4_NC flag can decode.
 const SHORT_ID = 2 ** 15;
 const SHORT_SERIAL = 2 ** 13;
 const SHORT_PORT = 2 ** 28;
@@ -131,7 +137,7 @@ function isShort({ kind, high, low, words }: RawIdentifier): boolean {
 export function undecodable(what: string, target: TermTarget, offset?: number): Error {
   return etfError(
     "ETF_UNREPRESENTABLE",
-    `${target.node.text} cannot decode ${what}. Send another term, or upgrade that node.`,
+    `${target.node.text} cannot decode ${what}. Send a different value, or upgrade that node.`,
     {
       context: offset === undefined ? {} : { offset },
     },

@@ -14,9 +14,7 @@ const FACTOR_B = 0x85ebca6b | 0;
 
 /** Up to this many keys are compared pairwise. Larger maps use a hash table. */
 const PAIRWISE_LIMIT = 32;
-/**
- * The maximum number of probes for one key. The table is half empty, so random keys never reach this limit.
- */
+/** The maximum number of probes for one key. The table is at least half empty, so random keys never reach this limit. */
 const MAX_PROBES = 256;
 const FIRST_KEYS = 256;
 /** Arrays for more keys than this are released after each term. */
@@ -39,8 +37,8 @@ export const CHAIN_UNITS = 16 * CHAIN;
 /** The number of integers in one stack frame. Each nested map has one frame. */
 const FRAME = 7;
 
-/** Results of {@link KeyHashes}. */
-export const UNIQUE = 0;
+/** The possible results of a check for duplicate keys. */
+const UNIQUE = 0;
 export const REPEATED = 1;
 /** The work budget (`units`) is used up. Call `resume` to continue. */
 export const UNFINISHED = 2;
@@ -61,10 +59,10 @@ export class KeyHashes {
   /** The work budget that remains in this step. One unit is roughly one hashed byte. */
   units = 0;
   /** An upper bound on the number of keys in the term, used to size the arrays. */
-  most = 0;
+  maxKeys = 0;
   /** The atoms that ATOM_CACHE_REF refers to in keys. */
   atoms: readonly (Atom | undefined)[] = [];
-  /** Two words for each key. */
+  /** The hashes of the keys, as two 32-bit words each. */
   #keys: Int32Array = new Int32Array(FIRST_KEYS * 2);
   #table = new Int32Array(FIRST_KEYS * 2);
   #a = 0;
@@ -75,7 +73,7 @@ export class KeyHashes {
    */
   #frames: Int32Array = new Int32Array(FIRST_KEYS);
   #depth = 0;
-  // The saved state of a stopped step: the keys that are not in the table yet, and the arguments of `#walk`.
+  // The saved state of a paused check: which keys still have to be inserted into the table, and the arguments of `#walk`.
   #bits = 0;
   #rounds = 0;
   #round = 0;
@@ -100,7 +98,7 @@ export class KeyHashes {
     this.#push();
   }
 
-  /** Adds an atom, with the same hash as its bytes. */
+  /** Adds an atom as a key. It gets the same hash as its encoded form would. */
   addAtom(a: Atom): void {
     this.#a = START_A;
     this.#b = START_B;
@@ -134,7 +132,7 @@ export class KeyHashes {
     return UNIQUE;
   }
 
-  /** Continues after `UNFINISHED`. @param start current position of the key */
+  /** Continues after `UNFINISHED`. @param start the key's current position in `bytes`, which may have moved */
   resume(bytes: Buffer, start: number): number {
     if (this.#next < this.#to) {
       const outcome = this.#checkTable();
@@ -155,7 +153,7 @@ export class KeyHashes {
     return this.#walk(bytes, start, at, this.#left, this.#entries, this.#from, this.#sumA, this.#sumB);
   }
 
-  /** Drops an unfinished step. */
+  /** Discards the state of a paused check. */
   reset(): void {
     this.#next = 0;
     this.#to = 0;
@@ -236,7 +234,7 @@ export class KeyHashes {
       if (bytes[at] === 116 && readU32(bytes, at + 1) > 0) {
         this.#mix(bytes, at, next);
         const frame = this.#depth++ * FRAME;
-        if (frame + FRAME > this.#frames.length) this.#frames = enlarged(this.#frames, this.most * 3);
+        if (frame + FRAME > this.#frames.length) this.#frames = enlarged(this.#frames, this.maxKeys * 3);
         const frames = this.#frames;
         frames[frame] = this.#a;
         frames[frame + 1] = this.#b;
@@ -340,7 +338,7 @@ export class KeyHashes {
 
   #push(): void {
     const at = this.length++ * 2;
-    if (at === this.#keys.length) this.#keys = enlarged(this.#keys, this.most * 2);
+    if (at === this.#keys.length) this.#keys = enlarged(this.#keys, this.maxKeys * 2);
     this.#keys[at] = this.#a;
     this.#keys[at + 1] = this.#b;
   }
@@ -348,7 +346,7 @@ export class KeyHashes {
   /** Adds the token `bytes[at, end)` to the hash. Terms that a BEAM treats as equal have equal hashes. */
   #token(bytes: Buffer, at: number, end: number): void {
     switch (bytes[at]) {
-      case 70: // before OTP 27, 0.0 and -0.0 are the same key
+      case 70: // NEW_FLOAT_EXT. Before OTP 27, 0.0 and -0.0 are the same map key.
         this.#word(70);
         if (bytes[at + 1] === 128 && readU32(bytes, at + 1) === 0x8000_0000 && readU32(bytes, at + 5) === 0) {
           this.#word(0);
@@ -432,12 +430,12 @@ export class KeyHashes {
 }
 
 /**
- * Returns a larger copy of `array`. A large array grows to `most` elements at once, because untouched memory
- * costs nothing while copying is slow.
+ * Returns a larger copy of `array`. A large array grows to `maxLength` elements at once, because repeated copying is slow and
+ * memory that is never written costs nothing.
  */
-export function enlarged(array: Int32Array, most: number): Int32Array {
+export function enlarged(array: Int32Array, maxLength: number): Int32Array {
   const double = array.length * 2;
-  const larger = new Int32Array(double <= COPIED_WORDS ? double : Math.max(double, most));
+  const larger = new Int32Array(double <= COPIED_WORDS ? double : Math.max(double, maxLength));
   larger.set(array);
   return larger;
 }

@@ -6,14 +6,17 @@ export const NAME = Object.freeze({ ATOM: 0, FUNCTION: 1 });
 type NameKind = (typeof NAME)[keyof typeof NAME];
 
 const FIRST_SLOTS = 256;
-/** A function's identity. It holds hashes of the atoms, because the atoms themselves may be long or may be cache references. */
+/**
+ * Scratch space for the bytes that identify a function. It holds hashes of the module and function names, because the names
+ * may be long, or may be atom cache references.
+ */
 const KEY = new Int32Array(8);
 const KEY_BYTES = Buffer.from(KEY.buffer);
 
 /**
- * Tracks the atoms and functions that a node has received. A BEAM never frees them, so each new one is
- * charged to its sender. Names are stored as 64-bit hashes, because shorter hashes would make some new names
- * look like known ones.
+ * Tracks the atoms and functions that a node has received. A BEAM never frees them, so each new one is reported to a
+ * callback, which charges it against the sender's limit. Names are stored as 64-bit hashes, because with shorter hashes
+ * some new names would be mistaken for known ones.
  */
 export class KnownNames {
   /** The atoms, hashed by their UTF-8 text. */
@@ -26,14 +29,14 @@ export class KnownNames {
     this.functions = new NameSet(() => charge(NAME.FUNCTION));
   }
 
-  /** Charges for an atom when it is new. */
+  /** Records an atom, and charges the sender if it is new. */
   atom(a: Atom): void {
     hashAtom(a);
     this.atoms.seeHash();
   }
 
   /**
-   * Charges for the function of the canonical EXPORT_EXT or NEW_FUN_EXT at `bytes[at]` when it is new.
+   * Records the function at `bytes[at]`, a canonical EXPORT_EXT or NEW_FUN_EXT, and charges the sender if it is new.
    * @param atoms the atoms that ATOM_CACHE_REF refers to
    */
   function(bytes: Buffer, at: number, atoms: readonly (Atom | undefined)[]): void {
@@ -44,12 +47,12 @@ export class KnownNames {
       const arity = hashAtomAt(bytes, next, atoms) + 1;
       KEY.set(HASH, 2);
       KEY[4] = bytes[arity] as number;
-    } else bytes.copy(KEY_BYTES, 8, at + 6, at + 30); // not its size and arity
+    } else bytes.copy(KEY_BYTES, 8, at + 6, at + 30); // skips the fun's size and arity
     this.functions.see(KEY_BYTES, 0, isExport ? 20 : 32, false);
   }
 }
 
-/** A set of names of one kind, as hashes of two words. */
+/** A hash set of atoms or of functions. Each name is stored as a 64-bit hash, in two 32-bit words. */
 class NameSet {
   readonly #charge: () => void;
   #slots = new Int32Array(FIRST_SLOTS * 2);
@@ -62,7 +65,7 @@ class NameSet {
   }
 
   /**
-   * Charges for the name `bytes[start, end)` if it is new.
+   * Records the name `bytes[start, end)`, and charges the sender if it is new.
    * @param ascii whether to ignore names that are not ASCII
    * @returns false for an ignored name
    */
@@ -73,7 +76,7 @@ class NameSet {
     return true;
   }
 
-  /** Charges for the name with the hash in `HASH` if it is new. */
+  /** Records the name whose hash is in `HASH`, and charges the sender if it is new. */
   seeHash(): void {
     const a = HASH[0] as number;
     const b = HASH[1] as number;
@@ -102,7 +105,7 @@ class NameSet {
     this.#slots[slot + 1] = b;
   }
 
-  /** The slot of a hash, or the free slot for it. */
+  /** Returns the slot that holds this hash, or else the free slot where it belongs. */
   #slotOf(a: number, b: number): number {
     const slots = this.#slots;
     let slot = (a >>> this.#shift) * 2;

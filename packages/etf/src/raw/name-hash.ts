@@ -1,3 +1,6 @@
+// A fast, randomly seeded 64-bit hash of atom names. It is used to find duplicate map keys and new atoms without creating
+// strings.
+
 import { randomFillSync } from "node:crypto";
 import { readU16 } from "../decode/fields.ts";
 import { type Atom, atomWire } from "../terms/atom.ts";
@@ -39,8 +42,8 @@ export function hashName(bytes: Buffer, start: number, end: number): number {
 }
 
 /**
- * Hashes an atom's text into {@link HASH}. The result is cached on the atom, because a message can refer to
- * one long atom many times at two bytes each.
+ * Hashes an atom's text into {@link HASH}. The result is cached on the atom, because a small message can refer to the same
+ * long atom many times through the atom cache.
  */
 export function hashAtom(a: Atom): void {
   if (a.hashB === 0) {

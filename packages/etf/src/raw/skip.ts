@@ -1,3 +1,5 @@
+// Finds the end of an encoded term without decoding it.
+
 import { readU16, readU32 } from "../decode/fields.ts";
 import { tooMany, unknownTag } from "../decode/problems.ts";
 import { truncatedAt } from "../errors.ts";
@@ -89,7 +91,7 @@ export function tokenEnd(bytes: Buffer, at: number, end: number): number {
     case 113: // EXPORT_EXT
       return smallIntegerEnd(bytes, atomEnd(bytes, atomEnd(bytes, at + 1, end), end), end);
     case 112: {
-      // NEW_FUN_EXT, up to its creator
+      // NEW_FUN_EXT. The token ends after the creator's pid, and the captured values count as elements.
       const creator = smallIntegerEnd(bytes, smallIntegerEnd(bytes, atomEnd(bytes, at + 30, end), end), end);
       if (creator < 0 || creator >= end) return creator < 0 ? creator : end + 1;
       return bytes[creator] === 88 || bytes[creator] === 103 ? tokenEnd(bytes, creator, end) : NO_TOKEN;
@@ -111,7 +113,7 @@ export function partCount(bytes: Buffer, at: number): number {
       return bytes[at + 1] as number;
     case 105:
       return readU32(bytes, at + 1);
-    case 108: // and the tail
+    case 108: // LIST_EXT, whose tail counts as one more subterm
       return readU32(bytes, at + 1) + 1;
     case 116:
       return readU32(bytes, at + 1) * 2;
@@ -125,8 +127,8 @@ export function partCount(bytes: Buffer, at: number): number {
 }
 
 /**
- * Like {@link tokenEnd}, but for an atom. If `at` is an invalid position, so is the result, which lets calls
- * be chained.
+ * Like {@link tokenEnd}, but for an atom. If `at` is negative or beyond the end, so is the result. That lets callers chain
+ * calls and check only the last result.
  */
 function atomEnd(bytes: Buffer, at: number, end: number): number {
   if (at < 0) return at;

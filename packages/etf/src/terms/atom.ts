@@ -18,9 +18,9 @@ let atoms = 0;
 export class Atom {
   declare readonly kind: "atom";
   readonly text: string;
-  /** The encoded term, SMALL_ATOM_UTF8_EXT or ATOM_UTF8_EXT; created when first written. @internal */
+  /** The encoded atom, as SMALL_ATOM_UTF8_EXT or ATOM_UTF8_EXT. It is created on first use. @internal */
   wire: Buffer | undefined;
-  /** The bytes of `wire`, padded to whole words, which are faster to copy. @internal */
+  /** The bytes of `wire`, padded so that they can be copied four at a time, which is faster. @internal */
   words: DataView | undefined;
   /**
    * The first eight bytes of `wire` as one float, which is the fastest to copy. It is never NaN, because the
@@ -34,13 +34,14 @@ export class Atom {
   stamp: number;
   /** A number for use in hash tables. It is almost always unique. @internal */
   readonly id: number;
-  /** The hash of its text, two words; 0 until `raw/name-hash.ts` computes it. @internal */
+  /** With `hashB`, the 64-bit hash of the text. Both are 0 until `raw/name-hash.ts` computes them. @internal */
   hashA: number;
   /** @internal */
   hashB: number;
 
   private constructor(text: string, key: symbol) {
-    if (key !== KEY) throw etfError("ETF_UNREPRESENTABLE", "An Atom cannot be constructed. Call atom(text).");
+    if (key !== KEY)
+      throw etfError("ETF_UNREPRESENTABLE", "The Atom constructor is private. Call atom(text) instead.");
     this.text = text;
     this.wire = undefined;
     this.words = undefined;
@@ -59,7 +60,7 @@ export class Atom {
     return new Atom(text, KEY);
   }
 
-  /** Its text, without quotes. */
+  /** Returns the atom's text, without quotes. */
   toString(): string {
     return this.text;
   }
@@ -145,11 +146,11 @@ function checkText(text: string): void {
       : undefined;
   if (problem !== undefined) {
     const shown = JSON.stringify(text.slice(0, 60));
-    throw etfError("ETF_ATOM_INVALID", `${shown} cannot be an atom: ${problem}. Use another text.`);
+    throw etfError("ETF_ATOM_INVALID", `${shown} cannot be an atom: ${problem}. Use a different name.`);
   }
 }
 
-/** The text of an encoded atom; undefined when it is not valid UTF-8 or too long. */
+/** Decodes the text of an atom. Returns undefined if it is too long or is not valid UTF-8. */
 export function atomText(bytes: Buffer, start: number, end: number, latin1: boolean): string | undefined {
   if (latin1) return end - start > MAX_CHARACTERS ? undefined : bytes.toString("latin1", start, end);
   if (end - start > MAX_CHARACTERS * 4 || !isUtf8(bytes.subarray(start, end))) return undefined;
@@ -157,7 +158,7 @@ export function atomText(bytes: Buffer, start: number, end: number, latin1: bool
   return text.length > MAX_CHARACTERS && countCharacters(text) > MAX_CHARACTERS ? undefined : text;
 }
 
-/** The atom with this UTF-8 text, held weakly; undefined when the text is not valid. */
+/** Returns the weakly held atom with this UTF-8 text, or undefined if the text is not a valid atom. */
 export function atomFromUtf8(bytes: Buffer, start: number, end: number): Atom | undefined {
   const text = atomText(bytes, start, end, false);
   return text === undefined ? undefined : internWeakly(text);

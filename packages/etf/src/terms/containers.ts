@@ -8,7 +8,7 @@ export class Tuple {
   declare readonly kind: "tuple";
   readonly elements: readonly Term[];
 
-  /** @param elements is not copied: do not change it afterwards */
+  /** @param elements the tuple's elements. The array is not copied, so do not change it afterwards. */
   constructor(elements: readonly Term[]) {
     this.elements = elements;
   }
@@ -30,7 +30,7 @@ export function tuple(...elements: Term[]): Tuple {
 /** A list that does not end in `[]`: `[a, b | tail]`. */
 export class ImproperList {
   declare readonly kind: "improper";
-  /** At least one. */
+  /** The elements before the tail. There is at least one. */
   readonly elements: readonly Term[];
   /** The tail, which must not be a list, because the result would just be a longer list. */
   readonly tail: Term;
@@ -41,8 +41,8 @@ export class ImproperList {
       throw etfError(
         "ETF_UNREPRESENTABLE",
         elements.length === 0
-          ? "An improper list needs an element before its tail. Use the tail itself."
-          : "The tail of an improper list must not be a list. Join both lists.",
+          ? "An improper list needs at least one element before its tail. Without elements, use the tail value on its own."
+          : "The tail of an improper list must not be a list. Concatenate the two lists instead.",
       );
     }
     this.elements = elements;
@@ -57,7 +57,7 @@ export class NativeRecord {
   readonly name: Atom;
   readonly exported: boolean;
   readonly fields: readonly Atom[];
-  /** One for each field. */
+  /** The values, in the same order as `fields`. */
   readonly values: readonly Term[];
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` */
@@ -71,7 +71,7 @@ export class NativeRecord {
     if (fields.length !== values.length || new Set(fields).size < fields.length) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A record must have unique field names and exactly one value for each field. Correct the fields or the values.",
+        "A record must have unique field names and exactly one value for each field.",
       );
     }
     this.module = module;

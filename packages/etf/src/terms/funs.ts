@@ -6,18 +6,18 @@ import { checkU32, type Pid } from "./identifiers.ts";
 
 /** The fields of NEW_FUN_EXT. */
 export interface FunFields {
-  /** 0 to 255. */
+  /** The number of arguments, from 0 to 255. */
   readonly arity: number;
   /** MD5 of the module's significant code, 16 bytes. */
   readonly uniq: Buffer;
-  /** Unsigned 32-bit. */
+  /** The fun's index within its module, an unsigned 32-bit integer. */
   readonly index: number;
   readonly module: Atom;
-  /** Signed 32-bit. */
+  /** The index in the older fun format, a signed 32-bit integer. */
   readonly oldIndex: number;
-  /** Signed 32-bit. */
+  /** The hash of the code in the older fun format, a signed 32-bit integer. */
   readonly oldUniq: number;
-  /** The process that created it. */
+  /** The process that created the fun. */
   readonly creator: Pid;
   /** The captured values. */
   readonly free: readonly Term[];
@@ -48,7 +48,7 @@ export class Fun implements FunFields {
     ) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A fun needs an arity from 0 to 255, a uniq of 16 bytes, and a 32-bit oldIndex and oldUniq. Correct its fields.",
+        "A fun needs an arity from 0 to 255, a uniq of 16 bytes, and a 32-bit oldIndex and oldUniq. Check the fields that you passed to new Fun().",
       );
     }
     this.arity = fields.arity;
@@ -62,7 +62,7 @@ export class Fun implements FunFields {
   }
 }
 
-/** `fun Module:Function/Arity`. */
+/** A reference to an exported function: `fun Module:Function/Arity` in Erlang, or `&Module.function/arity` in Elixir. */
 export class ExportFun {
   declare readonly kind: "export";
   readonly module: Atom;
@@ -75,7 +75,7 @@ export class ExportFun {
     if (!Number.isInteger(arity) || arity < 0 || arity > 255) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        `The arity of a fun is ${arity}, but must be an integer from 0 to 255. Correct it.`,
+        `The arity of a fun is ${arity}, but must be an integer from 0 to 255.`,
       );
     }
     this.module = module;

@@ -9,18 +9,18 @@ export function checkU32(value: number, what: string): void {
   if (value >>> 0 !== value) {
     throw etfError(
       "ETF_UNREPRESENTABLE",
-      `${what} is ${value}, but must be an integer from 0 to ${MAX_U32}. Correct it.`,
+      `${what} is ${value}, but must be an integer from 0 to ${MAX_U32}.`,
     );
   }
 }
 
-/** A process identifier. The numbers are unsigned 32-bit. */
+/** A process identifier. Its `id`, `serial` and `creation` are unsigned 32-bit integers. */
 export class Pid {
   declare readonly kind: "pid";
   readonly node: Atom;
   readonly id: number;
   readonly serial: number;
-  /** Differs for each start of the node; 0 means unknown. */
+  /** Distinguishes incarnations of the node, because it changes each time the node starts. 0 means unknown. */
   readonly creation: number;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */
@@ -41,18 +41,15 @@ const MAX_U64 = (1n << 64n) - 1n;
 export class Port {
   declare readonly kind: "port";
   readonly node: Atom;
-  /** Unsigned 64-bit (28-bit before OTP 24). */
+  /** An unsigned 64-bit integer. Before OTP 24, it had only 28 bits. */
   readonly id: bigint;
-  /** Unsigned 32-bit. */
+  /** The incarnation of the node, as in {@link Pid.creation}. */
   readonly creation: number;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */
   constructor(node: Atom, id: bigint, creation: number) {
     if (id < 0n || id > MAX_U64) {
-      throw etfError(
-        "ETF_UNREPRESENTABLE",
-        `The id of a port is ${id}, but must be from 0 to ${MAX_U64}. Correct it.`,
-      );
+      throw etfError("ETF_UNREPRESENTABLE", `The id of a port is ${id}, but must be from 0 to ${MAX_U64}.`);
     }
     checkU32(creation, "The creation of a port");
     this.node = node;
@@ -61,14 +58,14 @@ export class Port {
   }
 }
 
-/** A reference has one to five words. A BEAM misreads a reference without any. */
+/** A reference has one to five 32-bit words. Zero words are not allowed, because a BEAM misreads such a reference. */
 export const MAX_REFERENCE_WORDS = 5;
 
-/** A reference, as from `make_ref/0`; also the id of a monitor or alias. */
+/** A reference, such as `make_ref/0` returns. Monitors and process aliases are also identified by references. */
 export class Reference {
   declare readonly kind: "reference";
   readonly node: Atom;
-  /** Unsigned 32-bit. */
+  /** The incarnation of the node, as in {@link Pid.creation}. */
   readonly creation: number;
   /** One to five unsigned 32-bit words, in encoding order; `ref_to_list/1` prints them in reverse. */
   readonly words: readonly number[];
@@ -79,7 +76,7 @@ export class Reference {
     if (words.length < 1 || words.length > MAX_REFERENCE_WORDS) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        `A reference needs 1 to ${MAX_REFERENCE_WORDS} words, not ${words.length}. Correct them.`,
+        `A reference needs 1 to ${MAX_REFERENCE_WORDS} words, not ${words.length}.`,
       );
     }
     for (let i = 0; i < words.length; i++) checkU32(words[i] as number, "A word of a reference");

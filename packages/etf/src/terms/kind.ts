@@ -8,7 +8,7 @@ import type { TermMap } from "./term-map.ts";
 /** Marks term classes. Checking `kind` is not enough, because any object may have a field with that name. */
 export const TERM: unique symbol = Symbol("term");
 
-/** The Erlang type of a value. `list` includes `[]`, `binary` includes JavaScript strings, `atom` the booleans. */
+/** The Erlang type of a value. `list` includes `[]`, `binary` includes JavaScript strings, and `atom` includes booleans. */
 export type TermKind =
   | "integer"
   | "float"
@@ -44,8 +44,8 @@ export type TermObject =
   | Tuple;
 
 /**
- * The Erlang type of `value`; undefined when it is not a term (`null`, functions, plain objects, `NaN`). Does not check
- * its elements.
+ * Returns the Erlang type of `value`, or undefined if it is not a term, such as `null`, a function, a plain object or
+ * `NaN`. Nested values are not checked.
  */
 export function kindOf(value: unknown): TermKind | undefined {
   switch (typeof value) {

@@ -1,3 +1,5 @@
+// Finds duplicate keys in decoded maps, and duplicate fields in records. `raw/key-hash.ts` does the same for encoded terms.
+
 import { compareTermsExact, sortKeys } from "../compare/order.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom } from "./atom.ts";
@@ -76,7 +78,7 @@ function binariesRepeat(keys: readonly (Uint8Array | string)[]): boolean {
     }
     return false;
   }
-  // V8 hashes strings with a random seed, so a peer cannot cause collisions
+  // V8 hashes strings with a random seed, so a peer cannot cause collisions in this set.
   const texts = new Set<string>();
   for (const key of keys) {
     texts.add(

@@ -12,12 +12,15 @@ export class Float {
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` */
   constructor(value: number) {
     if (!Number.isFinite(value)) {
-      throw etfError("ETF_UNREPRESENTABLE", `Erlang has no float ${value}. Use an atom instead.`);
+      throw etfError(
+        "ETF_UNREPRESENTABLE",
+        `Erlang cannot represent the float ${value}. Use an atom instead.`,
+      );
     }
     this.value = value;
   }
 
-  /** The number. */
+  /** Returns the plain number, so that a `Float` can be used in arithmetic. */
   valueOf(): number {
     return this.value;
   }
@@ -28,7 +31,7 @@ export class BitString {
   declare readonly kind: "bitstring";
   /** The bits, most significant first. The unused low bits of the last byte are 0. */
   readonly bytes: Buffer;
-  /** Used bits of the last byte, 1 to 7. */
+  /** How many bits of the last byte are used, from 1 to 7. */
   readonly bits: number;
 
   /**
@@ -39,7 +42,7 @@ export class BitString {
     if (!Number.isInteger(bits) || bits < 1 || bits > 7 || bytes.length === 0) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        `A bit string needs 1 to 7 bits in its last byte, not ${bits} bits of ${bytes.length} bytes. Use a Buffer for whole bytes.`,
+        `A BitString needs at least one byte, with 1 to 7 bits in the last byte, but got ${bytes.length} bytes and ${bits} bits. Use a Buffer for whole bytes.`,
       );
     }
     const last = bytes[bytes.length - 1] as number;
@@ -58,7 +61,7 @@ export class BitString {
   }
 }
 
-/** The result of `term_to_binary(Term, [local])` (LOCAL_EXT). Only its own node can decode it. */
+/** The result of `term_to_binary(Term, [local])` (LOCAL_EXT). Only the node that created it can decode it. */
 export class LocalTerm {
   declare readonly kind: "local";
   /** The bytes after the tag. */

@@ -14,7 +14,7 @@ const SCAN_LIMIT = 8;
  */
 export class TermMap implements ReadonlyMap<Term, Term> {
   declare readonly kind: "map";
-  /** Key, value, key, value ... in order. @internal */
+  /** The entries in order, as alternating keys and values. @internal */
   readonly flat: readonly Term[];
   /** The indexes of the keys in {@link TermMap.flat}, sorted by key. Created when needed. @internal */
   order: readonly number[] | undefined;
@@ -36,7 +36,7 @@ export class TermMap implements ReadonlyMap<Term, Term> {
     return this.flat.length >>> 1;
   }
 
-  /** The value of a key; undefined when the key does not exist. Keys are compared as terms. */
+  /** Returns the value for a key, or undefined if there is none. Keys are compared as terms. */
   get(key: Term): Term | undefined {
     const at = this.find(key);
     return at < 0 ? undefined : this.flat[at + 1];
@@ -47,7 +47,7 @@ export class TermMap implements ReadonlyMap<Term, Term> {
     return this.find(key) >= 0;
   }
 
-  /** As `Map.prototype.forEach`. */
+  /** Calls `callback` for each entry, like `Map.prototype.forEach`. */
   forEach(callback: (value: Term, key: Term, map: ReadonlyMap<Term, Term>) => void, thisArg?: unknown): void {
     const flat = this.flat;
     for (let i = 0; i < flat.length; i += 2) {
@@ -74,7 +74,7 @@ export class TermMap implements ReadonlyMap<Term, Term> {
     return this.entries();
   }
 
-  /** Index of the key in {@link TermMap.flat}; -1 when it does not exist. */
+  /** Returns the index of the key in {@link TermMap.flat}, or -1 if the map does not have the key. */
   find(key: Term): number {
     const flat = this.flat;
     if (flat.length <= SCAN_LIMIT * 2) {
@@ -101,8 +101,8 @@ function flatten(entries: Iterable<readonly [Term, Term]>): Term[] {
 }
 
 /**
- * Finds atoms by their text and other keys by binary search, so that a peer cannot cause slow lookups by its choice of
- * keys.
+ * The lookup index of a large map. It finds atoms by their text, and other keys by binary search. Unlike a custom hash
+ * table, this cannot be slowed down by a peer's choice of keys.
  */
 class Index {
   readonly #atoms = new Map<string, number>();

@@ -39,7 +39,7 @@ export interface InspectOptions {
   readonly replace?: (term: Term) => string | undefined;
 }
 
-/** Options with their defaults. */
+/** The options of `inspectTerm`, with the defaults filled in. */
 interface Style {
   readonly syntax: TermSyntax;
   readonly comma: string;
@@ -53,7 +53,7 @@ interface Frame {
   readonly items: readonly Term[];
   next: number;
   readonly close: string;
-  /** Text before the element `index`. */
+  /** Returns the text to print before the element at `index`, such as a comma. */
   readonly before: (index: number) => string;
   /** Whether `before` has printed this element already, as for keys written as `a:`. */
   readonly skip?: (index: number) => boolean;
@@ -96,19 +96,23 @@ export function inspectTerm(term: Term, options: InspectOptions = {}): string {
 
 type Shown = string | { readonly open: string; readonly frame: Frame };
 
-function show(term: Term, style: Style, room: number): Shown {
+function show(term: Term, style: Style, remaining: number): Shown {
   const { syntax } = style;
   switch (kindOf(term)) {
     case "integer":
-      return integerSource(term as number | bigint, syntax, room);
+      return integerSource(term as number | bigint, syntax, remaining);
     case "float":
       return floatSource(typeof term === "number" ? term : (term as Float).value);
     case "atom":
       return atomSource(typeof term === "boolean" ? `${term}` : (term as Atom).text, syntax);
     case "binary":
-      return binarySource(typeof term === "string" ? Buffer.from(term) : (term as Uint8Array), style, room);
+      return binarySource(
+        typeof term === "string" ? Buffer.from(term) : (term as Uint8Array),
+        style,
+        remaining,
+      );
     case "bitstring":
-      return bitStringSource(term as BitString, syntax, room);
+      return bitStringSource(term as BitString, syntax, remaining);
     case "list":
       return listSource(term as readonly Term[], style);
     case "improper":
@@ -149,10 +153,10 @@ function show(term: Term, style: Style, room: number): Shown {
  * An integer that is too large to print in full is written in base 16, because converting a million bytes to
  * decimal takes seconds.
  */
-function integerSource(value: number | bigint, syntax: TermSyntax, room: number): string {
-  if (typeof value === "number" || room === Number.POSITIVE_INFINITY) return String(value);
+function integerSource(value: number | bigint, syntax: TermSyntax, remaining: number): string {
+  if (typeof value === "number" || remaining === Number.POSITIVE_INFINITY) return String(value);
   const size = value < 0n ? -value : value;
-  if (size >> BigInt(Math.max(64, room * 4)) === 0n) return String(value);
+  if (size >> BigInt(Math.max(64, remaining * 4)) === 0n) return String(value);
   const prefix = syntax === "erlang" ? "16#" : "0x";
   return `${value < 0n ? "-" : ""}${prefix}${size.toString(16)}`;
 }
@@ -176,12 +180,12 @@ function listSource(list: readonly Term[], style: Style): Shown {
   return row("[", list, "]", style);
 }
 
-function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, room: number): string {
-  // bytes beyond the limit are not printed
-  const cut = bytes.length > room + 4 ? bytes.subarray(0, room + 4) : bytes;
+function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, remaining: number): string {
+  // Leave out the bytes that could not be printed within the length limit anyway.
+  const cut = bytes.length > remaining + 4 ? bytes.subarray(0, remaining + 4) : bytes;
   if (cut.length === 0) return syntax === "erlang" ? "<<>>" : '""';
   // Do not cut in the middle of a character, which can have up to four bytes.
-  let end = Math.min(bytes.length, 4 * (room + 4));
+  let end = Math.min(bytes.length, 4 * (remaining + 4));
   while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
   const start = bytes.subarray(0, end);
   if (!numeric && isUtf8(start)) {
@@ -194,8 +198,8 @@ function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, room: numbe
   return `<<${Array.from(cut).join(syntax === "erlang" ? "," : ", ")}>>`;
 }
 
-function bitStringSource(bits: BitString, syntax: TermSyntax, room: number): string {
-  const whole = Array.from(bits.bytes.subarray(0, Math.min(bits.bytes.length - 1, room)));
+function bitStringSource(bits: BitString, syntax: TermSyntax, remaining: number): string {
+  const whole = Array.from(bits.bytes.subarray(0, Math.min(bits.bytes.length - 1, remaining)));
   const last = (bits.bytes[bits.bytes.length - 1] as number) >>> (8 - bits.bits);
   const separator = syntax === "erlang" ? "," : ", ";
   return `<<${[...whole, `${last}${syntax === "erlang" ? ":" : "::"}${bits.bits}`].join(separator)}>>`;

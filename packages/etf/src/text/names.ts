@@ -16,7 +16,7 @@ const ERLANG_RESERVED: ReadonlySet<string> = new Set(
   ).split(" "),
 );
 
-/** An atom in source syntax. */
+/** Formats an atom as a literal, with quotes if it needs them. */
 export function atomSource(text: string, syntax: TermSyntax): string {
   if (syntax === "erlang") {
     return ERLANG_ATOM.test(text) && !ERLANG_RESERVED.has(text) ? text : quoted(text, "'", syntax);
@@ -25,17 +25,17 @@ export function atomSource(text: string, syntax: TermSyntax): string {
   return elixirModule(text) || (ELIXIR_ATOM.test(text) ? `:${text}` : `:${quoted(text, '"', syntax)}`);
 }
 
-/** An atom as a key of an Elixir keyword list or map: `a:`. */
+/** Formats an atom as a key in an Elixir keyword list or map, such as `a:`. */
 export function elixirKey(text: string): string {
   return ELIXIR_KEY.test(text) ? `${text}:` : `${quoted(text, '"', "elixir")}:`;
 }
 
-/** The name of a module as Elixir writes it; empty for other atoms. */
+/** Returns a module's name as Elixir writes it, or an empty string if the atom is not an Elixir module. */
 export function elixirModule(text: string): string {
   return ELIXIR_ALIAS.test(text) ? text.slice("Elixir.".length) : "";
 }
 
-/** The name of a function after `Module.` in Elixir. */
+/** Formats a function name as it appears after `Module.` in Elixir, with quotes if it needs them. */
 export function elixirFunction(text: string): string {
   return ELIXIR_ATOM.test(text) ? text : quoted(text, '"', "elixir");
 }
@@ -51,7 +51,7 @@ const ESCAPES: Readonly<Record<number, string>> = {
   92: "\\\\",
 };
 
-/** `text` in quotes, with escapes. */
+/** Puts `text` in quotes, and escapes its special characters. */
 export function quoted(text: string, quote: string, syntax: TermSyntax): string {
   let out = quote;
   for (let i = 0; i < text.length; i++) {
@@ -70,7 +70,7 @@ function hexEscape(code: number, syntax: TermSyntax): string {
   return syntax === "erlang" ? `\\x{${code.toString(16)}}` : `\\u{${code.toString(16)}}`;
 }
 
-/** A float in the syntax of both languages, with a digit after the point. */
+/** Formats a float with at least one digit after the point, which both Erlang and Elixir require. */
 export function floatSource(value: number): string {
   if (Object.is(value, -0)) return "-0.0";
   const [mantissa, exponent] = String(value).split("e") as [string, string | undefined];
@@ -83,13 +83,16 @@ function isPrintableLatin1(code: number): boolean {
   return isPrintable(code) && code < 256;
 }
 
-/** Whether a list is likely text: not empty, and all printable Latin-1, or with `unicode` any printable characters. */
+/**
+ * Whether a list looks like a string, which means that it is not empty and has only printable characters. Without
+ * `unicode`, only Latin-1 characters count as printable.
+ */
 export function isCharlist(list: readonly Term[], unicode = false): list is readonly number[] {
   const isPart = unicode ? isPrintableUnicode : isPrintableLatin1;
   return list.length > 0 && list.every((code) => typeof code === "number" && isPart(code));
 }
 
-/** As `io_lib:printable_unicode_list/1`. */
+/** Whether a character is printable, as `io_lib:printable_unicode_list/1` defines it. */
 function isPrintableUnicode(code: number): boolean {
   return (
     isPrintable(code) &&

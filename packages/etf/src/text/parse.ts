@@ -32,12 +32,12 @@ export function parseTerm(text: string, options: ParseOptions = {}): Term {
   const scanner = new TextScanner(text, elixir ? "#" : "%");
   const term = (elixir ? new ElixirParser(scanner) : new ErlangParser(scanner)).term(0);
   if (!elixir) scanner.takeNext(".");
-  scanner.blanks();
+  scanner.skipSpaces();
   if (scanner.at < text.length) throw scanner.error("expected the end of the text after the term");
   return term;
 }
 
-/** The common part of both languages. */
+/** Parses the syntax that Erlang and Elixir have in common. */
 abstract class TermParser {
   protected readonly scanner: TextScanner;
 
@@ -52,7 +52,7 @@ abstract class TermParser {
     return depth + 1;
   }
 
-  /** Reads elements up to `close`. */
+  /** Reads comma-separated elements, up to and including the closing bracket `close`. */
   protected elements(
     close: string,
     depth: number,
@@ -96,7 +96,7 @@ abstract class TermParser {
     };
     if (!scanner.takeNext(">>")) {
       do {
-        scanner.blanks();
+        scanner.skipSpaces();
         if (scanner.take('"')) {
           for (const byte of this.#binaryText(scanner.quoted('"'))) push(BigInt(byte), 8);
         } else {
@@ -119,7 +119,7 @@ abstract class TermParser {
   #binaryText(text: string): Buffer {
     if (this.scanner.take("/utf8") || this instanceof ElixirParser) return Buffer.from(text, "utf8");
     if ([...text].some((character) => (character.codePointAt(0) as number) > 255)) {
-      throw this.scanner.error('a character is not a byte; write <<"..."/utf8>>');
+      throw this.scanner.error('a character in a binary does not fit in one byte, so write <<"..."/utf8>>');
     }
     return Buffer.from(text, "latin1");
   }
@@ -129,7 +129,7 @@ class ErlangParser extends TermParser {
   term(depth: number): Term {
     const { scanner } = this;
     const inner = this.deeper(depth);
-    scanner.blanks();
+    scanner.skipSpaces();
     const number = takeNumber(scanner, false);
     if (number !== undefined) return number;
     if (scanner.take("$"))
@@ -144,7 +144,7 @@ class ErlangParser extends TermParser {
     return name.text === "true" ? true : name.text === "false" ? false : name;
   }
 
-  /** Adjacent strings are one string. */
+  /** Reads adjacent string literals, which Erlang joins into one string. */
   #strings(): string {
     let text = this.scanner.quoted('"');
     while (this.scanner.takeNext('"')) text += this.scanner.quoted('"');
@@ -171,7 +171,7 @@ class ErlangParser extends TermParser {
 
   #atom(): Atom {
     const { scanner } = this;
-    scanner.blanks();
+    scanner.skipSpaces();
     if (scanner.take("'")) return atom(scanner.quoted("'"));
     const name = scanner.match(
       /[a-z\u00df-\u00f6\u00f8-\u00ff][A-Za-z0-9_@\u00c0-\u00d6\u00d8-\u00f6\u00f8-\u00ff]*/y,
@@ -185,7 +185,7 @@ class ElixirParser extends TermParser {
   term(depth: number): Term {
     const { scanner } = this;
     const inner = this.deeper(depth);
-    scanner.blanks();
+    scanner.skipSpaces();
     const number = takeNumber(scanner, true);
     if (number !== undefined) return number;
     if (scanner.take("?"))
@@ -206,7 +206,7 @@ class ElixirParser extends TermParser {
     return name.text === "true" ? true : name.text === "false" ? false : name;
   }
 
-  /** `a: 1` within a list is `{:a, 1}`. */
+  /** Reads a list element. A keyword pair such as `a: 1` becomes the tuple `{:a, 1}`. */
   #pairOrTerm(depth: number): Term {
     const key = this.#key();
     return key === undefined ? this.term(depth) : new Tuple([key, this.term(depth)]);
@@ -215,7 +215,7 @@ class ElixirParser extends TermParser {
   /** Reads `name:` or `"name":`. */
   #key(): Term | undefined {
     const { scanner } = this;
-    scanner.blanks();
+    scanner.skipSpaces();
     const before = scanner.at;
     const bare = scanner.match(/[a-zA-Z_][a-zA-Z0-9_@]*[?!]?:(?=\s)/y);
     if (bare !== undefined) return boolean(bare.slice(0, -1));

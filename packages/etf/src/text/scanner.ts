@@ -28,7 +28,7 @@ export class TextScanner {
   }
 
   /** Skips spaces and comments. */
-  blanks(): void {
+  skipSpaces(): void {
     for (;;) {
       const character = this.text[this.at];
       if (character === this.#comment) {
@@ -41,7 +41,7 @@ export class TextScanner {
     }
   }
 
-  /** Skips `expected` if it is next. @returns whether it was */
+  /** Skips `expected` if it comes next, and returns whether it did. */
   take(expected: string): boolean {
     if (!this.text.startsWith(expected, this.at)) return false;
     this.at += expected.length;
@@ -50,7 +50,7 @@ export class TextScanner {
 
   /** Skips spaces, then `expected` if it is next. */
   takeNext(expected: string): boolean {
-    this.blanks();
+    this.skipSpaces();
     return this.take(expected);
   }
 
@@ -58,7 +58,10 @@ export class TextScanner {
     if (!this.takeNext(expected)) throw this.error(`expected '${expected}'`);
   }
 
-  /** Reads what a sticky expression matches; undefined for no match. */
+  /**
+   * Reads the text that a sticky regular expression matches at the current position. Returns undefined if it does not
+   * match.
+   */
   match(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.at;
     const found = pattern.exec(this.text)?.[0];
