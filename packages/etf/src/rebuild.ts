@@ -29,7 +29,7 @@ export function rebuild<In, Out>(
       if (branches.length >= maxDepth) {
         throw etfError(
           "ETF_DEPTH_LIMIT",
-          `The value is nested deeper than ${maxDepth}. Check it for a circular reference, or raise maxDepth.`,
+          `The value is nested deeper than ${maxDepth}. Raise maxDepth, unless the value has a circular reference.`,
         );
       }
       branches.push(value);

@@ -521,7 +521,7 @@ export class TermWriter {
           this.#patches.length = patches;
           throw etfError(
             "ETF_DEPTH_LIMIT",
-            `The term is nested deeper than ${this.#maxDepth}. Check it for a circular reference, or raise maxDepth.`,
+            `The term is nested deeper than ${this.#maxDepth}. Raise maxDepth, unless the term has a circular reference.`,
           );
         }
         outer.items = items;
