@@ -50,7 +50,7 @@ const CHANGES: Record<string, (order: Any, line: Any, from: Any, i: number) => v
   },
 };
 
-it("what JavaScript changes is for Elixir as if it had made the change itself", async () => {
+it("a change made in JavaScript gives the same term as that change made in Elixir", async () => {
   const change = fc.tuple(fc.constantFrom(...Object.keys(CHANGES)), fc.nat(9), fc.nat(9));
   await fc.assert(
     fc.asyncProperty(fc.nat(), fc.array(change, { maxLength: 6 }), async (seed, changes) => {
@@ -67,7 +67,7 @@ it("what JavaScript changes is for Elixir as if it had made the change itself", 
   );
 });
 
-it("any term that is copied or put into another place says the same, or is refused", async () => {
+it("a term that is copied or moved to another place keeps its meaning, or is refused", async () => {
   const { erpc } = shop.node.processes;
   const parts = terms({ funs: false, negativeZero: false });
   const copy = (value: Any): Any =>

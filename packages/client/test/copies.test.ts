@@ -1,4 +1,4 @@
-// Two bundles of the source in one program share no class, as with two versions of the packages.
+// Two bundles of the source in one process share no classes, just like two installed versions of the packages.
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -35,7 +35,7 @@ beforeAll(async () => {
 });
 afterAll(() => {
   rmSync(folder, { recursive: true });
-  // test files share their modules and globals
+  // Test files share their modules and globals.
   clientValues.toTerm = toTerm;
   globalThis[Symbol.for("@isthmus/client memory")].isMixed = false;
 });
@@ -74,7 +74,7 @@ it("values that another copy has made or received keep their types", () => {
   expect(other.etf.inspectTerm(other.client.toTerm(order), { syntax: "elixir" })).toBe(text);
 });
 
-it("pids, replies and errors pass between copies, and a node of another copy is refused where it cannot work", async () => {
+it("pids, replies and errors pass between copies, and another copy's node is refused where it cannot work", async () => {
   const { fake, open } = await startFake();
   const { pid } = fake.serve("orders", {
     call: () => other.client.tuple(other.client.atom("error"), "full"),

@@ -11,7 +11,7 @@ export interface ElixirNode {
   readonly process: OwnedProcess;
 }
 
-/** Elixir nodes with an epmd of their own. */
+/** Elixir nodes that have their own epmd. */
 export class ElixirNodes {
   readonly epmd: Epmd;
   readonly #processes: OwnedProcess[] = [];

@@ -24,7 +24,7 @@ const name = fc
   .stringMatching(/^[a-z]{1,3}$/)
   .filter((word) => !/^(do|end|fn|in|or|and|not|nil)$/.test(word));
 
-/** New values of JavaScript, and Elixir's source for the same. */
+/** Values created in JavaScript, each with the Elixir source of the term that it should become. */
 const newValues = fc.letrec<{ one: [value: unknown, source: string] }>((tie) => ({
   one: fc.oneof(
     { depthSize: "small" },
@@ -108,7 +108,7 @@ describe("Elixir finds the same value", () => {
     ["MapSet.new([1, :a, {2}])", new Set([1, "a", [2]])],
     ["1..10", { __struct__: "Range", first: 1, last: 10, step: 1 }],
   ])("that JavaScript got for %s", async (source, expected) => {
-    // in a list, because a bare atom and a bare float do not remember what they were
+    // Wrap the value in a list, because a bare atom or float cannot remember its Elixir type.
     const value = await shop.call("Judge", "eval", [`[${source}]`]);
     expect(value).toStrictEqual([expected]);
     expect(await shop.call("Judge", "same?", [`[${source}]`, value])).toBe(true);
@@ -132,9 +132,9 @@ describe("Elixir finds the same value", () => {
     expect(await shop.call("Judge", "same?", [source, value])).toBe(true);
   });
 
-  it("in any term that went there and back", async () => {
+  it("in any term after a round trip", async () => {
     const { erpc } = shop.node.processes;
-    // to OTP 25, 0.0 and -0.0 are the same key
+    // In OTP 25, 0.0 and -0.0 are the same key.
     const parts = terms({ funs: false, negativeZero: false });
     await fc.assert(
       fc.asyncProperty(fc.array(parts, { minLength: 20, maxLength: 40 }), async (list) => {
@@ -145,7 +145,7 @@ describe("Elixir finds the same value", () => {
     );
   });
 
-  it("in any new value, and after its way back", async () => {
+  it("in any new value, before and after a round trip", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(newValues, { minLength: 10, maxLength: 20 }), async (pairs) => {
         const source = `[${pairs.map(([, text]) => text).join(", ")}]`;
@@ -176,7 +176,7 @@ it.each([
   "case Function.identity(5) do 1 -> 2 end",
   'raise ArgumentError, "no product 7"',
 ])("the error of %s reads as Elixir prints it", async (source) => {
-  // newer releases write long values in lines of their own
+  // Newer releases print long values on separate lines.
   const banner = String(await shop.call("Judge", "banner", [source])).replaceAll(/\s+/g, " ");
   await using verbose = await nodes.connect(SHOP, { showValuesInErrors: true });
   const message = await verbose.call("Judge", "eval", [source]).catch((error: Error) => error.message);
@@ -186,7 +186,7 @@ it.each([
 describe("an Elixir application", () => {
   const order = `%MyApp.Order{id: 42, title: "Grüße", placed_at: ~U[2027-01-01 00:00:00.000000Z],
     price: %Decimal{sign: 1, coef: 1250, exp: -2}, tags: MapSet.new([:a, :b]), options: [gift: true]}`;
-  /** What Elixir has now. */
+  /** The value that Elixir currently holds. */
   const same = async (source: string) => {
     const value = ok(await shop.server("MyApp.Orders").call("get", 42));
     return shop.call("Judge", "same?", [source, value]);
@@ -220,7 +220,7 @@ describe("an Elixir application", () => {
     expect(await orders.call("count")).toBe(0);
   });
 
-  it("is not asked again about a subscription that has ended, and has no PubSub server of another name", async () => {
+  it("is not polled for a subscription that has ended, and an unknown PubSub name is an error", async () => {
     const events = shop.subscribe("MyApp.PubSub", "orders");
     const ready = events.ready();
     events.close();

@@ -62,7 +62,7 @@ it.each(["typescript-5", "typescript"])(
   },
 );
 
-it("the program of the guide runs, and its spans have what was called", async () => {
+it("the guide's example runs, and its spans name the calls", async () => {
   const order = `%MyApp.Order{id: 42, title: "Grüße", price: %Decimal{sign: 1, coef: 1250, exp: -2}}`;
   await shop.server("MyApp.Orders").call("place", await shop.call("Judge", "eval", [order]));
   const exporter = new InMemorySpanExporter();

@@ -44,7 +44,7 @@ async function open(
   return client;
 }
 
-it("clients have different names, which are used again", async () => {
+it("clients get different node names, and freed names are reused", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   const [one, two] = [await open(cluster, fake.name), await open(cluster, fake.name)];
@@ -55,20 +55,20 @@ it("clients have different names, which are used again", async () => {
     await using client = await open(cluster, fake.name);
     names.add(client.node.name);
   }
-  // other tests on this machine take and free names meanwhile
+  // Other tests on this machine take and free names at the same time.
   expect(names.size).toBeLessThan(10);
 });
 
-it("a name that another process has is not taken, although no node knows it", async () => {
+it("a name that another process has locked is skipped, even if no node knows it", async () => {
   const cluster = startCluster();
   const { name } = (await open(cluster, (await cluster.start("fake")).name)).node;
-  // a second copy of the module knows as little as another process
+  // A second copy of the module shares no state with the first, so it acts like another process.
   const { ClientName } = await import("../src/names.ts?copy" as string);
   using other = await ClientName.take("127.0.0.1", 0);
   expect(other.text).not.toBe(name);
 });
 
-it("ok tells the atom :error from the text, also in answers that arrive together", async () => {
+it("ok tells the atom :error from the string, even in replies that arrive together", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   fake.serve("status", { call: (request) => (request === bareAtom("text") ? "error" : bareAtom("error")) });
@@ -95,7 +95,7 @@ it("connect waits for a node that starts later, but not with a wrong cookie", as
   await expect(wrong).rejects.toMatchObject({ code: "HANDSHAKE_COOKIE_REJECTED" });
 });
 
-it("requests are spread over the nodes, also over those that are discovered later", async () => {
+it("requests are spread over the nodes, including nodes that are discovered later", async () => {
   const cluster = startCluster();
   const start = async (name: string) => {
     const node = await cluster.start(name);
@@ -123,7 +123,7 @@ it("requests are spread over the nodes, also over those that are discovered late
   await expect.poll(() => chosen.server("where").call("node")).toBe("b");
 });
 
-it("a node is dialed at the port that discovery knows, also after it was lost", async () => {
+it("a node is dialed at the port from discovery, even after it disconnects", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   const source: NodeSource = {
@@ -137,7 +137,7 @@ it("a node is dialed at the port that discovery knows, also after it was lost", 
   expect(await again).toEqual({ node: fake.name });
 });
 
-it("a node that discovery has forgotten is used until it is lost, and then is forgotten, too", async () => {
+it("a node that discovery no longer reports is used until it disconnects, and is then removed", async () => {
   const cluster = startCluster();
   const [gone, stays] = [await cluster.start("gone"), await cluster.start("stays")];
   const { source, report } = controlledSource(gone.name, stays.name);
@@ -158,7 +158,7 @@ it("connect tries the nodes that are discovered while it waits", async () => {
   expect((await connecting).status().nodes).toEqual([{ name: late.name, isConnected: true }]);
 });
 
-it("a node that is discovered late, and one that is gone for good, are gaps; the loop waits for onGap", async () => {
+it("a gap is reported for a node that is discovered late or never returns, and the loop waits for onGap", async () => {
   const cluster = startCluster();
   const [old, fresh] = [await cluster.start("old"), await cluster.start("fresh")];
   startPhoenixPubSub(old, { name: "MyApp.PubSub" });
@@ -182,7 +182,7 @@ it("a node that is discovered late, and one that is gone for good, are gaps; the
   expect(client.status().subscriptions).toBe(0);
 });
 
-/** A source of node names that says what the test lets it say. */
+/** A discovery source whose reports the test controls. */
 function controlledSource(...first: string[]) {
   let tell: Parameters<NodeSource["start"]>[0]["report"] = () => undefined;
   const report = (...nodes: string[]): void => tell({ ok: true, nodes });
@@ -196,7 +196,7 @@ function controlledSource(...first: string[]) {
   return { source, report };
 }
 
-it("nothing is left of a subscription that is aborted already, nor of down() without a node", async () => {
+it("nothing leaks from an already aborted subscription, or from down() without a node", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   const client = await open(cluster, fake.name);
@@ -210,7 +210,7 @@ it("nothing is left of a subscription that is aborted already, nor of down() wit
   expect(getEventListeners(signal, "abort")).toEqual([]);
 });
 
-it("drain reads the events that wait, and lets calls end", async () => {
+it("drain lets buffered events be read and calls in flight finish", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   fake.serve("slow", { call: () => new Promise<Term>((resolve) => setTimeout(resolve, 50, 1)) });
@@ -290,7 +290,7 @@ it("an error reply and the issues of a schema are short in a log, and can be rea
     expect(JSON.stringify(error).length + inspect(error).length).toBeLessThan(5000);
 });
 
-it("options and arguments that would be ignored are refused, and a very long time is no short one", async () => {
+it("options and arguments that would be ignored are refused, and a huge timeout does not overflow", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   fake.serve("slow", { call: () => new Promise<Term>((resolve) => setTimeout(resolve, 20, 1)) });
@@ -303,7 +303,7 @@ it("options and arguments that would be ignored are refused, and a very long tim
   await expect(slow.call({ id: 1 } as never, 2)).rejects.toMatchObject({ code: "VALUE_INVALID" });
 });
 
-it("each request is on a tracing channel", async () => {
+it("each request is published on a tracing channel", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   fake.serve("Elixir.MyApp.Orders", { call: () => 1 });
@@ -340,7 +340,7 @@ it("an open client keeps its program alive, and a closed one does not", async ()
   expect(timers()).toBeLessThan(before);
 });
 
-it("a long reply of short lists is converted in slices, too", async () => {
+it("a large reply made of short lists is also converted in slices", async () => {
   const row = (id: number) => new TermMap([[Buffer.from(id % 3 === 0 ? "ab" : "ac"), id]]);
   const groups = Array.from({ length: 200 }, () => Array.from({ length: 500 }, (_, id) => row(id)));
   let hasTurned = false;
@@ -351,7 +351,7 @@ it("a long reply of short lists is converted in slices, too", async () => {
   expect([hasTurned, last[199]?.slice(0, 2)]).toEqual([true, [{ ab: 0 }, { ac: 1 }]]);
 });
 
-it("a long reply lets the program do other work while it is converted", async () => {
+it("converting a large reply does not block the event loop", async () => {
   const cluster = startCluster();
   const fake = await cluster.start("fake");
   const rows = Array.from({ length: 50_000 }, (_, id) => new TermMap([[bareAtom("id"), id]]));

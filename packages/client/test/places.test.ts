@@ -35,7 +35,7 @@ const order = () =>
     }),
   );
 
-describe("a new value takes the type that is there, never a value:", () => {
+describe("a new value takes the type of the old one, but never its data:", () => {
   it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
     [
       "an element that is pushed",
@@ -116,7 +116,7 @@ describe("a new value takes the type that is there, never a value:", () => {
     expect(sent(value)).toBe(expected);
   });
 
-  it("what JSON makes of pids, bytes and dates is what they were", () => {
+  it("pids, bytes and dates are restored after a round trip through JSON", () => {
     const value = received({ pid: new Pid(bareAtom("a@b"), 1, 2, 3), id: Buffer.of(255), at: new Date(5) });
     expect(sent(like(value, JSON.parse(JSON.stringify(value))))).toBe(sent(value));
     expect(() => sent(like(value, structuredClone(value)))).toThrow(
@@ -131,11 +131,11 @@ describe("a new value takes the type that is there, never a value:", () => {
     },
   );
 
-  it.each(["room 1", "01/02/2027", "2027-02-31T10:00:00Z"])("%s is no DateTime", (text) => {
+  it.each(["room 1", "01/02/2027", "2027-02-31T10:00:00Z"])("%s is not a valid DateTime", (text) => {
     expect(() => struct("DateTime", text)).toThrow("cannot be converted to a DateTime");
   });
 
-  it("a date in a list has the microseconds of no other", () => {
+  it("a date in a list does not take the microseconds of another element", () => {
     const dates = received([struct("DateTime", "2027-01-31T12:00:00.123456Z")]);
     dates.push(new Date("2027-01-31T12:00:00.123Z"));
     expect(sent(dates)).toContain("{123456, 6}");
@@ -204,14 +204,14 @@ it.each<[string, (value: ReturnType<typeof order>) => void, string]>([
     ({ weights }) => void weights.push(Number.NaN),
     "weights[2]: NaN cannot be sent, because the BEAM has no such number.",
   ],
-])("what cannot be meant is refused with its place: %s", (_, change, message) => {
+])("an invalid change is refused with its path: %s", (_, change, message) => {
   const value = order();
   change(value);
   expect(() => sent(value)).toThrow(message);
   expect(() => sent(value)).toThrow(expect.objectContaining({ code: "VALUE_INVALID" }));
 });
 
-it("the keys of a map have one type, or the error says so", () => {
+it("a new key takes the type of the map's other keys, or is refused", () => {
   const numbers = received(new Map([[1, "a"]]));
   expect(() => sent(Object.assign(numbers, { x: 1 }))).toThrow(
     "x: The keys of this map are integers, but this key is not an integer.",
@@ -231,14 +231,14 @@ it("the keys of a map have one type, or the error says so", () => {
   );
 });
 
-it("like() takes the fields that a copy lacks from the model, as it is now", () => {
+it("like() takes missing fields from the model's current state", () => {
   const value = order();
   value.address.street = "New 3";
   expect(sent(like(value.address, { line2: null }))).toBe('%Address{street: "New 3", line2: nil}');
   expect(sent(like(value.address, Object.freeze({ line2: "a" })))).toContain('line2: "a"');
 });
 
-it("ok() unwraps only tuples of what came from the other side", () => {
+it("ok() unwraps a received value only if it was a tuple", () => {
   const list = fromTerm([bareAtom("ok"), bareAtom("ok")]);
   expect(ok(list)).toBe(list);
   expect(ok(fromTerm(new Tuple(["ok", 1])))).toEqual(["ok", 1]);
@@ -247,7 +247,7 @@ it("ok() unwraps only tuples of what came from the other side", () => {
   expect(() => ok(["error", "full"])).toThrow("The other side replied");
 });
 
-it("text of Erlang is text in every script", () => {
+it("an Erlang string becomes a JavaScript string in any alphabet", () => {
   for (const text of ["łódź", "5 €", "日本", "😀"]) {
     const term = Array.from(text, (character) => character.codePointAt(0) as number);
     expect(fromTerm(term, "erlang")).toBe(text);
@@ -256,13 +256,13 @@ it("text of Erlang is text in every script", () => {
   }
 });
 
-it("with text: false, each binary is a Buffer and goes back as it was", () => {
+it("with text: false, each binary is a Buffer and is sent back unchanged", () => {
   const value = fromTerm(new TermMap([["id", "abcd"]]), "elixir", { text: false });
   expect(value).toEqual({ id: Buffer.from("abcd") });
   expect(sent(value)).toBe('%{"id" => "abcd"}');
 });
 
-it("a small part of a long message does not keep it in memory", () => {
+it("keeping a small part of a large message does not keep all of it in memory", () => {
   const message = Buffer.alloc(1000, "a");
   const part = (from: number): Term => message.subarray(from, from + 4);
   const term = new TermMap([
@@ -281,7 +281,7 @@ it("a small part of a long message does not keep it in memory", () => {
   expect(views).toEqual([]);
 });
 
-it("data from outside keeps its keys, also beside structs", () => {
+it("untrusted data keeps its string keys, even next to structs", () => {
   expect(sent(stringKeys({ a: tuple(1) }))).toBe('%{"a" => {1}}');
   expect(sent(keyword({ limit: 1 }))).toBe("[{:limit, 1}]");
 });

@@ -1,4 +1,4 @@
-// A promise resolves only when the thing has happened, and no value changes silently.
+// Checks that a promise resolves only once its operation is complete, and that no value is changed silently.
 import { startPhoenixPubSub } from "@isthmus/core";
 import { atom as bareAtom, decode, encode, inspectTerm, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
@@ -10,7 +10,7 @@ import { startFake } from "./cluster.ts";
 
 const source = (term: Term) => inspectTerm(term, { syntax: "elixir" });
 
-it("a cast resolves when nothing of it waits in the program, whatever its size", async () => {
+it("a cast of any size resolves only when it has been handed to the operating system", async () => {
   const { fake, open } = await startFake();
   let received = 0;
   fake.serve("jobs", { cast: () => void received++ });
@@ -86,7 +86,7 @@ it("ready() fails while no node is connected, and a subscription that cannot wor
   });
 });
 
-it("the pauses grow when a node drops the client after each handshake", async () => {
+it("the reconnection delays grow when a node drops the client after each handshake", async () => {
   const { fake, open } = await startFake();
   const shop = await open();
   const times: number[] = [];
@@ -97,7 +97,7 @@ it("the pauses grow when a node drops the client after each handshake", async ()
   });
   await expect.poll(() => fake.disconnect(shop.node.name)).toBe(true);
   await expect.poll(() => times.length).toBeGreaterThanOrEqual(5);
-  // a lower bound, which load cannot break: the pauses are at least 50, 100, 200 and 400 ms
+  // This is a lower bound, so a busy machine cannot break it. The delays are at least 50, 100, 200 and 400 ms.
   expect(times[4] - times[0]).toBeGreaterThan(300);
 });
 
@@ -109,7 +109,7 @@ it("a client whose generated name is taken gets another one, and keeps its subsc
   const events = shop.subscribe("MyApp.PubSub", "orders", { onGap });
   await events.ready();
   const before = shop.node.name;
-  // only a BEAM can tell that a name is taken; test/runtimes has the real thing
+  // Only a BEAM reports that a name is taken. test/runtimes covers that with a real node.
   vi.spyOn(shop.node, "connect").mockRejectedValueOnce(new IsthmusError("NODE_NAME_TAKEN", "Taken."));
   fake.disconnect(before);
   await expect.poll(() => shop.status().gaps).toBe(1);
@@ -136,7 +136,7 @@ it("the client's values are the same terms for core and etf as for the client", 
   fc.assert(property, { seed: 39, numRuns: 200 });
 });
 
-it("a property that is undefined is left out everywhere, and what is no object with fields is refused", () => {
+it("an undefined property is always left out, and a value that is not a plain object is refused", () => {
   const options = Object.assign(fromTerm(toTerm({ options: keyword({ a: 1 }) })) as object, {
     options: { a: undefined },
   });

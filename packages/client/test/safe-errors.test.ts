@@ -84,7 +84,7 @@ it("an error keeps atoms, struct names and an exception's own text, and an optio
     );
 });
 
-it("schema errors and conversion errors name the place and not the value", async () => {
+it("schema errors and conversion errors name the path but not the value", async () => {
   const { fake, open } = await startFake();
   fake.serve("accounts", { call: () => 1 });
   const args = v.tuple([

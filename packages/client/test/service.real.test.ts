@@ -63,7 +63,7 @@ it("the service answers, and tells browsers what happens, before and after Elixi
 
 // Without a container engine: two hosts with the names, commands and variables of compose.yaml.
 describeNetwork("in containers", () => {
-  it("the service finds Elixir by the name of its container, whichever starts first, and again when that was replaced", async () => {
+  it("the service finds Elixir by its container name in any start order, and again after the container is replaced", async () => {
     const { services } = parse(readFileSync(`${folder}compose.yaml`, "utf8"));
     const [elixir] = /elixir .*exs/.exec(services.shop.command) as RegExpExecArray;
     const [name] = services.shop.networks.default.aliases;

@@ -14,7 +14,7 @@ interface Orders {
   clear(): "ok";
 }
 
-/** Only compiled. */
+/** This code is type-checked but never run. */
 export async function typed(shop: Client<Shop>): Promise<void> {
   expectTypeOf(await shop.call("MyApp.Catalog", "price", ["book"])).toEqualTypeOf<number>();
   expectTypeOf(await shop.call("MyApp.Catalog", "list", [])).toEqualTypeOf<string[]>();
@@ -24,7 +24,7 @@ export async function typed(shop: Client<Shop>): Promise<void> {
   await shop.call("MyApp.Catalog", "price", [1]);
   // @ts-expect-error a number of arguments that no signature has
   await shop.call("MyApp.Catalog", "list", [1, 2]);
-  // @ts-expect-error a text is not an atom
+  // @ts-expect-error a string is not an atom
   await shop.call("MyApp.Catalog", "sort", ["asc"]);
   // @ts-expect-error no such function
   await shop.call("MyApp.Catalog", "prize", ["book"]);
@@ -37,7 +37,7 @@ export async function typed(shop: Client<Shop>): Promise<void> {
   await orders.call("get", "42");
 }
 
-/** Only compiled. */
+/** This code is type-checked but never run. */
 export async function untyped(shop: Client): Promise<void> {
   expectTypeOf(await shop.call("Any.Module", "any", [1, "two"])).toBeAny();
   expectTypeOf(await shop.server("any").call("any", 1, { two: 2 })).toBeAny();

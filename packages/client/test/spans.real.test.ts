@@ -52,7 +52,7 @@ afterAll(async () => {
   await nodes?.stop();
 });
 
-it("calls, casts and functions carry their own span, also many at once, and none without one", async () => {
+it("concurrent calls, casts and functions each carry their own span, or none if there is none", async () => {
   const first = shop.server("first");
   const requests = [() => first.call("parent"), () => shop.call("Spans", "parent", [])];
   for (const request of requests) {
@@ -68,7 +68,7 @@ it("calls, casts and functions carry their own span, also many at once, and none
   expect(token).toEqual([0, ["isthmus", span], 1, expect.anything(), 0]);
 });
 
-it("a token that a process has only passed on is no parent, in Elixir and here", async () => {
+it("a trace token that a process only passed on does not become a parent, in Elixir or in Node.js", async () => {
   for (const to of [atom("second"), tuple(atom("js"), atom(shop.node.name))]) {
     for (const how of ["pass", "restore"]) {
       const [, seen] = await inSpan(() => shop.server("first").call(how, to));
@@ -88,7 +88,7 @@ it("servers and functions run in the span of their caller", async () => {
   expect(`00-${served?.spanContext().traceId}-${served?.parentSpanContext?.spanId}-01`).toBe(own);
 });
 
-it("a caller gets back its own token, although another call came meanwhile", async () => {
+it("a caller gets its own trace token back, even if another call arrived meanwhile", async () => {
   const call = (label: number, ms: number) =>
     shop.call("Spans", "label_after", [atom(shop.node.name), label, ms]);
   expect(await Promise.all([call(1, 100), call(2, 50), call(3, 1)])).toEqual(

@@ -20,12 +20,12 @@ import {
 
 const sent = (value: unknown, profile: ProfileName = "elixir") =>
   inspectTerm(toTerm(value, profile), { syntax: profile });
-/** A value as it is received: objects of the program are converted to terms, which are converted back. */
+/** Simulates receiving a value, by converting it to a term and back. */
 // biome-ignore lint/suspicious/noExplicitAny: tests change values of any form
 const received = (value: unknown): any => fromTerm(toTerm(value));
 
 describe.each<ProfileName>(["elixir", "erlang"])("with the profile %s", (profile) => {
-  it("every term comes back as it was", () => {
+  it("every term survives a round trip unchanged", () => {
     fc.assert(
       fc.property(terms(), (term) => {
         const back = toTerm(fromTerm(new Tuple([term]), profile), profile) as Tuple;
@@ -49,12 +49,12 @@ it.each<[string, unknown, string, string?]>([
   ["structs", struct("Range", { first: 1, last: 2, step: 1 }), "%Range{first: 1, last: 2, step: 1}"],
   ["decimals", struct("Decimal", "-1.50e3"), "%Decimal{sign: -1, coef: 150, exp: 1}"],
   ["terms with values in them", new Tuple([{ a: 1 } as unknown as Term]), "{%{a: 1}}"],
-])("a new value has the term of the table: %s", (_, value, expected, inErlang) => {
+])("a new value is converted as in the guide's table: %s", (_, value, expected, inErlang) => {
   expect(sent(value)).toBe(expected);
   if (inErlang !== undefined) expect(sent(value, "erlang")).toBe(inErlang);
 });
 
-it("values of another realm, such as that of Jest, are values, too", () => {
+it("values from another realm, such as Jest's, are accepted", () => {
   const value = runInNewContext(
     "({ at: new Date(0), tags: new Set([1]), names: new Map([['a', { b: 1 }]]) })",
   );
@@ -115,7 +115,7 @@ it.each<[string, Term, unknown, unknown?]>([
       ]),
     },
   ],
-])("a term has the value of the table: %s", (_, term, expected, inErlang) => {
+])("a term is converted as in the guide's table: %s", (_, term, expected, inErlang) => {
   expect(fromTerm(term)).toStrictEqual(expected);
   if (inErlang !== undefined) expect(fromTerm(term, "erlang")).toStrictEqual(inErlang);
 });
@@ -137,7 +137,7 @@ describe("a changed part has the type of the old value", () => {
       }),
     );
 
-  it("in a struct, and in all that it has", () => {
+  it("in a struct, at any depth", () => {
     const value = order();
     Object.assign(value, { status: "paid", module: "MyApp.Gift", price: 13.5, weight: 3, due: "2028-02-29" });
     value.placed_at = new Date("2028-01-01T00:00:00.500Z");
@@ -174,7 +174,7 @@ describe("a changed part has the type of the old value", () => {
     expect(sent(numbers)).toBe('%{1 => "a", 2 => "b"}');
   });
 
-  it("also in a copy that is like the original", () => {
+  it("in a copy that was passed to like()", () => {
     const value = order();
     const text = "A copy of a struct does not remember its types.";
     expect(() => sent({ ...value, status: "paid" })).toThrow(text);
@@ -229,8 +229,8 @@ it.each<[string, () => unknown, string]>([
   expect(() => sent(make())).toThrow(expect.objectContaining({ code: "VALUE_INVALID" }));
 });
 
-it("property names of endless data do not fill the atom table of the other side", async () => {
-  // a client of its own, because other tests need names, too
+it("unbounded property names cannot fill the node's atom table", async () => {
+  // Use a separate copy of the client, because other tests still need to create atoms.
   vi.resetModules();
   const { toTerm: convert, stringKeys: withTexts } = await import("../src/index.ts");
   const { inspectTerm: inspect } = await import("@isthmus/etf");

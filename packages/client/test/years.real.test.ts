@@ -26,11 +26,11 @@ it("a subscription waits for an application that is still being compiled, but no
   await shop.close();
 });
 
-it("clients have different names also when the first node of each is another one", async () => {
+it("clients get different names even if each connects to a different node first", async () => {
   nodes = await ElixirNodes.start();
   const start = async (name: string) => (await nodes!.node(`${name}@127.0.0.1`, script)).name;
   const [a, b] = [await start("a"), await start("b")];
-  // what a client of another machine with this host name takes first
+  // This is the name that a client on another machine with the same host name would try first.
   const first = await nodes.connect(b);
   const { name } = first.node;
   await first.close();
@@ -88,7 +88,7 @@ it("a client waits for Elixir, survives restarts, and reports what it may have m
   await reading;
 });
 
-it("a gap comes before the next event when Elixir's pg restarts on a connection that stays", async () => {
+it("a gap is reported before the next event when Elixir's pg restarts while the connection stays up", async () => {
   nodes = await ElixirNodes.start();
   await nodes.node(SHOP, script);
   const shop = await nodes.connect(SHOP);
@@ -100,7 +100,7 @@ it("a gap comes before the next event when Elixir's pg restarts on a connection 
   })();
   const broadcast = (event: string) => shop.broadcast("MyApp.PubSub", "orders", event);
   for (const round of ["one", "two"]) {
-    // the client looks ten times a second whether there is a process to watch
+    // The client checks ten times a second whether there is a pg process to monitor.
     await setTimeout(300);
     got.length = 0;
     await shop.call("Judge", "eval", ["GenServer.stop(Phoenix.PubSub); :pg.start(Phoenix.PubSub)"]);

@@ -22,7 +22,7 @@ import { Beam } from "./support/beam.ts";
 import { codeOf } from "./support/code.ts";
 import { decodeVectors, encodeVectors } from "./support/vectors.ts";
 
-// the erl in PATH, and those releases whose folder the environment names
+// Tests the erl in PATH, and each release whose folder is set in an environment variable.
 const releases = [0, 27, 29].filter(
   (release) => release === 0 || process.env[`ISTHMUS_OTP_${release}`] !== undefined,
 );
@@ -51,7 +51,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
       sample.forEach((term, index) => {
         expect(equals(back[index] as Term, term), inspectTerm(term, { maxLength: 2000 })).toBe(true);
       });
-      // canonical: the BEAM's own bytes come out again, in the BEAM's own order of keys
+      // Our encoding is canonical, so it gives the BEAM's own bytes, with the keys in the same order.
       expect(encode(back, { otpRelease: release })).toEqual(answer);
     }
   });
@@ -67,7 +67,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
 
   it("decodes the copier's output", async () => {
     for (const sample of batches(arbitrary(), 10, 50)) {
-      // keys that differ in their node only would become one key
+      // Keys that differ only in their node would become the same key.
       const terms = sample.filter((term) => codeOf(() => decode(copyOf(term))) === undefined);
       expect(terms.length).toBeGreaterThan(sample.length / 2);
       const bytes = copyOf(terms);
@@ -125,7 +125,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
 
   it("refuses and accepts the same bytes as we do", async () => {
     const random = generator(release);
-    // the vectors are of releases with odd numbers
+    // The vectors were recorded with odd-numbered releases.
     const listed = release - ((release + 1) % 2);
     const corpus = [
       ...encodeVectors.flatMap(({ hex, otp }) => (hex !== undefined && otp.includes(listed) ? [hex] : [])),
@@ -156,7 +156,7 @@ describe.each(releases)("OTP %i (0: the one in PATH)", (wanted) => {
   });
 });
 
-/** What must not be shown to a BEAM, wherever it stands. */
+/** Input that must not be sent to a BEAM, at any position in a term. */
 function crashes(bytes: Buffer): boolean {
   return bytes.includes(112) || bytes.includes(113) || bytes.includes(Buffer.from([90, 0, 0]));
 }
@@ -175,7 +175,7 @@ function known(bytes: Buffer, here: boolean, release: number): boolean {
 
 const BRIDGE = atom("bridge@127.0.0.1");
 const TARGET: TermTarget = { node: atom("beam@127.0.0.1"), wide: true, records: false };
-/** Makes all identifiers those of one node. */
+/** Gives all pids, ports and references the same node. */
 const copier = new TermCopier({
   translate(identifier: RawIdentifier) {
     identifier.node = BRIDGE;

@@ -23,7 +23,7 @@ interface ErlangJs extends ErlangJsNamespace {
 const { Erlang } = createRequire(import.meta.url)("erlang_js") as { Erlang: ErlangJs };
 const adapter = erlangJs(Erlang);
 
-/** What erlang_js itself does, for comparison. */
+/** The behaviour of erlang_js itself, for comparison. */
 function theirs(run: (callback: Callback) => void): unknown {
   let error: Error | undefined;
   let result: unknown;

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { fuzz } from "./fuzz.ts";
 
-// ISTHMUS_FUZZ_COUNT=10000000 for the long run, ISTHMUS_FUZZ_SEED to repeat one
+// Set ISTHMUS_FUZZ_COUNT=10000000 for a long run, and ISTHMUS_FUZZ_SEED to repeat a run.
 const count = Number(process.env["ISTHMUS_FUZZ_COUNT"] ?? 200_000);
 const seed = Number(process.env["ISTHMUS_FUZZ_SEED"] ?? 20_251_121);
 
@@ -12,7 +12,7 @@ it(`decoder, skipTerm, copier and encoder agree on ${count} inputs (seed ${seed}
   const result = fuzz(count, seed);
   const seconds = Number((process.hrtime.bigint() - started) / 1_000_000n) / 1000;
   expect(result.accepted + result.refused).toBe(count);
-  // both must be met in number, or the inputs are no good
+  // The inputs are only useful if many of them are valid and many are invalid.
   expect(result.accepted).toBeGreaterThan(count / 20);
   expect(result.refused).toBeGreaterThan(count / 20);
   if (process.env["ISTHMUS_FUZZ_COUNT"] !== undefined) {

@@ -13,7 +13,7 @@ const vectors: readonly Buffer[] = [
 ]
   .map((hex) => Buffer.from(hex, "hex").subarray(1))
   .filter(({ length }) => length > 0 && length < 600);
-// zlib takes a hundred times as long as all of the rest, so only a few of its vectors
+// zlib is a hundred times slower than everything else, so use only a few compressed vectors.
 const packed = vectors.filter((bytes) => bytes[0] === 80).slice(0, 8);
 const corpus: readonly Buffer[] = [...vectors.filter((bytes) => bytes[0] !== 80), ...packed];
 
@@ -22,7 +22,7 @@ const TAGS = [
   113, 114, 115, 116, 117, 118, 119, 120, 121,
 ];
 
-/** Small and fast, with a seed, so that a failure can be repeated (mulberry32). */
+/** A small, fast random generator (mulberry32). It is seeded, so that a failure can be reproduced. */
 export function generator(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {
@@ -44,7 +44,7 @@ export function fuzz(count: number, seed: number): { readonly accepted: number; 
   return { accepted: seen.accepted - before.accepted, refused: seen.refused - before.refused };
 }
 
-/** One such term. */
+/** Generates one random input. */
 export function input(random: (below: number) => number): Buffer {
   switch (random(8)) {
     case 0:
@@ -74,7 +74,7 @@ function spliced(a: Buffer, b: Buffer, random: (below: number) => number): Buffe
   return Buffer.concat([a.subarray(0, random(a.length + 1)), b.subarray(random(b.length))]);
 }
 
-/** One to four bytes changed, mostly to values that mean something. */
+/** Changes one to four bytes, mostly to values that have a meaning in the format. */
 function damaged(bytes: Buffer, random: (below: number) => number): Buffer {
   const copy = Buffer.from(bytes);
   for (let left = 1 + random(4); left > 0 && copy.length > 0; left--) {
@@ -96,7 +96,7 @@ function damaged(bytes: Buffer, random: (below: number) => number): Buffer {
   return copy;
 }
 
-/** A container around other inputs: most are valid, and keys repeat now and then. */
+/** Wraps other inputs in a container. Most results are valid, and some have duplicate keys. */
 function grown(random: (below: number) => number, depth: number): Buffer {
   const count = random(4);
   const parts: Buffer[] = [];

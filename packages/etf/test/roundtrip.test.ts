@@ -129,7 +129,7 @@ describe("nesting", () => {
     const cycle: Term[] = [];
     cycle.push(cycle);
     expect(() => encode(cycle)).toThrow(expect.objectContaining({ code: "ETF_DEPTH_LIMIT" }));
-    // and the encoder continues as if nothing had happened
+    // The encoder still works after the error.
     expect(decode(encode([new Float(1)]))).toEqual([new Float(1)]);
   });
 });

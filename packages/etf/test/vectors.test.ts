@@ -92,7 +92,7 @@ describe("recorded output of term_to_binary", () => {
     const wrong: unknown[] = [];
     for (const { kind, otp, erl, hex } of vectors) {
       const term = decode(Buffer.from(hex as string, "hex"), { local: true });
-      // the outputs of the other kinds are not what a plain term_to_binary of that release makes
+      // The other kinds of vector were not produced by a plain term_to_binary.
       if (!kind.includes("t2b")) continue;
       for (const otpRelease of otp) {
         const written = encode(term, { otpRelease }).toString("hex");
@@ -115,7 +115,7 @@ describe("recorded output of term_to_binary", () => {
     }
   });
 
-  it("is compressed as there: only when this makes it shorter", () => {
+  it("is compressed only if that makes it smaller, as on a BEAM", () => {
     let shorter = 0;
     for (const vector of vectors.filter(({ kind }) => kind.includes("t2b_compressed"))) {
       const term = decode(Buffer.from(vector.hex as string, "hex"));
@@ -156,7 +156,7 @@ describe("every recorded term, damaged", () => {
         expect(code(() => skipTerm(bytes, 0, length))).toBe("ETF_TRUNCATED");
         cuts++;
       }
-      // what follows is left alone
+      // Bytes that follow the term must be left unread.
       const more = Buffer.concat([bytes.subarray(0, end), Buffer.from([97, 1, 255])]);
       reader.reset(more, 0, more.length);
       reader.term();
@@ -169,7 +169,7 @@ describe("every recorded term, damaged", () => {
   it("is accepted or refused by all readers alike, for each changed byte", { timeout: 120_000 }, () => {
     for (const bytes of distinct) {
       assertAgreement(bytes);
-      // zlib is slow and checks itself
+      // Change fewer bytes of a compressed term, because zlib is slow and has its own checksum.
       const step = bytes[0] === 80 ? 32 : bytes.length > 200 ? 11 : 1;
       for (let at = 0; at < bytes.length; at += step) {
         for (const flip of [1, 128]) {

@@ -6,7 +6,7 @@ class End implements Wire {
   readonly description: string;
   readonly certificateNames: readonly string[] | undefined;
   events: WireEvents | undefined;
-  /** Messages under way to the other end. */
+  /** Messages in flight to the other end. */
   readonly sent: Buffer[] = [];
   closed = false;
   other!: End;
@@ -33,7 +33,7 @@ class End implements Wire {
     return true;
   }
 
-  /** Loses the first message that is under way. */
+  /** Drops the first message in flight. */
   drop(): void {
     this.sent.shift();
   }
@@ -47,7 +47,7 @@ class End implements Wire {
   }
 }
 
-/** Two wires connected in memory; messages are delivered when the test calls for it. */
+/** Two wires connected in memory. Messages are delivered only when the test asks for it. */
 export class Cable {
   readonly dialing: End;
   readonly accepting: End;
@@ -59,7 +59,7 @@ export class Cable {
     this.accepting.other = this.dialing;
   }
 
-  /** Delivers messages of both ends in turn until none is under way. @returns whether there were any */
+  /** Delivers the messages of both ends in turn until none is in flight. @returns whether there were any */
   settle(): boolean {
     let some = false;
     while ([this.dialing.deliver(), this.accepting.deliver()].includes(true)) some = true;
@@ -69,7 +69,7 @@ export class Cable {
     return some;
   }
 
-  /** Everything under way is lost, and both ends notice. */
+  /** Drops everything in flight, and notifies both ends that the connection has ended. */
   cut(): void {
     this.dialing.sent.length = 0;
     this.accepting.sent.length = 0;

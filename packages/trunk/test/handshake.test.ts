@@ -58,7 +58,7 @@ function setUp(setup: Setup = {}) {
   return { dialing, accepting, started: () => started };
 }
 
-/** Runs it to the end. @returns the messages; throws what a side throws */
+/** Runs a handshake to the end and returns its messages. If either side throws, so does this. */
 function run(dialing: Handshake, accepting: Handshake): Buffer[] {
   const messages: Buffer[] = [];
   let next: Buffer | undefined = dialing.first;
@@ -160,7 +160,7 @@ describe("the handshake", () => {
     expect(refused(setup)).toBe(code);
   });
 
-  it("takes certificates in place of a secret", () => {
+  it("accepts certificates instead of a secret", () => {
     const certificate = { secret: undefined, certificate: true };
     const names = { dialingNames: ["north"], acceptingNames: ["other", "south"] };
     expect(refused({ dialing: certificate, accepting: certificate, ...names })).toBe("established");
@@ -203,7 +203,7 @@ describe("the handshake", () => {
     expect(new Set(proofs).size).toBe(5);
   });
 
-  it("detects a hello or a welcome that was changed on the way", () => {
+  it("detects a HELLO or a WELCOME that was modified in transit", () => {
     const { dialing, accepting } = setUp();
     const hello = decodeHello(decodeMessage(dialing.first));
     const changed = encodeMessage(KIND.HELLO, { ...hello, resume: undefined, grace: 0 });
@@ -221,7 +221,7 @@ describe("the handshake", () => {
     ).toThrow(expect.objectContaining({ code: "TRUNK_AUTHENTICATION" }));
   });
 
-  it("takes nothing but the next step", () => {
+  it("refuses a message that is out of sequence", () => {
     const hostile = [
       ...[Buffer.alloc(0), Buffer.from([0xc1]), Buffer.alloc(5000, 0x91), encodeMessage(KIND.READY)],
       ...[encodeMessage(KIND.HELLO), encodeMessage(KIND.HELLO, 5), encodeMessage(KIND.HELLO, {})],
@@ -261,7 +261,7 @@ describe("the handshake", () => {
   });
 });
 
-describe("a trunk with a peer that does not fit", () => {
+describe("a trunk with an incompatible peer", () => {
   it("is refused, and keeps trying", async () => {
     const sites = new TwoSites({ secret: "another secret, also long" });
     await sites.pass(5000);

@@ -43,7 +43,7 @@ describe("a trunk", () => {
     expect(sites.clock.pending).toBe(0);
   });
 
-  it("continues after a cut, and loses nothing that was under way", async () => {
+  it("resumes after the connection is cut, and loses nothing that was in flight", async () => {
     const sites = new TwoSites();
     await sites.settle();
     sites.north.write("one ");
@@ -104,7 +104,7 @@ describe("a trunk", () => {
     sites.north.write("one");
     sites.south.write("eins");
     await sites.pass(1000);
-    // messages under way on the old one are ignored
+    // Messages in flight on the old connection are ignored.
     expect([old.accepting.closed, old.accepting.events]).toEqual([true, undefined]);
     expect(sites.south.lines).toEqual(["up", "suspended TRUNK_BROKEN", "resumed", "data one"]);
     expect(sites.north.lines).toEqual(["up", "suspended TRUNK_BROKEN", "resumed", "data eins"]);
@@ -166,14 +166,14 @@ describe("a trunk", () => {
     });
     await expect.poll(() => sites.settle().then(() => second.lines)).toEqual(["up"]);
     expect(sites.south.lines).toEqual(["up", "lost TRUNK_REPLACED", "up"]);
-    // the replaced one is notified, and waits before it connects again
+    // The replaced site is notified, and waits before it reconnects.
     first.settle();
     expect(sites.north.lines).toEqual(["up", "lost TRUNK_REPLACED"]);
     await sites.pass(4000);
     expect(sites.north.lines).toHaveLength(2);
   });
 
-  it("a cut at any step of the handshake costs nothing: the session is resumed or started again", async () => {
+  it("a cut at any step of the handshake loses nothing: the session is resumed or restarted", async () => {
     for (const lostMessages of [1, 2, 3, 4, 5]) {
       const sites = new TwoSites();
       await sites.turn();
@@ -222,7 +222,7 @@ describe("a trunk", () => {
     ]);
   });
 
-  it("a stream that is destroyed ends the session on both sides at once, and nothing of it comes later", async () => {
+  it("destroying a stream ends the session on both sides at once, and none of its data arrives later", async () => {
     const sites = new TwoSites();
     await sites.settle();
     sites.south.stream!.pause();
@@ -257,7 +257,7 @@ describe("a trunk", () => {
       clock.advance(10);
       for (let i = 0; i < 20; i++) await Promise.resolve();
     }
-    // half of each delay is random, which is 0 here; the first delay starts with the first step of the clock
+    // Half of each delay is random, and that half is 0 here. The first delay starts with the clock's first step.
     expect(at.map((ms) => ms - at[1]!).slice(1)).toEqual([0, 100, 300, 500, 700]);
     link.close();
     expect(clock.pending).toBe(0);
@@ -345,7 +345,7 @@ describe("several links between two sites", () => {
     expect(sites.south.text).toBe("");
   });
 
-  it("one that the remote site does not have is refused, after the proof, and both sides log it", async () => {
+  it("a link that the remote site does not have is refused after authentication, and both sides log it", async () => {
     const sites = new TwoSites();
     await sites.settle();
     const notebook = new Notebook();
@@ -360,7 +360,7 @@ describe("several links between two sites", () => {
   });
 });
 
-describe("flow", () => {
+describe("backpressure", () => {
   const block = Buffer.alloc(10_000, "x");
 
   it("a reader that does not read holds no more than the window, and stops the writer", async () => {
@@ -384,7 +384,7 @@ describe("flow", () => {
     expect(await sites.dialed.drain(0)).toBe(true);
   });
 
-  it("writes of a byte use up the window too", async () => {
+  it("one-byte writes also use up the window", async () => {
     const limits = { windowBytes: 140_000 };
     const sites = new TwoSites({ limits }, { limits });
     await sites.settle();
@@ -444,7 +444,7 @@ describe("flow", () => {
 });
 
 describe("keep-alive", () => {
-  it("a quiet connection stays", async () => {
+  it("an idle connection stays open", async () => {
     const sites = new TwoSites();
     await sites.settle();
     await sites.pass(600_000, 1000);
@@ -452,7 +452,7 @@ describe("keep-alive", () => {
     expect(sites.south.lines).toEqual(["up"]);
   });
 
-  it("a silent one is closed and replaced", async () => {
+  it("a silent connection is closed and replaced", async () => {
     const sites = new TwoSites();
     await sites.settle();
     sites.north.write("one");
@@ -468,7 +468,7 @@ describe("keep-alive", () => {
     expect(sites.south.text).toBe("one");
   });
 
-  it("a process that was stopped for long first listens", async () => {
+  it("a process that was paused for a long time does not take the peer for silent", async () => {
     const sites = new TwoSites();
     await sites.settle();
     sites.clock.stall(100_000);

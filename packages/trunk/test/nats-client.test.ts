@@ -13,7 +13,7 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-/** The start of a NATS server: INFO, and PONG to each PING until `silent` is set. */
+/** A minimal NATS server. It sends INFO, and answers each PING with PONG until `silent` is set. */
 async function startServer(server: Server, event = "connection") {
   const seen = { received: "", silent: false, port: 0 };
   server.on(event, (socket: Socket) => {
@@ -67,7 +67,7 @@ it("names the option for a private CA, over NATS and over WebSocket", async () =
   await expect(open(signal, "link")).rejects.toThrow("set tls.ca");
 });
 
-it("sends no password to a server of tls:// that does not encrypt", async () => {
+it("sends no password to a tls:// server that does not encrypt", async () => {
   const server = await startServer(createServer());
   const address = `tls://me:s3cret@127.0.0.1:${server.port}`;
   await expect(connectNats({ servers: address }, signal)).rejects.toMatchObject({
@@ -76,7 +76,7 @@ it("sends no password to a server of tls:// that does not encrypt", async () => 
   expect(server.received).toBe("");
 });
 
-it("logs in to a server that encrypts before it says anything", async () => {
+it("logs in to a server that starts TLS before its greeting", async () => {
   const [{ cert, key, ca }] = makeCertificates("127.0.0.1") as [SiteCertificate];
   const server = await startServer(createTlsServer({ cert, key }), "secureConnection");
   const tls = { ca, handshakeFirst: true };

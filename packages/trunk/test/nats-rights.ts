@@ -5,13 +5,13 @@ import { connect, type NatsConnection } from "nats";
 import { freePort } from "../../../test/support/epmd.ts";
 import { OwnedProcess } from "../../../test/support/owned-process.ts";
 
-/** What a user may do: subjects, with wildcards. */
+/** The subjects that a user may use, with wildcards. */
 export interface Rights {
   readonly publish: { readonly allow?: readonly string[]; readonly deny?: readonly string[] };
   readonly subscribe: { readonly allow?: readonly string[]; readonly deny?: readonly string[] };
 }
 
-/** A real nats-server whose users have rights that can be changed while it runs. */
+/** A real nats-server whose users' permissions can be changed while it runs. */
 export class NatsWithRights {
   readonly url: string;
   readonly #file: string;
@@ -42,7 +42,7 @@ export class NatsWithRights {
     }
   }
 
-  /** What a client needs to be this user. */
+  /** The connection options for logging in as this user. */
   as(user: string): { readonly servers: string; readonly user: string; readonly password: string } {
     return { servers: this.url, user, password: passwordOf(user) };
   }
@@ -51,7 +51,7 @@ export class NatsWithRights {
     return connect({ servers: this.url, user, pass: passwordOf(user), reconnect: false });
   }
 
-  /** Gives the users other rights. */
+  /** Replaces the users' permissions. */
   async change(users: Readonly<Record<string, Rights>>): Promise<void> {
     const reloads = (): number => this.#process.output.split("Reloaded server configuration").length;
     const before = reloads();

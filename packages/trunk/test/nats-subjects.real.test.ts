@@ -19,7 +19,7 @@ afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
 
-/** The rights of a site, and what is forbidden of it. */
+/** A site's NATS permissions, including the subjects that it is denied. */
 const rights = (site: string, not: { publish?: string[]; subscribe?: string[] } = {}): Rights => ({
   publish: { allow: [`isthmus.trunk.${site}.>`], deny: not.publish ?? [] },
   subscribe: { allow: [`isthmus.trunk.*.${site}.>`], deny: not.subscribe ?? [] },
@@ -37,14 +37,14 @@ async function server(users: Readonly<Record<string, Rights>> | string): Promise
   return one;
 }
 
-/** Two sites with these links, over connections of NATS that the server can forbid one by one. */
+/** Two sites with these links, over NATS connections that the server can deny individually. */
 async function twoSites(
   nats: Pick<NatsWithRights, "as">,
   ...links: readonly string[]
 ): Promise<readonly Ends[]> {
   const acceptor = new TrunkAcceptor({ site: "south" });
   ends.push(() => acceptor.close());
-  // a handshake whose answer is forbidden is over soon
+  // Makes a handshake time out quickly when its answer is denied.
   const limits = { handshakeMs: 1000 };
   const accepted = links.map((link) => {
     const ledger = new Ledger();
@@ -84,7 +84,7 @@ async function exchange({ north, south }: Ends, count = 50): Promise<void> {
 }
 
 describe("subjects of a trunk over NATS", () => {
-  it("each link has its own: a third party that may watch one sees that one and nothing else", async () => {
+  it("each link has its own subjects, so permission to watch one link reveals no other", async () => {
     const watcher: Rights = {
       publish: { deny: [">"] },
       subscribe: { allow: ["isthmus.trunk.north.south.data.shop.billing"] },
@@ -120,7 +120,7 @@ describe("subjects of a trunk over NATS", () => {
     expect(seen).toBe(Array.from({ length: 50 }, (_, i) => `billing ${i},`).join(""));
   });
 
-  it("names are words of subjects, whatever is in them", async () => {
+  it("any name is escaped to a single subject token", async () => {
     const anything: Rights = { publish: { allow: [">"] }, subscribe: { allow: [">"] } };
     const nats = await server({ north: anything, south: anything });
     const watcher = await nats.client("south");
@@ -215,7 +215,7 @@ describe("subjects of a trunk over NATS", () => {
     await expect.poll(reason).toMatch(/subscribe to isthmus\.trunk\.south\.north\.data/);
   });
 
-  it("a site without any right logs it", async () => {
+  it("a site without any permissions logs an error", async () => {
     const none: Rights = { publish: { deny: [">"] }, subscribe: { deny: [">"] } };
     const nats = await server({ ...BOTH, none });
     const lines: string[] = [];

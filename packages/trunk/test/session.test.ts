@@ -45,7 +45,7 @@ describe("what an authenticated peer may not send", () => {
     expect(sites.south.lines.at(-1)).toBe("up");
   });
 
-  it("a peer that resumes at a position that cannot be right loses the session", async () => {
+  it("a peer that resumes at an impossible position loses the session", async () => {
     const sites = new TwoSites();
     await sites.settle();
     const { dialed } = sites;
@@ -78,7 +78,7 @@ it("a reader that resumes just before the session ends gets nothing after the en
   expect(sites.south.lines).toEqual(["up", "lost TRUNK_CLOSED"]);
 });
 
-it("a frame that comes again is ignored", async () => {
+it("a duplicate frame is ignored", async () => {
   const sites = new TwoSites();
   await sites.settle();
   const data = frame(FRAME.DATA, 0, Buffer.alloc(32_000, "x"));
@@ -91,18 +91,18 @@ it("a frame that comes again is ignored", async () => {
 it.each([
   ["in the middle", 1],
   ["at the end", 2],
-])("a message lost %s means a new connection, over which it comes again", async (_where, index) => {
+])("a message lost %s is resent over a new connection", async (_where, index) => {
   const sites = new TwoSites();
   await sites.settle();
   for (const word of ["one ", "two ", "three"]) sites.north.write(word);
   sites.cable!.dialing.sent.splice(index, 1);
-  // the end is noticed with the next keep-alive
+  // A loss at the end is noticed with the next keep-alive.
   await sites.pass(12_000);
   expect(sites.south.events).toEqual(["up", "suspended TRUNK_GAP", "resumed"]);
   expect(sites.south.text).toBe("one two three");
 });
 
-it("answers many pings once, so that a peer that does not read costs nothing", async () => {
+it("answers many pings with one ACK, so that a peer that does not read costs no memory", async () => {
   const sites = new TwoSites();
   await sites.settle();
   const { dialing, accepting } = sites.cable!;
@@ -238,7 +238,7 @@ describe("whatever happens to the connections", () => {
     );
   });
 
-  it("beyond it the data of a session is a prefix of what was written in it, and nothing comes after its end", async () => {
+  it("after the grace time, a session's data is a prefix of what was written, and nothing arrives after its end", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 120 }), async (steps) => {
         const trial = new Trial(400);
@@ -290,7 +290,7 @@ it.each([
   const sent: Buffer[] = [];
   const wire = { copies, send: (message: Buffer) => message[0] === FRAME.DATA && sent.push(message) };
   session.attach(wire, 0);
-  // the writer may use its own memory again in any case
+  // The writer may always reuse its own buffer.
   const chunk = Buffer.alloc(CHUNK_BYTES, 1);
   session.write(chunk);
   chunk.fill(2);

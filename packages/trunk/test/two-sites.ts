@@ -8,11 +8,11 @@ import { Cable } from "./cable.ts";
 
 /** Records what happens on one side of a link. */
 export class Notebook {
-  /** "up", "data hello", "suspended CODE", "resumed", "lost CODE", in order; data that comes in a row is one line. */
+  /** The events in order: "up", "data hello", "suspended CODE", "resumed", "lost CODE". Consecutive data is one line. */
   readonly lines: string[] = [];
   /** The metadata of the other side, for each session. */
   readonly metadata: string[] = [];
-  /** The present or last stream. */
+  /** The current or most recent stream. */
   stream: Duplex | undefined;
   /** Why the last stream was closed. */
   reason: IsthmusError | undefined;
@@ -51,7 +51,7 @@ export class Notebook {
     this.stream!.write(Buffer.from(text, "latin1"));
   }
 
-  /** Everything that came, of all sessions. */
+  /** All data received, across all sessions. */
   get text(): string {
     return this.lines
       .filter((line) => line.startsWith("data "))
@@ -67,7 +67,7 @@ export class Notebook {
 
 export const SECRET = "a secret of the two sites";
 
-/** Two sites in memory: `north` dials, `south` accepts. Time passes and messages are delivered when the test calls for it. */
+/** Two sites in memory, where `north` dials and `south` accepts. The test controls time and message delivery. */
 export class TwoSites {
   readonly clock = new FakeClock();
   readonly north = new Notebook();
@@ -110,12 +110,12 @@ export class TwoSites {
     });
   }
 
-  /** Runs promises, and what streams do at the end of a turn. */
+  /** Lets pending promises and stream callbacks run. */
   async turn(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
   }
 
-  /** Delivers everything that is under way, without time passing. */
+  /** Delivers everything in flight, without advancing the clock. */
   async settle(): Promise<void> {
     do await this.turn();
     while (this.cable?.settle());

@@ -5,7 +5,7 @@ import { ending } from "../../../test/trunk/sites.ts";
 import { MAX_MESSAGE_BYTES } from "../src/protocol.ts";
 import { WebSocketWire } from "../src/ws-wire.ts";
 
-it("writes a short message at once, and full ones with what follows them in one go", async () => {
+it("writes a small message at once, and batches full frames with the messages that follow", async () => {
   const server = ending(new WebSocketServer({ host: "127.0.0.1", port: 0 }), (one) => one.close());
   await once(server, "listening");
   const peer = ending(new WebSocket(`ws://127.0.0.1:${server.address().port}`), (one) => one.terminate());

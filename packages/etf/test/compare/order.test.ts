@@ -37,7 +37,7 @@ const fun = new Fun({
 const record = (fields: string[], values: Term[]) =>
   new NativeRecord(atom("m"), atom("r"), fields.map(atom), values, { exported: true });
 
-/** Each is smaller than the next; asked of OTP 23, 25, 27 and 29. */
+/** Each term is less than the next, as checked against OTP 23, 25, 27 and 29. */
 const ascending: readonly Term[] = [
   -(1n << 70n),
   -1.5,

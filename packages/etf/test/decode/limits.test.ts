@@ -63,7 +63,7 @@ describe("limits", () => {
       reader.reset(bytes, 1, bytes.length);
       reader.skip();
     };
-    // the end of each list counts, too
+    // The tail of each list also counts as an element.
     expect(codeOf(() => skip(7))).toBeUndefined();
     expect(codeOf(() => skip(6))).toBe("ETF_ELEMENTS_LIMIT");
   });

@@ -105,7 +105,7 @@ describe("binaries", () => {
   });
 });
 
-it("equal keys of maps are an error unless the reader is not to check them, also in compressed terms", () => {
+it("duplicate map keys are an error unless checkKeys is false, including in compressed terms", () => {
   const map = Buffer.from([116, 0, 0, 0, 2, 104, 0, 97, 1, 104, 0, 97, 2]);
   const read = (bytes: Buffer, checkKeys?: boolean): Term => {
     const reader = new TermReader(checkKeys === undefined ? {} : { checkKeys });

@@ -2,7 +2,7 @@ import { atom, BitString, encode, Fun, Pid, type Term, TermWriter, tuple } from 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
-/** From here on spans are attached in these tests. */
+/** In these tests, byte ranges of this size or more are attached instead of copied. */
 const ATTACH_BYTES = 100;
 
 function parts(writer: TermWriter): Buffer[] {
@@ -15,7 +15,7 @@ const data = fc
   .record({ length: fc.constantFrom(0, 1, 60, 99, 100, 101, 500), seed: fc.integer({ min: 0, max: 255 }) })
   .map(({ length, seed }) => Buffer.from(Array.from({ length }, (_, i) => (seed + i) & 255)));
 
-/** Terms with binaries on both sides of the limit, also in funs, whose size is written last. */
+/** Terms with binaries above and below that size. Some are inside funs, whose size field is written last. */
 const withBinaries: fc.Arbitrary<Term> = fc.letrec<{ term: Term }>((tie) => ({
   term: fc.oneof(
     { maxDepth: 4, depthSize: "small" },
@@ -107,7 +107,7 @@ describe("for any operations", () => {
     },
   );
 
-  /** Both outputs in the same way; what they gave out. */
+  /** Applies the operations to a writer, and returns its output. */
   function run(
     writer: TermWriter,
     steps: readonly (typeof step extends fc.Arbitrary<infer S> ? S : never)[],

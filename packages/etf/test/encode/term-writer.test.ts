@@ -125,7 +125,7 @@ describe("values that are not terms", () => {
       writer.truncate(mark);
     }
     expect(codeOf(() => encode(term))).toBe(code);
-    // what was half written is gone
+    // The partly written term has been removed.
     expect(decode(encode([1]))).toEqual([1]);
   });
 

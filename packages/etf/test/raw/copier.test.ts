@@ -124,7 +124,7 @@ describe("every input format is copied in the format of a BEAM", () => {
     ],
   ])("%s", (_, from, to) => {
     expect(copy(hex(from)).toString("hex")).toBe(hex(to).toString("hex"));
-    // between others, as a key, and within a key
+    // Try the term between other terms, as a map key, and nested in a key.
     for (const [before, after] of [
       ["68 03 61 01", "61 02"],
       ["74 00000002 61 fe 61 01", "61 02"],
@@ -475,10 +475,10 @@ describe("the copier refuses", () => {
     }
   });
 
-  it("nothing with the largest integer or tuple", () => {
+  it("neither the largest integer nor the largest tuple", () => {
     const integer = hex(`6f 0007fff8 00 ${"01".repeat(2 ** 19 - 8)}`);
     expect(copy(integer)).toEqual(integer);
-    // zeros before it do not count
+    // Leading zeros do not count.
     expect(copy(hex(`6f 00080000 00 ${"01".repeat(2 ** 19 - 8)} ${"00".repeat(8)}`))).toEqual(integer);
     const large = hex(`69 00ffffff ${"6a".repeat(2 ** 24 - 1)}`);
     expect(copy(large).equals(large)).toBe(true);
@@ -492,7 +492,7 @@ describe("the copier refuses", () => {
       const list = (count: number) =>
         hex(`6c ${count.toString(16).padStart(8, "0")} ${"5200".repeat(count)} 6a`);
       const run = (bytes: Buffer) => new TermCopier(keep).copy(bytes, 0, bytes.length, long, out, otp29);
-      // a short message may have any atoms, and a long one those of usual programs
+      // A small message may have any atoms, and a large one may have atoms of typical length.
       const most = length === 30 ? 100_000 : 60;
       run(list(most));
       expect(out.length).toBe(most * (length + 2) + 6);
@@ -574,7 +574,7 @@ describe("for a receiver with an atom cache", () => {
   });
 });
 
-describe("long binaries", () => {
+describe("large binaries", () => {
   it("are attached, except in keys, and marks around them stay valid", () => {
     const long = Buffer.alloc(32 * 1024, 7);
     const term = tuple(

@@ -19,7 +19,7 @@ beforeEach(() => {
   });
 });
 
-/** What the copy of a term is charged for. */
+/** Copies a term, and returns the names that the sender was charged for. */
 function charge(term: Term | Buffer, atomCache = false): [atoms: number, functions: number] {
   const bytes = Buffer.isBuffer(term) ? term : encode(term).subarray(1);
   charged = [0, 0];
@@ -92,12 +92,12 @@ it("a refused name leaves the output unchanged, and stays unknown", () => {
   expect(charge(atom("first"))).toEqual([0, 0]);
   most = 2;
   expect(charge(atom("second"))).toEqual([1, 0]);
-  // invalid text is no name
+  // Invalid text is not recorded as a name.
   expect(codeOf(() => charge(hex("77 02 ffff")))).toBe("ETF_ATOM_INVALID");
   expect(charged[NAME.ATOM]).toBe(0);
 });
 
-it("a new name is never taken for a known one", () => {
+it("a new name is never mistaken for a known one", () => {
   const count = 100_000;
   const list = (prefix: string) => {
     const names = Array.from({ length: count }, (_, i) => `${prefix}${String(i).padStart(6, "0")}`);

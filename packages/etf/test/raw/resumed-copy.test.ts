@@ -16,7 +16,7 @@ const translator: IdentifierTranslator = {
   },
 };
 
-/** The copy, or what is wrong with the term and where; with what has stood in the output before. */
+/** Returns the copy, including any earlier output, or else the error and its position. */
 function outcome(run: (out: TermWriter) => void): string {
   const out = new TermWriter({ slabBytes: 64 });
   out.u32(7);
@@ -32,7 +32,7 @@ function outcome(run: (out: TermWriter) => void): string {
 const whole = (bytes: Buffer) =>
   outcome((out) => new TermCopier(translator).copy(bytes, 0, bytes.length, atomRefs, out, target));
 
-/** The same in slices; `size` says how long the next one is. */
+/** Like `whole`, but copies in steps. `size` gives the size of the next step. */
 function sliced(bytes: Buffer, size: () => number, copier = new TermCopier(translator)): string {
   return outcome((out) => {
     let complete = copier.start(bytes, 0, bytes.length, atomRefs, out, target, size());

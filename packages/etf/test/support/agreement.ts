@@ -2,7 +2,7 @@ import { type Atom, atom, encode, type Term, TermReader, TermWriter } from "@ist
 import { skipTerm, TermCopier, type TermTarget } from "@isthmus/etf/raw";
 import { isIsthmusError } from "@isthmus/wire";
 
-/** What atom cache references mean in all inputs of the tests. One atom has two numbers, which only an attacker sends. */
+/** The atom cache for all test inputs. One atom has two indexes, which only an attacker would send. */
 export const atomRefs: readonly Atom[] = ["cached", "n@h", "日本", "true", "cached"].map(atom);
 
 const everything: TermTarget = { node: atom("other@host"), wide: true, records: true };
@@ -59,10 +59,10 @@ export function assertAgreement(bytes: Buffer): void {
   if (!copyOf(copy, copy.length).equals(copy)) fail(bytes, "has a copy that is not canonical");
 }
 
-/** Read by OTP 25, and by the copier made into the empty binary. */
+/** OTP 25 accepts this empty bit string, and the copier turns it into the empty binary. */
 const EMPTY_BITS = Buffer.from([77, 0, 0, 0, 0, 0]);
 
-/** Of floats, references and funs some are equal for a BEAM and not for the decoder. */
+/** Some floats, references and funs are equal for a BEAM but not for the decoder. */
 function mayBeEqual(bytes: Buffer): boolean {
   return [70, 90, 99, 101, 112, 114].some((tag) => bytes.includes(tag));
 }
@@ -89,7 +89,7 @@ function fail(bytes: Buffer, what: string): never {
 }
 
 function codeOf(run: () => void): string | undefined {
-  // most inputs of a fuzzer are refused, and the traces are not read
+  // Most fuzzed inputs are refused, and nobody reads their stack traces.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {

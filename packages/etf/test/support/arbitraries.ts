@@ -16,7 +16,7 @@ import {
 } from "@isthmus/etf";
 import fc from "fast-check";
 
-/** Text that an atom can hold; all planes, up to 255 characters now and then. */
+/** Valid atom text from all Unicode planes, sometimes with the full 255 characters. */
 const atomText = fc.oneof(
   {
     weight: 6,
@@ -64,7 +64,7 @@ const exported = fc
   .tuple(anyAtom, anyAtom, fc.integer({ min: 0, max: 255 }))
   .map((fields) => new ExportFun(...fields));
 
-/** Which parts of the terms to make. */
+/** Which kinds of term to generate. */
 export interface TermOptions {
   /** Closures: a BEAM decodes them, but their modules do not exist there. Default true. */
   readonly funs?: boolean;
@@ -74,7 +74,7 @@ export interface TermOptions {
   readonly negativeZero?: boolean;
 }
 
-/** Terms as the decoder gives them: every one must survive a round trip unchanged. */
+/** Terms in the form that the decoder returns, so each must survive a round trip unchanged. */
 export function terms(options: TermOptions = {}): fc.Arbitrary<Term> {
   const numbers = options.negativeZero === false ? float.filter((value) => !isNegativeZero(value)) : float;
   return fc.letrec<{ term: Term; container: Term; leaf: Term }>((tie) => ({
@@ -117,7 +117,7 @@ function funs(term: fc.Arbitrary<Term>): fc.Arbitrary<Term> {
     .map((fields) => new Fun(fields));
 }
 
-/** The first of each key wins. */
+/** If a key is repeated, its first entry is kept. */
 function mapWithoutRepeats(entries: readonly [Term, Term][]): TermMap {
   const kept: [Term, Term][] = [];
   for (const [key, value] of entries) {
@@ -135,7 +135,7 @@ function isNegativeZero(value: number | Float): boolean {
   return value instanceof Float && Object.is(value.value, -0);
 }
 
-/** Terms that stress one thing each. */
+/** Terms that each exercise one corner case. */
 export const corners: readonly Term[] = [
   [],
   new Tuple([]),

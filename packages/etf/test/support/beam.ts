@@ -45,7 +45,7 @@ export class Beam {
 
   private constructor(erl: string) {
     const source = `Port = open_port({fd, 3, 4}, [{packet, 4}, binary, eof]), ${SERVER}`;
-    // not over standard output: that is where the BEAM prints what goes wrong
+    // Standard output cannot carry the replies, because the BEAM prints its errors there.
     this.#process = spawn(erl, ["-noinput", "+sbwt", "none", "-eval", source.replaceAll(/\s+/g, " ")], {
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
     });
@@ -61,7 +61,7 @@ export class Beam {
         this.#said += chunk.toString();
       });
     }
-    // a BEAM that is gone is reported by its exit
+    // If the BEAM has died, its exit event reports that.
     this.#input.on("error", () => {});
     this.#process.once("error", (error) => this.#fail(error));
     this.#process.once("exit", () => this.#fail(new Error(`erl ended early: ${this.#said}`)));

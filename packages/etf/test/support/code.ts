@@ -11,7 +11,7 @@ export function codeOf(run: () => unknown): string | undefined {
   }
 }
 
-/** Bytes from hexadecimal digits, blanks ignored. */
+/** Converts hexadecimal digits to bytes, ignoring spaces. */
 export function hex(text: string): Buffer {
   return Buffer.from(text.replaceAll(/\s/g, ""), "hex");
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** A line of etf_encode.json: what `term_to_binary` of some releases made. */
+/** An entry of etf_encode.json, which records the output of `term_to_binary` in several releases. */
 export interface EncodeVector {
   readonly otp: readonly number[];
   readonly kind: readonly string[];
@@ -9,7 +9,7 @@ export interface EncodeVector {
   readonly hex?: string;
 }
 
-/** A line of etf_decode.json: what `binary_to_term` of some releases said. */
+/** An entry of etf_decode.json, which records the result of `binary_to_term` in several releases. */
 export interface DecodeVector {
   readonly otp: readonly number[];
   readonly erl: string;

@@ -57,11 +57,11 @@ describe("an atom", () => {
       collect();
       await setTimeout(20);
     }
-    // the cache of the decoder keeps a bounded number
+    // The decoder's cache keeps a limited number of atoms alive.
     expect(internedAtomCount()).toBeLessThan(before + 5_000);
   });
 
-  it("of the program stays, also when a peer sent it first", async () => {
+  it("is kept forever once the application creates it, even if a peer sent it first", async () => {
     const name = "named by a peer first";
     decode(Buffer.concat([Buffer.from([131, 119, name.length]), Buffer.from(name)]));
     const marked = atom(name) as Atom & { marked?: true };

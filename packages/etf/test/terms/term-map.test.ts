@@ -79,7 +79,7 @@ describe("keys", () => {
       [[a, 1], ...filler, [b, 2]] as const,
     ]) {
       expect(codeOf(() => new TermMap(entries))).toBe("ETF_DUPLICATE_KEY");
-      // two keys of a Map of the program's own are different objects
+      // In a JavaScript Map, two keys can be different objects but equal terms.
       expect(codeOf(() => encode(new Map(entries)))).toBe(
         new Map(entries).size === entries.length ? "ETF_DUPLICATE_KEY" : undefined,
       );

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { makeCertificates } from "../../../test/trunk/certificates.ts";
 import { ending, startNorth, startSouth, WebSocket } from "../../../test/trunk/sites.ts";
 
-it.each(["ws", "wss"])("idle connections keep neither sites nor probes out (%s)", async (scheme) => {
+it.each(["ws", "wss"])("idle connections block neither sites nor health checks (%s)", async (scheme) => {
   const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];
   const south = await startSouth({}, own === undefined ? {} : { tls: { cert: own.cert, key: own.key } });
   const { port } = south.listener;
@@ -36,14 +36,14 @@ it.each(["ws", "wss"])("idle connections keep neither sites nor probes out (%s)"
     }).once("error", reject);
   });
   expect(health).toBe(200);
-  // the link that was up is untouched, and a bridge that restarts comes back
+  // The existing link is unaffected, and a restarted bridge can reconnect.
   expect(first.ledger.events).toEqual(["up"]);
   first.link.close();
   const again = startNorth(way);
   await again.ledger.up();
 });
 
-it("answers one request of each connection, however many have arrived", async () => {
+it("answers only one request per connection, however many have arrived", async () => {
   const { listener } = await startSouth();
   const socket = ending(connect(listener.port, "127.0.0.1"), (one) => one.destroy());
   socket.write("GET / HTTP/1.1\r\nHost: south\r\n\r\n".repeat(1000));
@@ -52,16 +52,19 @@ it("answers one request of each connection, however many have arrived", async ()
   expect(answers.match(/HTTP/g)).toHaveLength(1);
 });
 
-it.each(["ws", "wss"])("closes a WebSocket that sends much and proves nothing (%s)", async (scheme) => {
-  const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];
-  const tls = own === undefined ? {} : { tls: { cert: own.cert, key: own.key } };
-  const { listener } = await startSouth({}, tls, { handshakeMs: 1e6 });
-  const url = `${scheme}://127.0.0.1:${listener.port}/trunk`;
-  const stranger = ending(new WebSocket(url, ["isthmus-trunk"], { rejectUnauthorized: false }), (one) =>
-    one.terminate(),
-  );
-  stranger.on("error", () => undefined);
-  await once(stranger, "open");
-  for (let i = 0; i < 5000; i++) stranger.pong();
-  await once(stranger, "close");
-});
+it.each(["ws", "wss"])(
+  "closes a WebSocket that sends a lot of data without authenticating (%s)",
+  async (scheme) => {
+    const [own] = scheme === "wss" ? makeCertificates("127.0.0.1") : [];
+    const tls = own === undefined ? {} : { tls: { cert: own.cert, key: own.key } };
+    const { listener } = await startSouth({}, tls, { handshakeMs: 1e6 });
+    const url = `${scheme}://127.0.0.1:${listener.port}/trunk`;
+    const stranger = ending(new WebSocket(url, ["isthmus-trunk"], { rejectUnauthorized: false }), (one) =>
+      one.terminate(),
+    );
+    stranger.on("error", () => undefined);
+    await once(stranger, "open");
+    for (let i = 0; i < 5000; i++) stranger.pong();
+    await once(stranger, "close");
+  },
+);
