@@ -200,7 +200,7 @@ export class ClientConnections {
       const text =
         errors.length === 0
           ? "No node was discovered yet. Check the node names or the discovery strategy that you passed to connect()."
-          : `Could not connect to any of the ${errors.length} nodes. ${reasons}`;
+          : `None of ${errors.length} nodes can be connected. ${reasons}`;
       throw clientError("NODES_UNREACHABLE", text, { cause: error });
     }
   }
@@ -246,7 +246,7 @@ export class ClientConnections {
   /** @throws IsthmusError `NODE_CLOSED` after the client was closed */
   checkOpen(): void {
     if (this.closing.aborted)
-      throw new IsthmusError("NODE_CLOSED", "This client is closed. Call connect() to create a new one.");
+      throw new IsthmusError("NODE_CLOSED", "This client is closed. Call connect again.");
   }
 
   #pick(): Atom | undefined {
