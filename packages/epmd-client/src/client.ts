@@ -11,17 +11,17 @@ import { encodeNamesRequest, encodePort2Request } from "./requests.ts";
 
 /** Where an epmd listens. */
 export interface EpmdAddress {
-  /** Default "127.0.0.1". */
+  /** epmd's host name or IP address. Default "127.0.0.1". */
   readonly host?: string;
-  /** Default `ERL_EPMD_PORT`, else 4369. */
+  /** epmd's port. Default `ERL_EPMD_PORT`, or 4369. */
   readonly port?: number;
-  /** 4 or 6 to resolve a host name to that kind of address only. */
+  /** Set to 4 or 6 to resolve a host name only to IPv4 or only to IPv6 addresses. */
   readonly family?: 4 | 6;
 }
 
 /** Where to send a request, and its limits. */
 export interface EpmdRequestOptions extends EpmdAddress {
-  /** Time limit in milliseconds for the whole request, connecting included. Default 5000. */
+  /** The timeout for the whole request, including connecting, in milliseconds. Default 5000. */
   readonly timeoutMs?: number;
   /** Aborts the request with `EPMD_ABORTED`. */
   readonly signal?: AbortSignal;
@@ -39,7 +39,8 @@ export interface Exchanged<T> {
 }
 
 /**
- * Connects, sends one request and waits for its reply. The caller owns the socket; after an error it is closed.
+ * Connects, sends one request and waits for the reply. On success the caller must close the returned socket. On failure it is
+ * already closed.
  * @throws IsthmusError `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`,
  * `EPMD_REPLY_TOO_LARGE`, `EPMD_OPTIONS_INVALID`
  */
@@ -82,7 +83,7 @@ export async function exchange<T>(
       try {
         const complete = read();
         if (complete === undefined) return;
-        if (reader.trailing > 0) throw tooMuch(where, reader.trailing, context);
+        if (reader.trailing > 0) throw trailingBytes(where, reader.trailing, context);
         settle();
         resolve({ reply: complete.reply, socket });
       } catch (error) {
@@ -97,13 +98,13 @@ export async function exchange<T>(
     const onData = (chunk: Buffer): void => advance(() => reader.push(chunk));
     const onEnd = (): void => advance(() => reader.end());
     const onError = (error: Error): void => fail(networkError(error, where, connected, context));
-    const timer = clock.after(timeoutMs, () => fail(tooLate(where, timeoutMs, context)));
+    const timer = clock.after(timeoutMs, () => fail(timedOut(where, timeoutMs, context)));
     signal?.addEventListener("abort", onAbort, { once: true });
     socket.on("connect", onConnect).on("data", onData).on("end", onEnd).on("error", onError);
   });
 }
 
-/** `epmd at 10.0.0.5:4369`, for error messages. */
+/** Describes an epmd for error messages, such as `epmd at 10.0.0.5:4369`. */
 export function epmdAt(host: string, port: number): string {
   return `epmd at ${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
@@ -113,54 +114,56 @@ export function discard(socket: Socket): void {
   socket.on("error", () => undefined).destroy();
 }
 
-const START =
-  "Start the node there with a name, as `elixir --name shop1@127.0.0.1`, which also starts epmd. Or run `epmd -daemon`, or check host and port.";
+const START_ADVICE =
+  "Check the host and port. To start epmd on that host, start a named node (such as `elixir --name shop1@127.0.0.1`) or run `epmd -daemon`.";
 
 type Context = Readonly<Record<string, unknown>>;
 
-/**
- * A network error means that epmd is unreachable if it happens while connecting, and that there was no reply
- * if it happens later.
- */
+/** Wraps a socket error. An error while connecting becomes `EPMD_UNREACHABLE`, and a later one becomes `EPMD_NO_REPLY`. */
 function networkError(cause: Error, where: string, connected: boolean, context: Context): Error {
   if (isIsthmusError(cause)) return cause;
   const reason = (cause as NodeJS.ErrnoException).code ?? cause.message;
   if (reason === "ENOTFOUND" || reason === "EAI_AGAIN")
     return epmdError(
       "EPMD_UNREACHABLE",
-      `The host name of ${where} was not found (${reason}). Check its spelling, and the name resolution of this machine.`,
+      `The host name of ${where} was not found (${reason}). Check its spelling, and this machine's DNS settings.`,
       { cause, context },
     );
   return connected
     ? epmdError(
         "EPMD_NO_REPLY",
-        `The connection to ${where} was lost before an answer came (${reason}). Check that this port is epmd's.`,
+        `The connection to ${where} was lost before an answer came (${reason}). Check that the program on this port is epmd.`,
         { cause, context },
       )
-    : epmdError("EPMD_UNREACHABLE", `No connection to ${where} (${reason}). ${limitAdvice(cause) ?? START}`, {
-        cause,
-        context,
-      });
+    : epmdError(
+        "EPMD_UNREACHABLE",
+        `No connection to ${where} (${reason}). ${limitAdvice(cause) ?? START_ADVICE}`,
+        {
+          cause,
+          context,
+        },
+      );
 }
 
-function tooLate(where: string, timeoutMs: number, context: Context): Error {
+function timedOut(where: string, timeoutMs: number, context: Context): Error {
   return epmdError(
     "EPMD_TIMEOUT",
-    `${where} did not answer within ${timeoutMs} ms. Check that host and the network.`,
+    `${where} did not answer within ${timeoutMs} ms. Check that the host is up and reachable.`,
     { context: { ...context, timeoutMs } },
   );
 }
 
-function tooMuch(where: string, bytes: number, context: Context): Error {
+function trailingBytes(where: string, bytes: number, context: Context): Error {
   return epmdError(
     "EPMD_REPLY_MALFORMED",
-    `${where} sent ${bytes} bytes after its answer. Check that this port is epmd's.`,
+    `${where} sent ${bytes} bytes after its answer. Check that the program on this port is epmd.`,
     { context: { ...context, bytes } },
   );
 }
 
 /**
- * PORT2: asks epmd for the node `name`, the part before `@`. `undefined` when no such node is registered.
+ * Asks epmd for a node's port (the PORT2 request). `name` is the part of the node name before `@`. Returns undefined if no
+ * such node is registered.
  * @throws IsthmusError `EPMD_NAME_INVALID`, `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`,
  * `EPMD_REPLY_MALFORMED`
  */
@@ -172,8 +175,8 @@ export async function lookupPort(
 }
 
 /**
- * NAMES: all registered nodes, the newest first.
- * @throws IsthmusError as {@link lookupPort}, and `EPMD_REPLY_TOO_LARGE`
+ * Lists all registered nodes, newest first (the NAMES request).
+ * @throws IsthmusError the same errors as {@link lookupPort}, and `EPMD_REPLY_TOO_LARGE`
  */
 export async function listNames(options: EpmdRequestOptions = {}): Promise<EpmdNames> {
   return await ask(encodeNamesRequest(), namesFormat, options);

@@ -3,8 +3,8 @@ const MAX_NAME = 253;
 const LABEL = /^[a-z0-9_-]{1,63}$/i;
 
 /**
- * Whether `name` can be looked up: labels of letters, digits, `-` and `_`, with or without a final dot. Other scripts
- * need their ASCII form (`xn--...`).
+ * Whether `name` is a valid DNS name, made of letters, digits, `-` and `_`, with or without a final dot. International names
+ * must be in their ASCII form (`xn--...`).
  */
 export function isDomainName(name: string): boolean {
   const bare = withoutFinalDot(name);
@@ -42,7 +42,7 @@ export function readSearchList(text: string): SearchList {
       .replace(/[#;].*$/, "")
       .trim()
       .split(/\s+/);
-    // the last of these lines wins; "." means none
+    // The last `domain` or `search` line wins. A "." stands for no domain.
     if (keyword === "domain" || keyword === "search") search = values.filter((value) => value !== ".");
     else if (keyword === "options")
       for (const value of values) ndots = Number(/^ndots:(\d{1,2})$/.exec(value)?.[1] ?? ndots);

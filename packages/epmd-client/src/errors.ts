@@ -20,7 +20,7 @@ export const EPMD_ERRORS = {
   },
   EPMD_ABORTED: {
     meaning: "Your `AbortSignal` aborted the request.",
-    cure: "Nothing.",
+    cure: "No action is needed.",
   },
   EPMD_NO_REPLY: {
     meaning: "epmd closed the connection without an answer.",
@@ -32,7 +32,7 @@ export const EPMD_ERRORS = {
   },
   EPMD_REPLY_TOO_LARGE: {
     meaning: "The reply is larger than `maxReplyBytes`.",
-    cure: "Raise `maxReplyBytes` if so many nodes are registered.",
+    cure: "Raise `maxReplyBytes` if epmd really has that many nodes registered.",
   },
   EPMD_NAME_INVALID: {
     meaning: "epmd does not accept a name that is empty, too long, or contains `@` or NUL.",
@@ -47,11 +47,11 @@ export const EPMD_ERRORS = {
     cure: "Check that epmd is running. If you set `keep: false`, register again.",
   },
   EPMD_OPTIONS_INVALID: {
-    meaning: "An option has a value that cannot be used.",
-    cure: "Correct the option.",
+    meaning: "An option has an invalid value.",
+    cure: "Correct the option that the message names.",
   },
   EPMD_ENVIRONMENT_INVALID: {
-    meaning: "`ERL_EPMD_PORT` or `ERL_EPMD_ADDRESS` cannot be used.",
+    meaning: "`ERL_EPMD_PORT` or `ERL_EPMD_ADDRESS` has an invalid value.",
     cure: "Correct or remove the variable.",
   },
   NODE_NOT_REGISTERED: {
@@ -59,25 +59,25 @@ export const EPMD_ERRORS = {
     cure: "Start the node, or check its name.",
   },
   EPMD_PORT_IN_USE: {
-    meaning: "Another program uses the port of the embedded server.",
-    cure: "Use the running epmd (`ensureEpmdServer`), or choose another port.",
+    meaning: "The embedded epmd server cannot start, because another program is using its port.",
+    cure: "If that program is epmd, call `ensureEpmdServer` to use it. Otherwise choose another port.",
   },
   EPMD_LISTEN_FAILED: {
     meaning: "The embedded server cannot listen on the address.",
-    cure: "Choose an address of this host and a port that you may use.",
+    cure: "Choose an address of this host and a port that this user is allowed to bind.",
   },
   EPMD_REQUEST_MALFORMED: {
     meaning: "The embedded epmd server got an invalid request.",
-    cure: "Check which program connects.",
+    cure: "Find out which program is connecting to the epmd port.",
   },
   EPMD_REQUEST_TOO_LARGE: {
     meaning: "The embedded epmd server got a request of more than 3057 bytes.",
-    cure: "Check which program connects.",
+    cure: "Find out which program is connecting to the epmd port.",
   },
   EPMD_REQUEST_FORBIDDEN: {
     meaning:
       "The embedded epmd server refused a registration from another host, or `epmd -kill` or `epmd -stop` while nodes are registered.",
-    cure: "Register with the epmd of the node's own host. Set `ERL_EPMD_RELAXED_COMMAND_CHECK` to allow both commands.",
+    cure: "Register each node with the epmd on its own host. To allow `epmd -kill` and `epmd -stop`, set `ERL_EPMD_RELAXED_COMMAND_CHECK`.",
   },
   EPMD_REQUEST_TIMEOUT: {
     meaning: "A request to the embedded epmd server was not complete within `packetTimeoutMs`.",
@@ -85,7 +85,7 @@ export const EPMD_ERRORS = {
   },
   EPMD_TOO_MANY_CONNECTIONS: {
     meaning: "The embedded epmd server has more than `maxConnections` connections without a registration.",
-    cure: "Raise `maxConnections`, or check which program connects.",
+    cure: "Raise `maxConnections`, or find out which program is opening the connections.",
   },
   EPMD_TOO_MANY_NAMES: {
     meaning: "The embedded epmd server has more than `maxNames` registrations.",
@@ -99,5 +99,5 @@ export const EPMD_ERROR_CODES = codesOf(EPMD_ERRORS);
 /** One of {@link EPMD_ERROR_CODES}. */
 export type EpmdErrorCode = keyof typeof EPMD_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an IsthmusError with one of this package's codes. */
 export const epmdError: ErrorOf<EpmdErrorCode> = newError;

@@ -9,7 +9,10 @@ import { isDomainName, readSearchList, searchNames } from "./domain-name.ts";
 export interface HostFiles {
   readonly hostsFile: string;
   readonly resolvConf: string;
-  /** Lists where the system looks for hosts. Without it, we assume that the system may look anywhere. */
+  /**
+   * The file that lists the system's sources of host names. If it is not given, we assume that there are sources other than
+   * the hosts file and DNS.
+   */
   readonly nsswitchConf?: string;
 }
 
@@ -19,7 +22,7 @@ export const MACHINE_FILES: HostFiles = {
   nsswitchConf: "/etc/nsswitch.conf",
 };
 
-/** How the system would look for one host. */
+/** The steps that the system resolver would take to look up one host. */
 export interface LookupPlan {
   /** The absolute names to look up in DNS, in order. */
   readonly names: readonly string[];
@@ -33,7 +36,7 @@ export interface LookupPlan {
 
 /** Works out how to look up `host`, from the configuration files, `LOCALDOMAIN` and `RES_OPTIONS`. */
 export function lookupPlan(host: string, files: HostFiles, env: NodeJS.ProcessEnv = process.env): LookupPlan {
-  // later lines win, so the default comes first and the environment last
+  // Later lines win, so the default comes first and the environment variables last.
   const conf = [
     `search ${ownDomain()}`,
     read(files.resolvConf),
@@ -41,7 +44,7 @@ export function lookupPlan(host: string, files: HostFiles, env: NodeJS.ProcessEn
     `options ${env["RES_OPTIONS"] ?? ""}`,
   ].join("\n");
   const sources = hostSources(files);
-  // the system also accepts addresses such as 127.1, and names in other scripts
+  // Leave unusual forms, such as the address 127.1 or non-ASCII names, to the system resolver.
   const isOrdinary = isDomainName(host) && !/^[\d.]+$/.test(host);
   const usesDns = sources.some((source) => source !== "files" && source !== "myhostname");
   const isOther = (source: string): boolean =>
@@ -66,8 +69,8 @@ export function hostsEntries(host: string, files: HostFiles): string[] {
 }
 
 /**
- * The host that a BEAM on this machine appends to a long node name that has no host part (see `inet_config`).
- * The domain comes from `domain` in resolv.conf, from the host name, or from the host's canonical name.
+ * Returns the host that a BEAM on this machine would append to `--name foo` (see OTP's `inet_config`). The domain comes from
+ * `domain` in resolv.conf, from the host name, or from the host's canonical name.
  * @returns undefined if the configuration files have no domain for it
  */
 export function ownLongHost(files: HostFiles = MACHINE_FILES): string | undefined {

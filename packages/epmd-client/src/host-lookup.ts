@@ -1,8 +1,9 @@
-// Our own host name lookup. `dns.lookup` takes a thread for each call and Node.js runs only two at once, so two names without an
-// answer would hold up all others, even those in the hosts file. The process cannot exit while such a call runs, either.
+// Our own host name lookup. `dns.lookup` takes a thread for each call and Node.js runs only two at once, so two names that
+// get no answer would hold up all other lookups, even of names in the hosts file. The process also cannot exit while such a
+// call runs.
 //
-// So we read the hosts file and ask the name servers ourselves, following the system's configuration. The system is asked only if it
-// has other sources for the name, such as mDNS or LDAP.
+// So we read the hosts file and ask the name servers ourselves, following the system's configuration. The system resolver is
+// used only if it has other sources for the name, such as mDNS or LDAP.
 import { type LookupAddress, type LookupOptions, promises } from "node:dns";
 import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
@@ -15,12 +16,12 @@ import { askNameServers, delay } from "./name-servers.ts";
  * The timeout for a lookup. It is slightly shorter than the timeout for an epmd request, so that the error
  * names the real cause.
  */
-const LIMIT_MS = 4750;
-/** How long the name servers may be silent before the system's other sources are asked as well. */
+const TIMEOUT_MS = 4750;
+/** How long to wait for the name servers before also asking the system resolver, which may have other sources. */
 const SILENCE_MS = 1500;
-/** An answer that took longer than this is cached, because connecting to a node looks up its host twice. */
+/** A lookup that takes longer than this is cached, because connecting to a node looks up its host twice. */
 const SLOW_MS = 400;
-const KEEP_MS = 10_000;
+const CACHE_MS = 10_000;
 
 type Addresses = readonly LookupAddress[];
 
@@ -47,7 +48,7 @@ interface Shared {
 class HostFinder {
   readonly #sources: HostSources;
   readonly #running = new Map<string, Shared>();
-  readonly #kept = new Map<string, Addresses>();
+  readonly #cache = new Map<string, Addresses>();
   /** Calls to the system resolver cannot be cancelled, so they outlive the lookups that started them. */
   readonly #systemCalls = new Map<string, Promise<Addresses>>();
   #systemQueue: Promise<unknown> = Promise.resolve();
@@ -59,8 +60,8 @@ class HostFinder {
   /** Resolves with no addresses if the host does not exist. @throws IsthmusError `HOST_LOOKUP_FAILED` */
   async find(host: string, preferred: 4 | 6, signal: AbortSignal | undefined): Promise<Addresses> {
     const key = `${preferred} ${host}`;
-    const kept = this.#kept.get(key);
-    if (kept !== undefined) return kept;
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
     const shared = this.#running.get(key) ?? this.#start(key, host, preferred);
     shared.callers++;
     let leave = (): void => undefined;
@@ -68,7 +69,7 @@ class HostFinder {
     try {
       return await new Promise<Addresses>((resolve, reject) => {
         leave = () => reject(noAnswer(host, signal?.reason));
-        timer = setTimeout(leave, LIMIT_MS);
+        timer = setTimeout(leave, TIMEOUT_MS);
         signal?.addEventListener("abort", leave);
         if (signal?.aborted) leave();
         shared.found.then(resolve, reject);
@@ -76,7 +77,7 @@ class HostFinder {
     } catch (error) {
       const own = ownAddresses(host);
       if (own.length === 0 || signal?.aborted) throw error;
-      return this.#keep(key, own);
+      return this.#remember(key, own);
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", leave);
@@ -91,22 +92,24 @@ class HostFinder {
     const abort = new AbortController();
     const started = performance.now();
     const found = this.#search(host, preferred, abort.signal).then((addresses) =>
-      addresses.length > 0 && performance.now() - started > SLOW_MS ? this.#keep(key, addresses) : addresses,
+      addresses.length > 0 && performance.now() - started > SLOW_MS
+        ? this.#remember(key, addresses)
+        : addresses,
     );
     const shared = { found, abort, callers: 0 };
     this.#running.set(key, shared);
     return shared;
   }
 
-  #keep(key: string, addresses: Addresses): Addresses {
-    this.#kept.set(key, addresses);
-    void delay(KEEP_MS).then(() => this.#kept.delete(key));
+  #remember(key: string, addresses: Addresses): Addresses {
+    this.#cache.set(key, addresses);
+    void delay(CACHE_MS).then(() => this.#cache.delete(key));
     return addresses;
   }
 
   async #search(host: string, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses> {
-    // Outside Linux, some name servers (a VPN's, for example) are not listed in any file. Bun and Deno have
-    // their own resolvers.
+    // Use the system resolver outside Linux, where some name servers (a VPN's, for example) are not listed in any file. Also
+    // use it in Bun and Deno, which have their own resolvers.
     if (process.platform !== "linux" || !isNodeJs()) return await this.#askSystem(host);
     const plan = lookupPlan(host, this.#sources);
     const inFile = inOrder(hostsEntries(host, this.#sources));
@@ -144,8 +147,8 @@ class HostFinder {
   }
 
   /**
-   * When the name servers do not answer, the system resolver is slow too. These calls therefore run one at a
-   * time, which leaves the second lookup thread free.
+   * Queues a call to the system resolver. When the name servers do not answer, these calls are slow too, so they run one at a
+   * time and leave Node.js's second lookup thread free.
    */
   #askSystemInTurn(host: string, signal: AbortSignal): Promise<Addresses> {
     const answer = this.#systemQueue.then(() => (signal.aborted ? [] : this.#askSystem(host)));
@@ -189,8 +192,8 @@ export function connectToHost(options: TcpNetConnectOpts): Socket {
 }
 
 /**
- * Like a BEAM, we resolve the machine's own name to loopback if no other source knows it. RFC 6761 asks the
- * same for `localhost`.
+ * Like a BEAM, we resolve the machine's own name to loopback if no other source knows it. RFC 6761 recommends the same for
+ * `localhost`.
  */
 function ownAddresses(host: string): Addresses {
   const own = hostname().toLowerCase();
@@ -199,7 +202,7 @@ function ownAddresses(host: string): Addresses {
   return isOwn ? ["127.0.0.1", "::1"].map((address) => ({ address, family: isIP(address) })) : [];
 }
 
-/** Sorts as the system does: IPv6 comes first if this machine has a global IPv6 address. */
+/** Sorts addresses as the system resolver does, with IPv6 first if this machine has a global IPv6 address. */
 function inOrder(addresses: readonly string[]): Addresses {
   const own = Object.values(networkInterfaces()).flatMap((one) => one ?? []);
   const first = own.some((one) => one.family === "IPv6" && !one.internal && one.scopeid === 0) ? 6 : 4;
@@ -216,7 +219,7 @@ function noAnswer(host: string, cause?: unknown): Error {
   );
 }
 
-/** The error that `dns.lookup` would give, because libraries check its code. */
+/** Builds the same ENOTFOUND error as `dns.lookup`, because other libraries check for that code. */
 function notFound(host: string, family = 0): Error {
   const text = `getaddrinfo ENOTFOUND ${host}${family === 0 ? "" : `: it has no IPv${family} address`}`;
   return Object.assign(new Error(text), { code: "ENOTFOUND", hostname: host });

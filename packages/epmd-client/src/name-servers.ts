@@ -3,11 +3,14 @@
 // one starts, and the order only decides which answer is used.
 import { promises } from "node:dns";
 
-/** How long a query runs alone before the next server, or the rest of the search list, is asked too. */
+/** How long to wait for a query before also asking the next server, or trying the rest of the search list. */
 const STAGGER_MS = 500;
-/** How long we wait for the second address family. Some servers and firewalls drop AAAA queries (RFC 4074). */
+/**
+ * After the preferred address family has been answered, how long to wait for the other. Some servers and firewalls drop AAAA
+ * queries (RFC 4074).
+ */
 const SECOND_FAMILY_MS = 500;
-/** How long we wait for the preferred family when the other one has addresses. */
+/** After the other address family has returned addresses, how long to keep waiting for the preferred one. */
 const PREFERRED_FAMILY_MS = 3000;
 /** Each server is asked twice, because a packet may be lost. */
 const ROUNDS = 2;
@@ -16,7 +19,7 @@ const QUERY = { timeout: 5000, tries: 1 };
 /** The addresses of a name. The list is empty if the name has none, and undefined if no server answered. */
 export type Answer = readonly string[] | undefined;
 
-/** One lookup in DNS. */
+/** The parameters of {@link askNameServers}. */
 export interface DnsLookup {
   /** The absolute names to try, in the order of the search list. */
   readonly names: readonly string[];
@@ -24,7 +27,7 @@ export interface DnsLookup {
   readonly families: readonly (4 | 6)[];
   /** @default the machine's current name servers */
   readonly servers?: readonly string[] | undefined;
-  /** Cancels all queries. Abort it after the answer too, or open queries keep the process alive. */
+  /** Cancels all queries. Abort it even after a successful lookup, or the remaining queries keep the process alive. */
   readonly signal: AbortSignal;
 }
 
@@ -55,12 +58,12 @@ export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
     const answer = await bothFamilies(start(name));
     if (answer === undefined || answer.length > 0) return answer;
   }
-  // a name may still turn out to have addresses of the second family
+  // A slow query for the second address family may still return addresses, so wait for it briefly.
   const late = Promise.all([...queries.values()].flat());
   return (await Promise.race([late, delay(SECOND_FAMILY_MS)]))?.find((answer) => answer?.length) ?? [];
 }
 
-/** Combines the answers for one name. An answer for one family is enough. */
+/** Combines the IPv4 and IPv6 answers for one name. If one of them is slow, the other is returned alone. */
 async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer> {
   const answers: Answer[] = [];
   await new Promise((enough) => {
@@ -75,7 +78,7 @@ async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer
   return answers.some((answer) => answer !== undefined) ? answers.flatMap((one) => one ?? []) : undefined;
 }
 
-/** Asks one server after the other, and takes the first answer. */
+/** Asks the servers one after another, without waiting for a slow one, and returns the first answer. */
 function query(
   resolvers: readonly promises.Resolver[],
   name: string,
@@ -84,7 +87,10 @@ function query(
 ): Promise<Answer> {
   return new Promise((resolve) => {
     let isAnswered = false;
-    /** Like the system, we move on to the next name when the servers only report failures, such as SERVFAIL. */
+    /**
+     * Becomes `[]` if a server reports a failure such as SERVFAIL. Like the system resolver, we then move on to the next
+     * name.
+     */
     let failure: Answer;
     const ask = async (resolver: promises.Resolver): Promise<void> => {
       try {

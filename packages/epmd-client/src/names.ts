@@ -12,12 +12,12 @@ export interface EpmdNodeInfo {
   readonly port: number;
   /** A BEAM registers "normal" even when it is hidden; erl_interface registers "hidden". */
   readonly nodeType: EpmdNodeType;
-  /** 0 = TCP, also over IPv6. */
+  /** The transport protocol. 0 means TCP, over either IPv4 or IPv6. */
   readonly protocol: number;
-  /** Highest and lowest distribution version; nodes of OTP 25 to 29 announce 6 and 5. */
+  /** The highest and lowest distribution protocol versions. Nodes on OTP 25 to 29 announce 6 and 5. */
   readonly highVersion: number;
   readonly lowVersion: number;
-  /** Free for use by the node; a BEAM leaves it empty. */
+  /** Arbitrary data that the node registered. A BEAM leaves it empty. */
   readonly extra: Buffer;
 }
 
@@ -42,7 +42,7 @@ export function checkInteger(what: string, value: number, least: number, most: n
   );
 }
 
-/** Limits of a name in characters and in UTF-8 bytes (`MAXSYMLEN` of epmd). */
+/** The maximum length of a name, in characters and in UTF-8 bytes (epmd's `MAXSYMLEN`). */
 export const MAX_NAME_CHARACTERS = 255;
 export const MAX_NAME_BYTES = 1020;
 
@@ -51,7 +51,7 @@ export function isRegistrableName(name: Buffer): boolean {
   return name.length <= MAX_NAME_BYTES && isUtf8(name) && countCharacters(name) <= MAX_NAME_CHARACTERS;
 }
 
-/** Number of characters in valid UTF-8: continuation bytes do not count. */
+/** Counts the characters in valid UTF-8, by skipping continuation bytes. */
 export function countCharacters(utf8: Buffer): number {
   let count = 0;
   for (const byte of utf8) if ((byte & 0xc0) !== 0x80) count++;

@@ -17,11 +17,11 @@ import { type Alive2Fields, encodeAlive2Request } from "./requests.ts";
 
 /** Tells {@link register} which node to register with which epmd, and how to keep it registered. */
 export interface RegisterOptions extends Alive2Fields {
-  /** The epmd to register with. Default the local one. */
+  /** The epmd to register with. Default: the epmd on this host. */
   readonly epmd?: EpmdAddress;
-  /** Time limit in milliseconds of each attempt. Default 5000. */
+  /** The timeout for each attempt, in milliseconds. Default 5000. */
   readonly timeoutMs?: number;
-  /** Aborts the first attempt only. Later, use {@link Registration.close}. */
+  /** Aborts the initial registration. Once that has succeeded, use {@link Registration.close} instead. */
   readonly signal?: AbortSignal;
   /** Register again whenever the connection to epmd is lost. Default true. */
   readonly keep?: boolean;
@@ -37,11 +37,11 @@ export interface RegisterOptions extends Alive2Fields {
 
 /** What can happen to a registration after it has first succeeded. */
 export type RegistrationChange =
-  /** The connection to epmd is lost: other nodes cannot find this one. */
+  /** The connection to epmd was lost, so other nodes cannot find this one. */
   | { readonly type: "lost"; readonly error: IsthmusError }
   /** An attempt to register again failed. `EPMD_NAME_TAKEN` means that another node has the name now. */
   | { readonly type: "retry-failed"; readonly error: IsthmusError; readonly attempt: number }
-  /** Registered again. */
+  /** The name is registered again. */
   | { readonly type: "restored" };
 
 /** A name that is registered with epmd for as long as its connection is open. */
@@ -63,8 +63,8 @@ const DEFAULT_RETRY: BackoffOptions = { firstMs: 250, maxMs: 4000 };
 /**
  * Registers a node with epmd (ALIVE2) and keeps it registered.
  *
- * Listen first, then register, as a BEAM does. When the connection to epmd is lost, the name is registered again, with
- * growing, random delays. The creation of a later registration is ignored.
+ * Start listening before you register, as a BEAM does. If the connection to epmd is lost, the name is registered again, with
+ * exponential backoff. The node keeps the creation from its first registration.
  * @throws IsthmusError `EPMD_NAME_TAKEN`, `EPMD_NAME_INVALID`, `EPMD_OPTIONS_INVALID`, `EPMD_UNREACHABLE`,
  * `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
  */
@@ -82,7 +82,10 @@ interface Announced {
 /** The registrations of this process that are waiting for epmd's answer. */
 const announcing = new Set<{ readonly name: string; readonly port: number }>();
 
-/** Whether this process is registering that node right now. It lets an embedded epmd tell our nodes from those of other programs. */
+/**
+ * Whether this process is registering that node right now. The embedded epmd uses this to tell our own nodes from other
+ * programs' nodes.
+ */
 export function isAnnouncing(name: string, port: number): boolean {
   return [...announcing].some((node) => node.name === name && node.port === port);
 }
@@ -157,7 +160,7 @@ class KeptRegistration implements Registration {
     await this.close();
   }
 
-  /** epmd closes its side after it has removed the name, so that is the confirmation. */
+  /** Closes our side of the connection and waits for epmd to close its side, which it does after removing the name. */
   async #deregister(socket: Socket): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = this.#clock.after(this.#options.timeoutMs ?? DEFAULT_TIMEOUT_MS, () => socket.destroy());
@@ -175,7 +178,7 @@ class KeptRegistration implements Registration {
     const lose = (why: string, cause?: unknown): void => {
       error ??= epmdError(
         "EPMD_REGISTRATION_LOST",
-        `The registration of ${JSON.stringify(this.name)} with epmd is lost: ${why}. Check that epmd is running; without \`keep\`, register again.`,
+        `The registration of ${JSON.stringify(this.name)} with epmd was lost: ${why}. Check that epmd is running. If you set \`keep: false\`, register again.`,
         { cause, context: { name: this.name } },
       );
     };

@@ -1,11 +1,11 @@
 import { isRegistrableName, MAX_NAME_BYTES } from "./names.ts";
 import type { ReplyNode } from "./replies.ts";
 
-/** A registered node. Its buffers are copies. */
+/** A node in the registry. Its buffers are copies, so they do not keep the received bytes in memory. */
 export interface RegisteredNode extends ReplyNode {
-  /** 32 bits, never 0 to 3. */
+  /** The node's 32-bit creation, which is always at least 4. */
   readonly creation: number;
-  /** The connection that holds the registration. */
+  /** The ID of the connection that holds the registration. */
   readonly owner: number;
 }
 
@@ -13,7 +13,10 @@ export interface RegisteredNode extends ReplyNode {
 export interface RegistryLimits {
   /** The maximum number of registered names. Default 1000. */
   readonly maxNames?: number;
-  /** How many unused names keep their creation counter. The oldest is forgotten first. Default 1000, as in epmd. */
+  /**
+   * For how many unregistered names the creation counter is remembered. The oldest is forgotten first. Default 1000, as in
+   * epmd.
+   */
   readonly maxUnusedNames?: number;
 }
 
@@ -29,10 +32,10 @@ export type RegisterResult =
 export class NodeRegistry {
   readonly #maxNames: number;
   readonly #maxUnusedNames: number;
-  /** By name, in the order of registration. */
+  /** The registered nodes by name, in the order of registration. */
   readonly #active = new Map<string, RegisteredNode>();
   readonly #byOwner = new Map<number, string>();
-  /** By name, in the order in which they were unregistered. */
+  /** The formerly registered nodes by name, in the order in which they were unregistered. */
   readonly #unused = new Map<string, RegisteredNode>();
   /** The encoded NAMES reply. It is cached until the names change, because many clients may ask at once. */
   namesReply: Buffer | undefined;
@@ -66,7 +69,7 @@ export class NodeRegistry {
     return { ok: true, creation };
   }
 
-  /** Removes the name of this connection. False when it has none. */
+  /** Removes the name that this connection registered. Returns false if it has none. */
   unregister(owner: number): boolean {
     const key = this.#byOwner.get(owner);
     if (key === undefined) return false;
@@ -82,7 +85,7 @@ export class NodeRegistry {
     return true;
   }
 
-  /** The registered node of this name. */
+  /** Returns the registered node with this name, if any. */
   find(name: Buffer): RegisteredNode | undefined {
     return this.#active.get(name.toString("latin1"));
   }

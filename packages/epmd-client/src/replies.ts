@@ -1,3 +1,5 @@
+// Encodes and decodes epmd's replies ("EPMD Protocol" in OTP's `erl_dist_protocol`).
+
 import { epmdError } from "./errors.ts";
 import { decodeNodeType, type EpmdNodeInfo } from "./names.ts";
 
@@ -8,7 +10,7 @@ const PORT2_RESP = 119;
 /** epmd sends this instead of a creation when it refuses a registration. */
 const REFUSED_CREATION = 99;
 
-/** Nodes of this version and later get a creation of 32 bits. */
+/** Nodes with this distribution version or later get a 32-bit creation. */
 const BIG_CREATION_VERSION = 6;
 
 /** The fields of a node that replies contain. */
@@ -22,22 +24,22 @@ export interface ReplyNode {
   readonly extra: Buffer;
 }
 
-/** Answer to ALIVE2. */
+/** epmd's reply to a registration (ALIVE2). */
 export type Alive2Reply =
   | { readonly ok: true; readonly creation: number }
   /** `result` is epmd's error number, which is always 1. */
   | { readonly ok: false; readonly result: number };
 
-/** Answer to NAMES. */
+/** epmd's reply to a request for all names (NAMES). */
 export interface EpmdNames {
   readonly epmdPort: number;
-  /** The newest first. */
+  /** The registered nodes, newest first. */
   readonly nodes: { readonly name: string; readonly port: number }[];
 }
 
 /**
- * Answer to ALIVE2. Its format depends on the highest version of the client.
- * @param creation 32 bits; `undefined` when the registration is refused
+ * Encodes the reply to ALIVE2. The format depends on the highest distribution version that the client supports.
+ * @param creation the 32-bit creation, or undefined to refuse the registration
  */
 export function encodeAlive2Reply(highVersion: number, creation: number | undefined): Buffer {
   const result = creation === undefined ? 1 : 0;
@@ -54,12 +56,12 @@ export function encodeAlive2Reply(highVersion: number, creation: number | undefi
   );
 }
 
-/** The creation for nodes before distribution version 6: 1 to 3. */
+/** Reduces a creation to the range 1 to 3, for nodes older than distribution version 6. */
 export function foldCreation(creation: number): number {
   return (creation % 3) + 1;
 }
 
-/** Answer to PORT2; `undefined` when no such node is registered. */
+/** Encodes the reply to PORT2. Pass undefined if no such node is registered. */
 export function encodePort2Reply(node: ReplyNode | undefined): Buffer {
   if (node === undefined) return Buffer.of(PORT2_RESP, 1);
   const reply = Buffer.alloc(14 + node.name.length + node.extra.length);
@@ -76,7 +78,7 @@ export function encodePort2Reply(node: ReplyNode | undefined): Buffer {
   return reply;
 }
 
-/** Answer to NAMES; `nodes` newest first. */
+/** Encodes the reply to NAMES. `nodes` should be sorted newest first. */
 export function encodeNamesReply(
   epmdPort: number,
   nodes: Iterable<Pick<ReplyNode, "name" | "port">>,
@@ -91,7 +93,7 @@ export function encodeNamesReply(
 
 type DumpedNode = Pick<ReplyNode, "name" | "port"> & { readonly owner: number };
 
-/** Answer to DUMP. `owner` takes the place of epmd's file descriptor. */
+/** Encodes the reply to DUMP. Where epmd prints a file descriptor, we print the connection ID in `owner`. */
 export function encodeDumpReply(
   epmdPort: number,
   active: readonly DumpedNode[],
@@ -161,7 +163,7 @@ function malformed(request: string, reply: Buffer): Error {
   const start = reply.subarray(0, 32).toString("hex");
   return epmdError(
     "EPMD_REPLY_MALFORMED",
-    `The answer to ${request} is not one of epmd (${reply.length} bytes, starting with ${start || "nothing"}). Check that this port is epmd's.`,
+    `The answer to the ${request} request is not a valid epmd reply (${reply.length} bytes, starting with ${start || "nothing"}). Check that the program on this port is epmd.`,
     { context: { request, length: reply.length, start } },
   );
 }

@@ -8,24 +8,27 @@ import {
   type EpmdNames,
 } from "./replies.ts";
 
-/** Default of `maxReplyBytes`: about ten thousand names. */
-export const DEFAULT_MAX_REPLY_BYTES = 1024 * 1024;
+/** The default for `maxReplyBytes`, which is enough for about ten thousand names. */
+const DEFAULT_MAX_REPLY_BYTES = 1024 * 1024;
 
-/** Replies have no length prefix, so each kind says here how to find its end. */
+/** Describes how to find the end of one kind of reply and decode it. epmd's replies have no length prefix. */
 export interface ReplyFormat<T> {
-  /** Length of the reply, if known from its first bytes; `Infinity` if it ends when epmd closes the connection. */
+  /**
+   * Returns how many bytes the reply needs, judging by its first bytes. `Infinity` means that it ends when epmd closes the
+   * connection.
+   */
   need(start: Buffer): number;
   /** Called once, with the whole reply. */
   decode(reply: Buffer): T;
 }
 
-/** ALIVE2: 4 or 6 bytes, depending on the tag. The connection stays open. */
+/** The reply to ALIVE2 has 4 or 6 bytes, depending on its tag. The connection stays open afterwards. */
 export const alive2Format: ReplyFormat<Alive2Reply> = {
   need: (start) => (start[0] === 118 ? 6 : start[0] === 121 ? 4 : 1),
   decode: decodeAlive2Reply,
 };
 
-/** PORT2: 2 bytes when the name is unknown; otherwise the length follows from the name and extra fields. */
+/** The reply to PORT2 has 2 bytes if the name is unknown. Otherwise its length follows from the name and extra fields. */
 export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
   need(start) {
     if (start[0] !== 119) return 1;
@@ -38,7 +41,7 @@ export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
   decode: decodePort2Reply,
 };
 
-/** The answer to NAMES_REQ. */
+/** The reply to NAMES ends when epmd closes the connection. */
 export const namesFormat: ReplyFormat<EpmdNames> = { need: () => Infinity, decode: decodeNamesReply };
 
 /**
@@ -58,7 +61,7 @@ export class ReplyReader<T> {
     this.#maxBytes = maxBytes;
   }
 
-  /** Bytes after the end of the reply. */
+  /** The number of bytes that arrived after the end of the reply. */
   get trailing(): number {
     return this.#trailing;
   }
@@ -83,7 +86,7 @@ export class ReplyReader<T> {
     if (this.#length > this.#maxBytes || (this.#need > this.#maxBytes && this.#need !== Infinity)) {
       throw epmdError(
         "EPMD_REPLY_TOO_LARGE",
-        `The answer of epmd is longer than ${this.#maxBytes} bytes. Raise maxReplyBytes if so many nodes are registered.`,
+        `epmd's reply is larger than ${this.#maxBytes} bytes. Raise maxReplyBytes if epmd really has that many nodes registered.`,
         { context: { limit: this.#maxBytes } },
       );
     }
@@ -98,7 +101,7 @@ export class ReplyReader<T> {
     if (this.#length === 0) {
       throw epmdError(
         "EPMD_NO_REPLY",
-        "epmd closed the connection without an answer. Check that this port is epmd's.",
+        "epmd closed the connection without an answer. Check that the program on this port is epmd.",
       );
     }
     return { reply: this.#format.decode(this.#join()) };

@@ -1,3 +1,5 @@
+// Encodes and decodes requests to epmd ("EPMD Protocol" in OTP's `erl_dist_protocol`).
+
 import { epmdError } from "./errors.ts";
 import { checkInteger, type EpmdNodeType, encodeName, encodeNodeType, MAX_NAME_BYTES } from "./names.ts";
 import type { ReplyNode } from "./replies.ts";
@@ -12,7 +14,7 @@ const DUMP = 100;
 const KILL = 107;
 const STOP = 115;
 
-/** Length of an ALIVE2 body without name and extra, and offset of the name. */
+/** The length of an ALIVE2 body without its name and extra fields, and the offset at which the name starts. */
 const ALIVE2_FIXED = 13;
 const ALIVE2_NAME = 11;
 
@@ -24,29 +26,29 @@ export interface Alive2Fields {
   readonly nodeType?: EpmdNodeType;
   /** Default 0, TCP. */
   readonly protocol?: number;
-  /** Default 6. Below 6, the creation is 1 to 3. */
+  /** The highest supported distribution version. Default 6. With a lower version, epmd assigns a creation from 1 to 3. */
   readonly highVersion?: number;
-  /** Default 5. */
+  /** The lowest supported distribution version. Default 5. */
   readonly lowVersion?: number;
-  /** At most 1020 bytes; default none. */
+  /** Arbitrary data of up to 1020 bytes that epmd stores with the name. Default: none. */
   readonly extra?: Uint8Array;
 }
 
 /** A decoded request. Its buffers are views into the received bytes, so copy any that you keep. */
 export type EpmdRequest =
-  /** The name has no NULs; the registry checks the rest. */
+  /** Registers a node. The name is known to contain no NUL, and the registry does the remaining checks. */
   | ({ readonly type: "alive2" } & ReplyNode)
   | { readonly type: "port2"; readonly name: Buffer }
   | { readonly type: "names" }
   /** Lists all names, including those that are no longer registered. */
   | { readonly type: "dump" }
-  /** `epmd -kill`: ends epmd. */
+  /** Sent by `epmd -kill` to stop epmd. */
   | { readonly type: "kill" }
-  /** `epmd -stop`: removes a name. */
+  /** Sent by `epmd -stop` to remove a name. */
   | { readonly type: "stop"; readonly name: Buffer };
 
 /**
- * ALIVE2: registers this node for as long as the connection is open.
+ * Encodes an ALIVE2 request, which registers a node for as long as the connection stays open.
  * @throws IsthmusError `EPMD_NAME_INVALID`, `EPMD_OPTIONS_INVALID`
  */
 export function encodeAlive2Request(fields: Alive2Fields): Buffer {
@@ -67,12 +69,12 @@ export function encodeAlive2Request(fields: Alive2Fields): Buffer {
   return frame(body);
 }
 
-/** PORT2: asks for the port of a node. */
+/** Encodes a PORT2 request, which asks for a node's port. */
 export function encodePort2Request(name: string): Buffer {
   return frame(Buffer.concat([Buffer.of(PORT2), encodeName(name)]));
 }
 
-/** NAMES: asks for all names with their ports. */
+/** Encodes a NAMES request, which asks for all names and their ports. */
 export function encodeNamesRequest(): Buffer {
   return frame(Buffer.of(NAMES));
 }
@@ -116,7 +118,8 @@ function decodeAlive2(body: Buffer): EpmdRequest {
   if (ALIVE2_FIXED + nameLength > body.length) throw malformed("an ALIVE2 request whose name is cut off");
   const extraLength = body.readUInt16BE(ALIVE2_NAME + nameLength);
   const extraStart = ALIVE2_FIXED + nameLength;
-  if (extraStart + extraLength > body.length) throw malformed("an ALIVE2 request whose extra is cut off");
+  if (extraStart + extraLength > body.length)
+    throw malformed("an ALIVE2 request whose extra field is cut off");
   const name = body.subarray(ALIVE2_NAME, ALIVE2_NAME + nameLength);
   if (name.includes(0)) throw malformed("an ALIVE2 request with a NUL in its name");
   return {

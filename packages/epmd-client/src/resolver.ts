@@ -8,7 +8,7 @@ import { checkInteger } from "./names.ts";
 export interface NodeEndpoint {
   readonly host: string;
   readonly port: number;
-  /** Distribution versions that the node announced; 6 and 5 without epmd. */
+  /** The distribution versions that the node registered with epmd. Resolvers that do not use epmd report 6 and 5. */
   readonly highVersion: number;
   readonly lowVersion: number;
 }
@@ -16,7 +16,7 @@ export interface NodeEndpoint {
 /** Limits how long a resolver may take. */
 export interface ResolveOptions {
   readonly signal?: AbortSignal;
-  /** Milliseconds; default 5000. */
+  /** The timeout, in milliseconds. Default 5000. */
   readonly timeoutMs?: number;
 }
 
@@ -28,11 +28,11 @@ const SHOWN = 5;
 
 /** Which epmd {@link epmdResolver} asks. */
 export interface EpmdResolverOptions {
-  /** epmd's port on every host. Default `ERL_EPMD_PORT`, else 4369. */
+  /** epmd's port on every host. Default `ERL_EPMD_PORT`, or 4369. */
   readonly port?: number;
-  /** 4 or 6 to use that address family only. */
+  /** Set to 4 or 6 to use only IPv4 or only IPv6. */
   readonly family?: 4 | 6;
-  /** Host to ask and to connect to, instead of the one in the node's name. */
+  /** The host to query and connect to, instead of the host in the node's name. */
   readonly host?: string;
 }
 
@@ -74,8 +74,8 @@ export interface StaticEndpoint {
 
 /**
  * Looks nodes up in a table, for clusters without epmd.
- * @param table by full node name, `name@host`
- * @param fallback resolver for nodes that are not in the table; without it they fail with `NODE_NOT_REGISTERED`
+ * @param table the addresses by full node name (`name@host`)
+ * @param fallback the resolver for nodes that are not in the table. Without it, they fail with `NODE_NOT_REGISTERED`.
  */
 export function staticResolver(
   table: Readonly<Record<string, StaticEndpoint>>,
@@ -94,13 +94,13 @@ export function staticResolver(
   };
 }
 
-/** Finds every node at the same port of its host, like a BEAM that was started with `-erl_epmd_port`. */
+/** Assumes that every node listens on the same port, like a BEAM that was started with `-erl_epmd_port`. */
 export function fixedPortResolver(port: number): NodeResolver {
   checkInteger("port", port, 1, 65535);
   return async ({ host }) => endpoint(host, port);
 }
 
-/** Without epmd no versions are known, but every release since OTP 23 supports 6. */
+/** Without epmd we cannot know a node's distribution versions, so assume 6, which every release since OTP 23 supports. */
 function endpoint(host: string, port: number): NodeEndpoint {
   return { host, port, highVersion: 6, lowVersion: 5 };
 }

@@ -28,7 +28,7 @@ export interface ServerAction {
    * closes the connection.
    */
   readonly next: "wait" | "hold" | "refused" | "close";
-  /** Why the connection is closed or the registration refused; for the log. */
+  /** Why the connection is closed or the registration is refused, for the log. */
   readonly problem?: { readonly code: EpmdErrorCode; readonly message: string };
   /**
    * What else to close: the whole server after `epmd -kill`, or the connection with this ID after
@@ -39,7 +39,10 @@ export interface ServerAction {
 
 const WAIT: ServerAction = { next: "wait" };
 
-/** One connection of an epmd server as a state machine without I/O: bytes in, {@link ServerAction} out. */
+/**
+ * A state machine for one connection to an epmd server. It takes received bytes and returns a {@link ServerAction}, without
+ * doing I/O.
+ */
 export class ServerConnection {
   readonly #options: ServerConnectionOptions;
   readonly #splitter: FrameSplitter;
@@ -130,7 +133,7 @@ export class ServerConnection {
         };
       }
       case "port2":
-        // epmd counts the terminating NUL here: a name of 255 characters can be registered, but not looked up.
+        // epmd counts the terminating NUL here, so a name of 255 characters can be registered but not looked up.
         if (!isUtf8(request.name) || countCharacters(request.name) + 1 > MAX_NAME_CHARACTERS) {
           throw epmdError(
             "EPMD_REQUEST_MALFORMED",
@@ -154,7 +157,7 @@ export class ServerConnection {
         if (!relaxedCommandCheck)
           return forbidden("epmd -stop is refused without ERL_EPMD_RELAXED_COMMAND_CHECK.");
         const node = registry.find(request.name);
-        // epmd sends both words for an unknown name
+        // The real epmd also sends both words for an unknown name.
         if (node === undefined) return { reply: Buffer.from("NOEXISTSTOPPED"), next: "close" };
         return { reply: Buffer.from("STOPPED"), next: "close", closes: node.owner };
       }
@@ -188,5 +191,5 @@ function plainAddress(address: string): string {
 const REFUSALS = {
   taken: { code: "EPMD_NAME_TAKEN", message: "The requested name belongs to another node." },
   invalid: { code: "EPMD_NAME_INVALID", message: "The requested name is too long or not UTF-8." },
-  limit: { code: "EPMD_TOO_MANY_NAMES", message: "The limit of names is reached. Raise maxNames." },
+  limit: { code: "EPMD_TOO_MANY_NAMES", message: "Too many names are registered. Raise maxNames." },
 } as const;

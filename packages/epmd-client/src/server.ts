@@ -20,33 +20,33 @@ import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machi
 /** Where an embedded epmd listens, and its limits. */
 export interface EpmdServerOptions extends RegistryLimits {
   /**
-   * IP addresses to listen on; 127.0.0.1 and ::1 are always added. Default `ERL_EPMD_ADDRESS`, else loopback only:
-   * unlike epmd, an embedded server is not open to other hosts by default. `["0.0.0.0", "::"]` means all addresses.
+   * The IP addresses to listen on, in addition to 127.0.0.1 and ::1. Use `["0.0.0.0", "::"]` for all addresses. Default
+   * `ERL_EPMD_ADDRESS`. If that is not set either, the server listens only on loopback, unlike the real epmd.
    */
   readonly addresses?: readonly string[];
-  /** Default `ERL_EPMD_PORT`, else 4369. 0 = any free port. */
+  /** The port to listen on, where 0 means any free port. Default `ERL_EPMD_PORT`, or 4369. */
   readonly port?: number;
   /**
    * Whether programs on this host may remove running nodes with `epmd -stop`, and end this server with `epmd -kill` while nodes are
    * registered. Default: whether `ERL_EPMD_RELAXED_COMMAND_CHECK` is set.
    */
   readonly relaxedCommandCheck?: boolean;
-  /** Time limit in milliseconds for sending a request and reading the answer. Default 60 000. */
+  /** How long a client may take to send its request and read the reply, in milliseconds. Default 60000. */
   readonly packetTimeoutMs?: number;
   /** The maximum number of connections without a registration. Beyond it, the oldest is closed. Default 256. */
   readonly maxConnections?: number;
-  /** Called when a node of another process has registered. Such a node cannot be found while this server is down. */
+  /** Called when a node from another OS process registers. Other nodes cannot find such a node while this server is down. */
   readonly onForeignNode?: (name: string) => void;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** Seconds since 1970, used as the first creation of a new name. Default the system time. */
+  /** Returns the Unix time in seconds, which is used as a new name's first creation. Default: the system time. */
   readonly seconds?: () => number;
 }
 
 /** A running epmd server. */
 export interface EpmdServer extends AsyncDisposable {
   readonly port: number;
-  /** The addresses it listens on. */
+  /** The addresses that the server listens on. */
   readonly addresses: readonly string[];
   /** Registered nodes, the newest first. */
   names(): { readonly name: string; readonly port: number; readonly creation: number }[];
@@ -77,7 +77,7 @@ class EmbeddedEpmd implements EpmdServer {
   readonly #connections = new Map<number, Connection>();
   /** Connections without a registration. */
   readonly #unregistered: Strangers<Connection>;
-  /** By address. */
+  /** The listening sockets, by address. */
   readonly #listeners = new Map<string, Server>();
   #port = 0;
   #nextId = 1;
@@ -195,14 +195,13 @@ class EmbeddedEpmd implements EpmdServer {
     const connection: Connection = { id, socket, machine, timer: undefined };
     this.#connections.set(id, connection);
     this.#unregistered.add(connection);
-    // The timeout starts when the connection is accepted, as in OTP 29, so that a slow sender cannot extend
-    // it.
+    // The timeout starts when the connection is accepted, as in OTP 29, so that a slow sender cannot extend it.
     connection.timer = this.#clock.after(this.#options.packetTimeoutMs ?? 60_000, () => {
       this.#logRefusal(connection, "EPMD_REQUEST_TIMEOUT", "The peer sent no complete request in time.");
       socket.destroy();
     });
     socket.on("data", (chunk) => this.#act(connection, machine.receive(chunk, this.#seconds())));
-    // "close" follows every error.
+    // Errors need no handling here, because a "close" event follows each of them.
     socket.on("error", () => undefined);
     // Free the name immediately, because the same node may already be registering again.
     socket.on("end", () => machine.closed());
@@ -231,7 +230,7 @@ class EmbeddedEpmd implements EpmdServer {
         this.#noteRegistration(connection);
         return;
       case "refused":
-        // The connection has no timeout now, but it may still be closed to make room for others.
+        // The connection no longer times out, but it still counts towards `maxConnections` and may be evicted.
         connection.timer?.cancel();
         socket.write(action.reply!);
         return;
@@ -255,7 +254,7 @@ class EmbeddedEpmd implements EpmdServer {
 }
 
 /**
- * Listens on one address. `undefined` when the host does not have this address.
+ * Listens on one address. Returns undefined if the host does not have this address.
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`
  */
 async function listenOn(
@@ -267,7 +266,7 @@ async function listenOn(
   const listener = createServer({ noDelay: true }, onSocket);
   try {
     await new Promise<void>((resolve, reject) => {
-      // Never removed: an accept that fails for lack of file descriptors must not crash the process.
+      // This listener is never removed, so that an accept that fails for lack of file descriptors does not crash the process.
       listener.on("error", reject);
       listener.listen({ host: address, port, ipv6Only: true, exclusive: true }, resolve);
     });
@@ -279,7 +278,7 @@ async function listenOn(
     if (reason !== "EADDRINUSE") throw listenFailed(address, port, reason ?? String(error), error);
     throw epmdError(
       "EPMD_PORT_IN_USE",
-      `Port ${port} of ${address} is in use, perhaps by another epmd. Use that epmd, or choose another port.`,
+      `Port ${port} on ${address} is in use, perhaps by another epmd. Use that epmd, or choose another port.`,
       { cause: error, context: { address, port } },
     );
   }
@@ -288,14 +287,17 @@ async function listenOn(
 function listenFailed(address: string, port: number, reason: string, cause?: unknown): Error {
   return epmdError(
     "EPMD_LISTEN_FAILED",
-    `Cannot listen on ${address}, port ${port}: ${reason}. Choose an address of this host and a port that you may use.`,
+    `Cannot listen on ${address}, port ${port}: ${reason}. Choose an address of this host and a port that this user is allowed to bind.`,
     { cause, context: { address, port } },
   );
 }
 
 const LOOPBACK = ["127.0.0.1", "::1"];
 
-/** Adds loopback to `wanted`, and leaves out what a wildcard address covers. @throws IsthmusError `EPMD_OPTIONS_INVALID` */
+/**
+ * Adds the loopback addresses to `wanted`, and drops addresses that a wildcard already covers. @throws IsthmusError
+ * `EPMD_OPTIONS_INVALID`
+ */
 function withLoopback(wanted: readonly string[]): string[] {
   const invalid = wanted.find((address) => isIP(address) === 0);
   if (invalid !== undefined) {
@@ -310,7 +312,7 @@ function withLoopback(wanted: readonly string[]): string[] {
   });
 }
 
-/** Attempts to find a port that is free on all addresses, when `port` is 0. */
+/** How many times to look for a port that is free on all addresses, if `port` is 0. */
 const FREE_PORT_ATTEMPTS = 20;
 const ENSURE_ATTEMPTS = 3;
 
@@ -320,8 +322,8 @@ const ENSURE_ATTEMPTS = 3;
  * It answers byte for byte like the epmd of OTP 25 to 29, with these differences:
  * - It listens on loopback only by default.
  * - With too many connections it closes the oldest without a registration, not the newest.
- * - It remembers the creations of 1000 unused names. epmd adds to that the most names that were ever in use at once.
- * - The time limit of a request starts when it is accepted, as in OTP 29, not at its last byte.
+ * - It remembers the creations of 1000 unregistered names. epmd remembers 1000 plus its peak number of registered names.
+ * - A request's timeout starts when the connection is accepted, as in OTP 29, and does not restart when bytes arrive.
  * - `epmd -kill` ends the server, not the process. There is no socket activation (`-systemd`).
  * @throws IsthmusError `EPMD_PORT_IN_USE`, `EPMD_LISTEN_FAILED`, `EPMD_OPTIONS_INVALID`, `EPMD_ENVIRONMENT_INVALID`
  */
@@ -342,8 +344,9 @@ export async function startEpmdServer(options: EpmdServerOptions = {}): Promise<
 }
 
 /**
- * Starts an epmd unless one is running. `undefined` when another epmd answers on the port.
- * @throws IsthmusError `EPMD_PORT_IN_USE` when another program uses the port; as {@link startEpmdServer}
+ * Starts an embedded epmd, unless another epmd already answers on the port. In that case it returns undefined.
+ * @throws IsthmusError `EPMD_PORT_IN_USE` if a program other than epmd uses the port, and the errors of {@link
+ * startEpmdServer}
  */
 export async function ensureEpmdServer(options: EpmdServerOptions = {}): Promise<EpmdServer | undefined> {
   for (let attempt = 1; ; attempt++) {

@@ -8,7 +8,7 @@ import { RawPeer } from "./support/tcp.ts";
 const ALIVE2 = 0x78;
 const STEPS = 400;
 
-/** Numbers that look random and are the same in every run. */
+/** A seeded pseudo-random generator, so that every run gets the same numbers. */
 function generator(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
@@ -40,7 +40,7 @@ const BAD_NAMES = [
   "f09f9880".repeat(256),
 ];
 
-/** One request with a length that fits: mostly right, often nearly right. */
+/** Generates a request with a correct length prefix. Its body is usually valid, and often almost valid. */
 function makeRequest(pick: (below: number) => number): Buffer {
   const good = NAMES[pick(NAMES.length)]!;
   const bad = Buffer.from(BAD_NAMES[pick(BAD_NAMES.length)]!, "hex");
@@ -78,14 +78,14 @@ function makeRequest(pick: (below: number) => number): Buffer {
       return framed(pick(2) === 0 ? "n" : "nx");
     default: {
       const tag = pick(256);
-      // DUMP, KILL and STOP administer epmd: our server does not know them
+      // Skip the administrative requests DUMP, KILL and STOP.
       const known = [0x64, 0x6b, 0x73].includes(tag) ? 0 : tag;
       return framed(Buffer.from([known, pick(256), pick(256)]).subarray(0, pick(4)));
     }
   }
 }
 
-/** Without what must differ: creations and the epmd's own port. */
+/** Masks the parts of a reply that always differ, which are the creations and epmd's own port. */
 function masked(tag: number | undefined, reply: Buffer): string {
   if (tag === ALIVE2 && reply[1] === 0)
     return `${String.fromCharCode(reply[0]!)} granted, ${reply.length} bytes`;
@@ -112,7 +112,7 @@ class Subject {
     return `${masked(tag, reply)}, port ${port === this.#port ? "right" : "wrong"}`;
   }
 
-  /** Ends a kept connection, by its end or by a byte, and waits until the server has closed it too. */
+  /** Ends an open connection, by closing it or sending a stray byte, and waits until the server has closed it too. */
   async release(index: number, byte: boolean): Promise<void> {
     const [peer] = this.held.splice(index, 1);
     if (byte) peer!.send(Buffer.of(0));

@@ -32,7 +32,7 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-/** A machine whose own lookup answers when the test says so. */
+/** A fake machine whose system resolver answers only when the test tells it to. */
 class Machine {
   readonly asked: string[] = [];
   readonly #waiting: ((error?: Error) => void)[] = [];
@@ -56,7 +56,7 @@ class Machine {
     });
   }
 
-  /** Lets the oldest lookup of the system end. */
+  /** Completes the oldest pending call to the system resolver. */
   answer(error?: Error): void {
     this.#waiting.shift()?.(error);
   }
@@ -194,7 +194,7 @@ describe.runIf(process.platform === "linux")("a lookup on a difficult network", 
     expect(new Set(asked)).toEqual(new Set(["A db.two.test"]));
   });
 
-  it("takes the machine's own name for loopback when nothing knows it", async () => {
+  it("resolves the machine's own name to loopback when no source knows it", async () => {
     const { port } = await serve(() => 0);
     for (const at of [port, await freePort()])
       expect(await new Machine(at, plain()).find(hostname(), {})).toBe("127.0.0.1");

@@ -17,7 +17,7 @@ const TAGS = [120, 122, 110, 100, 107, 115, 97];
 const name = fc.constantFrom("a", "b", "c", "d", "gämma", "n".repeat(255));
 const bytes = (maxLength: number) => fc.uint8Array({ maxLength }).map((array) => Buffer.from(array));
 
-/** Requests: right ones, ones whose body is nearly right, and anything. */
+/** Generates valid requests, requests with an almost valid body, and arbitrary bytes. */
 const request = fc.oneof(
   fc
     .record({ name, port: fc.integer({ min: 1, max: 65535 }), highVersion: fc.constantFrom(5, 6) })

@@ -239,7 +239,7 @@ describe("a registration that is kept", () => {
   it("does not wait forever for epmd to confirm close()", async () => {
     const clock = new FakeClock();
     let ended = false;
-    // Half-open: the other side receives the end, and does not close its own.
+    // The connection is half-open. The server receives our FIN, but does not close its own side.
     const server = await ScriptedServer.start((socket) => {
       socket.allowHalfOpen = true;
       socket.on("end", () => {

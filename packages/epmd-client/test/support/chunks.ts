@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 
-/** Cuts of `bytes`: whole, byte by byte, and random ones, which the seeds reproduce. */
+/** Ways to split `bytes` into chunks: whole, byte by byte, and at seeded random offsets. */
 export function cuts(bytes: Buffer): { readonly how: string; readonly chunks: Buffer[] }[] {
   const one = [...bytes].map((byte) => Buffer.of(byte));
   const random = [1, 2, 3, 4, 5].map((seed) => ({ how: `random ${seed}`, chunks: randomCut(bytes, seed) }));
@@ -19,7 +19,7 @@ function randomCut(bytes: Buffer, seed: number): Buffer[] {
   return chunks;
 }
 
-/** Feeds all chunks; every one but the last must give nothing. */
+/** Feeds all chunks, and checks that only the last one produces a result. */
 export function feed<T>(
   chunks: readonly Buffer[],
   push: (chunk: Buffer) => T,

@@ -6,7 +6,7 @@ export function code(expected: EpmdErrorCode): unknown {
   return expect.objectContaining({ name: "IsthmusError", code: expected });
 }
 
-/** The code of what `run` throws. */
+/** Returns the code of the error that `run` throws. */
 export function codeOf(run: () => unknown): string | undefined {
   try {
     run();

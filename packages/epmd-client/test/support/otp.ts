@@ -9,11 +9,11 @@ import { freePort, RawPeer } from "./tcp.ts";
 /** One installed Erlang/OTP. */
 export interface Otp {
   readonly release: number;
-  /** Path of one of its programs. */
+  /** Returns the path of one of this release's programs. */
   program(name: "erl" | "epmd" | "erl_call"): string;
 }
 
-/** The one in PATH and those that ISTHMUS_OTP_27 and ISTHMUS_OTP_29 name. */
+/** The OTP release in PATH, and the releases that ISTHMUS_OTP_27 and ISTHMUS_OTP_29 point to. */
 export function installedOtps(): Otp[] {
   const found = [otp((name) => name, "PATH")];
   for (const variable of ["ISTHMUS_OTP_27", "ISTHMUS_OTP_29"]) {
@@ -33,7 +33,7 @@ function otp(program: Otp["program"], where: string): Otp {
   return { release, program };
 }
 
-/** Waits until `check` gives something; fails with what `why` says when it never does. */
+/** Waits until `check` returns a value. On timeout, it fails with the message from `why`. */
 export async function eventually<T>(
   check: () => Promise<T | undefined> | T | undefined,
   why: () => string,
@@ -87,7 +87,7 @@ export class RealEpmd {
   }
 }
 
-/** Runs a program of an OTP against an epmd and gives what it prints. */
+/** Runs an OTP program against an epmd, and returns its output. */
 export async function run(
   of: Otp,
   name: "erl" | "epmd" | "erl_call",
@@ -125,7 +125,7 @@ const LOOP = `(fun Loop() -> case io:get_line("") of
     io:format("~n=> ~0tp~n", [Value]), Loop();
   _ -> halt() end end)().`;
 
-/** A real Erlang node that registers with the epmd on `epmdPort`. It ends with the test, as its input does. */
+/** A real Erlang node that registers with the epmd on `epmdPort`. It exits when its stdin closes at the end of the test. */
 export class RealNode {
   readonly name: string;
   readonly #process: ChildProcess;
@@ -181,7 +181,7 @@ export class RealNode {
     return this.#output;
   }
 
-  /** The value of Erlang expressions in one line, as Erlang prints it. */
+  /** Evaluates one line of Erlang expressions, and returns the value as Erlang prints it. */
   async eval(expressions: string): Promise<string> {
     const wanted = this.#answers++;
     this.#process.stdin!.write(`${expressions}\n`);
@@ -204,7 +204,7 @@ export class RealNode {
 /** What `erl_call` needs to reach a {@link RealNode}. */
 export const erlCallCookie: readonly string[] = ["-c", COOKIE];
 
-/** Ours, without what would send programs to another epmd or change their arguments. */
+/** Our environment, without the variables that would redirect programs to another epmd or change their arguments. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(ERL|EPMD)_/.test(name)));
 }

@@ -45,7 +45,7 @@ export class RawPeer {
     return this;
   }
 
-  /** What was received as soon as it is `length` bytes, or less if the connection ends before. */
+  /** Waits for `length` bytes and returns them. It returns fewer if the connection closes first. */
   async receive(length: number): Promise<Buffer> {
     while (this.received.length < length && !this.socket.closed) {
       await new Promise<void>((resolve) => {
@@ -55,7 +55,7 @@ export class RawPeer {
     return this.received;
   }
 
-  /** Everything until the other side closes. */
+  /** Returns all bytes received by the time the other side closes. */
   async all(): Promise<Buffer> {
     await this.closed;
     return this.received;
@@ -67,7 +67,7 @@ export class RawPeer {
   }
 }
 
-/** A TCP server that does with each connection what the test says. */
+/** A TCP server that passes each connection to the test's handler. */
 export class ScriptedServer {
   readonly port: number;
   readonly #server: Server;
