@@ -72,7 +72,7 @@ it("a node that allows only the bridge is named in log and status until it allow
   const call = () => clusters.b.eval("catch gen_server:call({orders, 'bridge@127.0.0.1'}, {add, 1, 2})");
   expect(await call()).toContain("nodedown");
   expect(lines.filter((line) => line.startsWith("connection not allowed")).join()).toContain(
-    "Allow this name there with net_kernel:allow/1.",
+    "Allow this name on that node with net_kernel:allow/1.",
   );
   const missing = () => clusters.bridge.status().mirrors[0]!.missing;
   expect(missing()).toEqual([{ node: "a1@127.0.0.1", error: "HANDSHAKE_NOT_ALLOWED" }]);

@@ -39,7 +39,7 @@ export interface AcceptedPeer {
    * The peer's flags, with `MANDATORY_25_DIGEST` expanded. The old name message carries only the low 32 bits.
    */
   readonly flags: bigint;
-  /** 0 when still unknown (old name message, or `dynamic`). */
+  /** The peer's creation. It is 0 if not known yet, which is the case after an old name message or if `dynamic` is true. */
   readonly creation: number;
   /**
    * Whether the peer asks to be assigned a node name (`NAME_ME`). If so, answer `{ named, creation }` or
@@ -63,7 +63,7 @@ export type AcceptDecision =
   | "close"
   | { readonly named: string; readonly creation: number };
 
-/** Who we are, and how to decide whether a connecting node is accepted. */
+/** Describes our node, and decides whether to accept a connecting node. */
 export interface AcceptorOptions {
   readonly local: LocalSide;
   /** Returns an unpredictable 32-bit number. */
@@ -107,12 +107,12 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     const peer = "name" in state ? state.name.peer : undefined;
     const why =
       state.kind === "awaiting_reply" || state.kind === "awaiting_complement"
-        ? `Check that it connects to ${local.name}, and that we announce the flags that it requires`
+        ? `Check that it means to connect to ${local.name}, and that this node announces the flags that it requires`
         : "Check that it is an Erlang node";
     return this.fail(
       handshakeError(
         "HANDSHAKE_CLOSED",
-        `${peer ?? "The peer"} ${howClosed(cause)} in the handshake. ${why}.`,
+        `${peer ?? "The peer"} ${howClosed(cause)} during the handshake. ${why}.`,
         {
           cause,
           context: { peer, state: state.kind },
@@ -187,7 +187,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
         return this.fail(
           handshakeError(
             "HANDSHAKE_NOT_ALLOWED",
-            `${name.peer} is not allowed to connect to ${local.name}. Check its name, and which nodes may connect.`,
+            `${name.peer} is not allowed to connect to ${local.name}. Check its name against the list of allowed nodes.`,
             { context: { peer: name.peer } },
           ),
           [encodeStatus("not_allowed")],
@@ -196,7 +196,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
         return this.fail(
           handshakeError(
             "HANDSHAKE_ALREADY_CONNECTED",
-            `${name.peer} has connected twice; this connection was closed. Use the other one.`,
+            `${name.peer} has connected twice, so this connection was closed. Use the other connection.`,
             { context: { peer: name.peer } },
           ),
         );
@@ -214,7 +214,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
       throw optionsInvalid(
         dynamic
           ? "decide must return a name on the peer's host and a 32-bit creation"
-          : "decide returned a name for a node that has one",
+          : "decide returned a name for a node that did not ask for one",
         { peer: name.peer, assigned: peer },
       );
     }
@@ -227,7 +227,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     return this.fail(
       handshakeError(
         "HANDSHAKE_ALREADY_CONNECTED",
-        `${name.peer} keeps the connection that it has with this node. Use that one, or close it first.`,
+        `${name.peer} is already connected to this node, and keeps that connection. Use the existing connection, or close it first.`,
         { context: { peer: name.peer } },
       ),
     );
@@ -285,8 +285,8 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
 }
 
 /**
- * The acceptor's status when both nodes connect to each other at the same time. The attempt of the node with the
- * greater name has priority (`net_kernel` accept_pending).
+ * Returns the acceptor's status when two nodes connect to each other at the same time. The node with the greater name keeps
+ * its outgoing attempt (see `accept_pending` in OTP's `net_kernel`).
  * @param local our node name, as acceptor
  * @param peer the initiator's node name
  */
@@ -294,7 +294,7 @@ export function simultaneousDecision(local: string, peer: string): "nok" | "ok_s
   return compareAtoms(local, peer) > 0 ? "nok" : "ok_simultaneous";
 }
 
-/** Erlang orders atoms by code points; JavaScript's `<` compares UTF-16 units. */
+/** Compares by code points, as Erlang orders atoms. JavaScript's `<` would compare UTF-16 units. */
 function compareAtoms(left: string, right: string): number {
   const a = [...left];
   const b = [...right];

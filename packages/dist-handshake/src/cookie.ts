@@ -5,19 +5,20 @@ import { join, resolve } from "node:path";
 import { inspect } from "node:util";
 import { handshakeError } from "./errors.ts";
 
-/** A cookie is an atom for a BEAM, so it has at most 255 characters. */
+/** On a BEAM the cookie is an atom, so it has at most 255 characters. */
 const MAX_CHARACTERS = 255;
 /** Enough for the longest cookie followed by newlines and spaces. */
 const MAX_FILE_BYTES = 1024;
 
 /** How strictly {@link Cookie.fromFile} checks the file. */
 export interface CookieFileOptions {
-  /** Refuse a file that other users can access, as OTP does. Default true; has no effect on Windows. */
+  /** Whether to refuse a file that other users can access, as OTP does. Default true. It has no effect on Windows. */
   readonly checkPermissions?: boolean;
 }
 
 /**
- * The secret that two nodes share. Its text never appears in output: strings, JSON and `util.inspect` show `[cookie]`.
+ * The secret that two nodes share. The value never appears in output, because strings, JSON and `util.inspect` all show
+ * `[cookie]`.
  */
 export class Cookie {
   readonly #bytes: Buffer;
@@ -26,7 +27,7 @@ export class Cookie {
     this.#bytes = bytes;
   }
 
-  /** Makes a cookie from text: 1 to 255 Latin-1 characters. @throws IsthmusError `COOKIE_INVALID` */
+  /** Creates a cookie from a string of 1 to 255 Latin-1 characters. @throws IsthmusError `COOKIE_INVALID` */
   static of(text: string): Cookie {
     // Plain JavaScript callers may pass an environment variable that is not set.
     if (text === undefined)
@@ -52,8 +53,8 @@ export class Cookie {
   }
 
   /**
-   * Reads a cookie file by the rules of OTP's `auth` module: a regular file that only its owner can access, with one
-   * line of printable ASCII. Newlines and spaces after that line are ignored.
+   * Reads a cookie file by the rules of OTP's `auth` module. It must be a regular file that only its owner can access, with
+   * one line of printable ASCII. Newlines and spaces after that line are ignored.
    * @throws IsthmusError `COOKIE_FILE_UNREADABLE`, `COOKIE_FILE_PERMISSIONS`, `COOKIE_INVALID`
    */
   static fromFile(path: string, options: CookieFileOptions = {}): Cookie {
@@ -96,8 +97,8 @@ export class Cookie {
 }
 
 /**
- * The files in which OTP looks for the cookie, in this order: `.erlang.cookie` in the home directory, then the one in
- * the user's configuration directory (since OTP 25; `filename:basedir(user_config, "erlang")`).
+ * Returns the files in which OTP looks for the cookie, in order. The first is `.erlang.cookie` in the home directory. Since
+ * OTP 25, the second is in the user's configuration directory, `filename:basedir(user_config, "erlang")`.
  */
 export function cookieFiles(home: string = homedir(), env: NodeJS.ProcessEnv = process.env): string[] {
   const config = env["XDG_CONFIG_HOME"];
@@ -181,7 +182,9 @@ export function digest(challenge: number, cookie: Cookie): Buffer {
   return hash.update(String(challenge >>> 0)).digest();
 }
 
-/** The cookie that matches `received`, compared in constant time; undefined when none does. */
+/**
+ * Returns the cookie whose digest equals `received`, or undefined if there is none. Digests are compared in constant time.
+ */
 export function matchingCookie(
   challenge: number,
   cookies: readonly Cookie[],

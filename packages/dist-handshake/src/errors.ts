@@ -5,7 +5,7 @@ import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 export const HANDSHAKE_ERRORS = {
   HANDSHAKE_TIMEOUT: {
     meaning: "The peer did not send its next message in time.",
-    cure: "Check that node and the network, or raise `timeoutMs`.",
+    cure: "Check that the peer is running and reachable, or raise `timeoutMs`.",
   },
   HANDSHAKE_COOKIE_REJECTED: {
     meaning: "The cookies of the two nodes differ.",
@@ -16,12 +16,12 @@ export const HANDSHAKE_ERRORS = {
     cure: "Configure the cookie of that node.",
   },
   HANDSHAKE_NOT_ALLOWED: {
-    meaning: "One node does not allow the other.",
-    cure: "Check its name, and `net_kernel:allow/1` or the option `allow` on the refusing side.",
+    meaning: "One of the nodes does not allow connections from the other.",
+    cure: "Check the connecting node's name against the other side's allow list (`net_kernel:allow/1`, or the `allow` option).",
   },
   HANDSHAKE_FLAGS_REJECTED: {
-    meaning: "One node lacks flags that the other requires; the message names them.",
-    cure: "Upgrade the older node, or announce or require other flags.",
+    meaning: "One node lacks distribution flags that the other requires. The message lists them.",
+    cure: "Upgrade the older node, or change the flags that this node announces or requires.",
   },
   RELEASE_TOO_OLD: {
     meaning: "The peer runs OTP 23 or older.",
@@ -77,11 +77,11 @@ export const HANDSHAKE_ERRORS = {
   },
   COOKIE_FILE_UNREADABLE: {
     meaning: "The cookie file is missing or cannot be read.",
-    cure: "Create it, or set the cookie in another way.",
+    cure: "Create the file, or set the cookie in another way.",
   },
   COOKIE_FILE_PERMISSIONS: {
     meaning: "Other users can access the cookie file.",
-    cure: "Run `chmod 400` on it.",
+    cure: "Run `chmod 400` on the cookie file.",
   },
   TLS_CERT_UNTRUSTED: {
     meaning: "The peer's certificate is not signed by a trusted certificate authority (CA).",
@@ -120,8 +120,8 @@ export const HANDSHAKE_ERRORS = {
     cure: "Correct the option that the error message names.",
   },
   TLS_OPTIONS_UNSUPPORTED: {
-    meaning: "An option file sets an option that Node.js does not support.",
-    cure: "Remove it if the node is secure without it.",
+    meaning: "A TLS option file sets an option that Node.js does not support.",
+    cure: "Remove the option, after checking that the node is secure without it.",
   },
   TLS_OPTFILE_INVALID: {
     meaning: "The TLS option file is missing or invalid.",
@@ -135,5 +135,5 @@ export const HANDSHAKE_ERROR_CODES = codesOf(HANDSHAKE_ERRORS);
 /** One of {@link HANDSHAKE_ERROR_CODES}. */
 export type HandshakeErrorCode = keyof typeof HANDSHAKE_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an IsthmusError with one of this package's codes. */
 export const handshakeError: ErrorOf<HandshakeErrorCode> = newError;

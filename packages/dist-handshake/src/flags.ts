@@ -3,12 +3,12 @@
  * uses the flags that both sides send. Unknown flags are ignored.
  */
 export const FLAG = {
-  /** The node takes part in the mesh and in `global`. Hidden nodes do not set it. */
+  /** The node is visible, and takes part in the full mesh and in `global`. Hidden nodes do not set this flag. */
   PUBLISHED: 0x1n,
   /** Obsolete; never set it. */
   ATOM_CACHE: 0x2n,
   EXTENDED_REFERENCES: 0x4n,
-  /** Monitor control messages 19, 20, 21, 28. */
+  /** Process monitors (control messages 19, 20, 21 and 28). */
   DIST_MONITOR: 0x8n,
   FUN_TAGS: 0x10n,
   /** Monitors by registered name. A BEAM requires it together with `DIST_MONITOR`. */
@@ -21,40 +21,40 @@ export const FLAG = {
   BIT_BINARIES: 0x400n,
   NEW_FLOATS: 0x800n,
   UNICODE_IO: 0x1000n,
-  /** Distribution headers with an atom cache; requires strict order of messages. */
+  /** Distribution headers with an atom cache. Messages must then be decoded in the order in which they arrive. */
   DIST_HDR_ATOM_CACHE: 0x2000n,
   SMALL_ATOM_TAGS: 0x4000n,
   UTF8_ATOMS: 0x10000n,
   MAP_TAG: 0x20000n,
   BIG_CREATION: 0x40000n,
-  /** Control messages 22 and 23. */
+  /** Messages to a pid carry the sender's pid (control messages 22 and 23). */
   SEND_SENDER: 0x80000n,
   BIG_SEQTRACE_LABELS: 0x100000n,
-  /** Control messages 24 to 28: exit reasons are sent as payload. */
+  /** Exit reasons are sent after the control message instead of inside it (control messages 24 to 28). */
   EXIT_PAYLOAD: 0x400000n,
-  /** Fragmented messages; also turns on distribution headers. */
+  /** Large messages can be split into fragments. This also turns on distribution headers. */
   FRAGMENTS: 0x800000n,
   /** The new name and challenge messages (tag `N`). */
   HANDSHAKE_23: 0x1000000n,
-  /** Control messages 35 and 36. */
+  /** The unlink protocol with acknowledgements (control messages 35 and 36). */
   UNLINK_ID: 0x2000000n,
-  /** Stands for every bit of {@link MANDATORY_25}. */
+  /** A shorthand for all the flags in {@link MANDATORY_25}. */
   MANDATORY_25_DIGEST: 0x4000000n,
-  /** Control messages 29 to 32. */
+  /** Remote spawn requests (control messages 29 to 32). */
   SPAWN: 1n << 32n,
   /** The initiator asks for a node name (dynamic node name). */
   NAME_ME: 2n << 32n,
-  /** 64-bit pids and ports, references of five words. */
+  /** Pids and ports with 64 bits of data, and references with up to five words. */
   V4_NC: 4n << 32n,
-  /** Control messages 33 and 34. */
+  /** Messages to process aliases (control messages 33 and 34). */
   ALIAS: 8n << 32n,
-  /** Control message 37 (OTP 28). */
+  /** Priority messages and other alternate-action signals (control message 37, since OTP 28). */
   ALTACT_SIG: 0x20n << 32n,
-  /** Term tag 67 (OTP 29). */
+  /** Native records (term tag 67, since OTP 29). */
   NATIVE_RECORDS: 0x40n << 32n,
   /**
-   * Specific to Isthmus. The node is a bridge, so pids with many different creations carry its node name. A
-   * BEAM ignores this flag. Bits 62 and 63 are taken by Ergo.
+   * Specific to Isthmus. The node is a bridge, so pids with many different creations carry its node name. A BEAM ignores this
+   * flag. We use bit 61, because Ergo (a Go implementation) uses bits 62 and 63.
    */
   BRIDGE: 1n << 61n,
 } as const;
@@ -77,14 +77,14 @@ export const MANDATORY_25: bigint =
 export const MANDATORY_26: bigint = MANDATORY_25 | FLAG.V4_NC | FLAG.UNLINK_ID;
 
 /**
- * The flags that we require of a peer by default. Foreign nodes (C, Java, Go, Python) have them; OTP 22 and older do
+ * The flags that we require of a peer by default. Nodes written in C, Java, Go and Python have them, but OTP 22 and older do
  * not.
  */
 export const REQUIRED_DEFAULT: bigint = MANDATORY_25;
 
 /**
- * A hidden node with pass-through framing: each message is `112, control, payload`, without atom cache and fragments.
- * OTP 25 to 29 accept it.
+ * The flags of a hidden node that uses pass-through framing, in which each message is `112, control, payload` with no atom
+ * cache or fragments. OTP 25 to 29 accept these flags.
  */
 export const HIDDEN_PASS_THROUGH: bigint =
   MANDATORY_26 |
@@ -99,7 +99,7 @@ export const HIDDEN_PASS_THROUGH: bigint =
   FLAG.SPAWN |
   FLAG.ALIAS;
 
-/** All flags of a hidden OTP 29 node: atom cache, fragments, native records, priority messages. */
+/** All the flags of a hidden OTP 29 node, including the atom cache, fragments, native records and priority messages. */
 export const HIDDEN_FULL: bigint =
   HIDDEN_PASS_THROUGH | FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.ALTACT_SIG | FLAG.NATIVE_RECORDS;
 
@@ -108,7 +108,7 @@ export function expandFlags(flags: bigint): bigint {
   return (flags & FLAG.MANDATORY_25_DIGEST) === 0n ? flags : flags | MANDATORY_25;
 }
 
-/** Names of the flags, lowest bit first; unknown flags as `BIT_n`. */
+/** Returns the names of the flags that are set, lowest bit first. Unknown flags come last, as `BIT_n`. */
 export function flagNames(flags: bigint): string[] {
   const names: string[] = [];
   let rest = BigInt.asUintN(64, flags);
@@ -121,14 +121,14 @@ export function flagNames(flags: bigint): string[] {
   return names;
 }
 
-/** Names of the flags that OTP 26 and later require and `flags` lacks. */
+/** Returns the names of the flags that OTP 26 and later require but that are missing from `flags`. */
 export function missingMandatory(flags: bigint): string[] {
   return flagNames(MANDATORY_26 & ~expandFlags(flags));
 }
 
 /**
- * Whether a node with these flags runs OTP 23 or older. Non-BEAM nodes that lack V4_NC do not match, because
- * they have no atom cache either.
+ * Whether a node with these flags runs OTP 23 or older, which has an atom cache but lacks V4_NC. Non-BEAM nodes may lack
+ * V4_NC too, but they have no atom cache.
  */
 export function isOldRelease(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.V4_NC)) === FLAG.DIST_HDR_ATOM_CACHE;

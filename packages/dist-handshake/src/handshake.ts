@@ -1,3 +1,5 @@
+// The types, checks and errors that the initiator and the acceptor share.
+
 import { type IsthmusError, isIsthmusError, isNodeName } from "@isthmus/wire";
 import type { Cookie } from "./cookie.ts";
 import { handshakeError } from "./errors.ts";
@@ -20,7 +22,7 @@ export interface LocalSide {
    * A number from 1 to 2^32 - 1, assigned by epmd or chosen at random on each start. Ignored with `NAME_ME`.
    */
   readonly creation: number;
-  /** The flags that we announce; usually `HIDDEN_PASS_THROUGH` or `HIDDEN_FULL`. */
+  /** The flags that we announce, usually `HIDDEN_PASS_THROUGH` or `HIDDEN_FULL`. */
   readonly flags: bigint;
   /**
    * The first cookie is used to connect, and all of them are accepted. This lets you rotate the cookie one
@@ -33,7 +35,7 @@ export interface LocalSide {
 export interface HandshakeOutcome {
   /** The peer's full node name. */
   readonly peer: string;
-  /** 0 when the peer did not send it (only with `version` 5). */
+  /** The peer's creation. It is 0 if the peer did not send one, which happens only with `version` 5. */
   readonly peerCreation: number;
   /** The flags that both sides announced, with `MANDATORY_25_DIGEST` expanded. */
   readonly flags: bigint;
@@ -44,9 +46,12 @@ export interface HandshakeOutcome {
   /** Our name on this connection. With `NAME_ME`, this is the name that the peer assigned. */
   readonly localName: string;
   readonly localCreation: number;
-  /** 6 when both have `HANDSHAKE_23`, else 5. */
+  /** The handshake version, which is 6 if both sides announce `HANDSHAKE_23`, and 5 otherwise. */
   readonly version: 5 | 6;
-  /** This connection replaces one that the acceptor had with the same node (status `alive`, answer `true`). */
+  /**
+   * Whether this connection replaces an older one between the same nodes (the acceptor sent `alive`, and the initiator
+   * answered `true`).
+   */
   readonly replacesOld: boolean;
 }
 
@@ -60,7 +65,7 @@ export interface HandshakeStep {
   readonly error?: IsthmusError;
 }
 
-/** Checks the options at once, so that the handshake cannot fail on them later. */
+/** Validates our own name, creation and flags up front, so that they cannot make the handshake fail later. */
 export function checkLocalSide(local: LocalSide): void {
   const dynamic = (local.flags & FLAG.NAME_ME) !== 0n;
   const problem =
@@ -100,7 +105,7 @@ export function cookiesFor(local: LocalSide, peer: string): readonly Cookie[] {
 
 /**
  * Returns an error if the peer's flags are insufficient, and undefined otherwise.
- * @param lowOnly only the low 32 flags are known yet (old name message)
+ * @param lowOnly whether only the low 32 flags are known so far, as after an old name message
  */
 export function flagsProblem(
   peer: string,
@@ -145,7 +150,7 @@ export function optionsInvalid(
   problem: string,
   context: Readonly<Record<string, unknown>> = {},
 ): IsthmusError {
-  return handshakeError("HANDSHAKE_OPTIONS_INVALID", `Invalid handshake options: ${problem}. Correct them.`, {
+  return handshakeError("HANDSHAKE_OPTIONS_INVALID", `Invalid handshake options: ${problem}.`, {
     context,
   });
 }
@@ -160,12 +165,12 @@ export function outOfOrder(what: string): IsthmusError {
 export function cookieRejected(peer: string, who: string, cause?: unknown): IsthmusError {
   return handshakeError(
     "HANDSHAKE_COOKIE_REJECTED",
-    `The cookies probably differ: ${who}. Compare the cookie configured here with erlang:get_cookie() there.`,
+    `The cookies probably differ: ${who}. Compare the cookie configured here with erlang:get_cookie() on that node.`,
     { cause, context: { peer } },
   );
 }
 
-/** `closed the connection`, or `lost the connection (ECONNRESET)`. */
+/** Describes how the peer's connection ended, as `closed the connection` or `lost the connection (ECONNRESET)`. */
 export function howClosed(cause: unknown): string {
   const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : undefined;
   return code === undefined ? "closed the connection" : `lost the connection (${code})`;

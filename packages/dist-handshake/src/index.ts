@@ -1,6 +1,6 @@
 /**
- * The distribution handshake of Erlang nodes in both roles: flags, cookies, two state machines without I/O, and
- * functions that run them on a stream.
+ * The Erlang distribution handshake, for both the connecting and the accepting side. The package has the flags, cookies, two
+ * state machines without I/O, and functions that run them on a stream.
  * @module @isthmus/dist-handshake
  */
 export {

@@ -29,7 +29,7 @@ import {
 } from "./messages.ts";
 import { HandshakeMachine, type InitiatorState } from "./states.ts";
 
-/** Who we are, and which node we expect to answer. */
+/** Describes our node, and the node that we expect to answer. */
 export interface InitiatorOptions {
   readonly local: LocalSide;
   /** The node to connect to. The handshake fails if the peer answers with a different name. */
@@ -37,13 +37,16 @@ export interface InitiatorOptions {
   /** Returns an unpredictable 32-bit number. */
   readonly random: () => number;
   /**
-   * The peer's `highVersion` in epmd. For 5 or less the old name message is sent, which some foreign nodes require and
+   * The peer's `highVersion` in epmd. If it is 5 or less, we send the old name message, which some non-BEAM nodes require but
    * OTP 25.0 to 25.2 do not understand. Default 6.
    */
   readonly epmdHighVersion?: number;
   /** Flags that the peer must have. Default {@link REQUIRED_DEFAULT}. */
   readonly required?: bigint;
-  /** Called when the peer still has a connection with us. True (default) replaces it; false keeps it. */
+  /**
+   * Called if the peer still has a connection to us. Return true (the default) to replace that connection, or false to keep
+   * it.
+   */
   readonly onAlive?: () => boolean;
 }
 
@@ -89,11 +92,11 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     const why =
       this.current.kind === "awaiting_status"
         ? this.#old
-          ? "OTP 25.0 to 25.2 does not understand the old name message: set epmdHighVersion to 6"
+          ? "OTP 25.0 to 25.2 do not understand the old name message. Set epmdHighVersion to 6"
           : "Check that it is an Erlang node, and whether it requires TLS"
-        : `It may have preferred another connection of ${local.name}: try again`;
+        : `It may have kept another connection from ${local.name} instead. Try again`;
     return this.fail(
-      handshakeError("HANDSHAKE_CLOSED", `${peer} ${howClosed(cause)} in the handshake. ${why}.`, {
+      handshakeError("HANDSHAKE_CLOSED", `${peer} ${howClosed(cause)} during the handshake. ${why}.`, {
         cause,
         context: { peer, state: this.current.kind },
       }),
@@ -130,7 +133,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     if (status === "alive" && this.#options.onAlive?.() === false) {
       const error = handshakeError(
         "HANDSHAKE_ALREADY_CONNECTED",
-        `${peer} keeps the connection that it has with ${local.name}. Use that one, or close it first.`,
+        `${peer} is already connected to ${local.name}, and keeps that connection. Use the existing connection, or close it first.`,
         { context: { peer } },
       );
       return this.fail(error, [encodeStatus("false")]);
@@ -147,7 +150,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
   #onAssignedName({ name, creation }: NamedMessage): HandshakeStep {
     if (!this.#dynamic) throw malformed("a name that we did not ask for");
     if (!isNodeName(name) || parseNodeName(name).host !== this.#options.local.name) {
-      throw malformed("a name for us that is not on our host");
+      throw malformed("an assigned node name that is not on our host");
     }
     this.current = {
       kind: "awaiting_challenge",
@@ -206,7 +209,10 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     return { write: [], outcome };
   }
 
-  /** `not_allowed` has two causes; our own flags show which one is likely. */
+  /**
+   * A peer sends `not_allowed` either for missing flags or because of its allow list. Our own flags show which is more
+   * likely.
+   */
   #notAllowed(): IsthmusError {
     const { peer, local } = this.#options;
     const missing = missingMandatory(local.flags);
@@ -219,8 +225,8 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     }
     // A node that asks to be assigned a name sends only its host, so that is what a BEAM checks against its allow list.
     const message = this.#dynamic
-      ? `${peer} allows only some node names, and we have none until it assigns one. Allow all nodes of the host there: net_kernel:allow(['${local.name}']).`
-      : `${peer} does not allow connections from ${local.name}. Allow this name there with net_kernel:allow/1.`;
+      ? `${peer} has an allow list, and this node has no name until the peer assigns one. Allow all nodes from this host by running this on the peer: net_kernel:allow(['${local.name}']).`
+      : `${peer} does not allow connections from ${local.name}. Allow this name on that node with net_kernel:allow/1.`;
     return handshakeError("HANDSHAKE_NOT_ALLOWED", message, { context: { peer, node: local.name } });
   }
 }

@@ -2,18 +2,18 @@ import { DIGEST_BYTES } from "./cookie.ts";
 import { handshakeError } from "./errors.ts";
 
 /*
- * The messages of the handshake, without their length prefix ("Distribution Handshake" in OTP's `erl_dist_protocol`). The tags
- * `N`, `n` and `s` have different meanings in the two directions, hence two decoders.
+ * Encodes and decodes the handshake messages, without their length prefix ("Distribution Handshake" in OTP's
+ * `erl_dist_protocol`). Each direction has its own decoder, because the tags `N`, `n` and `s` mean different things in each.
  */
 
 const TAG = { NAME: 0x4e, OLD_NAME: 0x6e, STATUS: 0x73, COMPLEMENT: 0x63, REPLY: 0x72, ACK: 0x61 } as const;
-/** The version in old messages (tag `n`); always 5. */
+/** The version field of old messages (tag `n`), which is always 5. */
 const OLD_VERSION = 5;
 const NAMED = Buffer.from("named:");
 /** An atom holds up to 255 characters, which are single bytes in Latin-1. */
 const MAX_NAME_BYTES = 255;
 
-/** The first message of an initiator. */
+/** The first message, in which the initiator introduces itself. */
 export interface NameMessage {
   readonly kind: "name";
   /** True for the old message (tag `n`), which has only the low 32 flags and no creation. */
@@ -23,20 +23,20 @@ export interface NameMessage {
   readonly name: string;
 }
 
-/** Status of the acceptor, or the initiator's answer to `alive`. */
+/** The acceptor's status, or the initiator's answer to the status `alive`. */
 export interface StatusMessage {
   readonly kind: "status";
   readonly status: "ok" | "ok_simultaneous" | "nok" | "not_allowed" | "alive" | "true" | "false";
 }
 
-/** Name and creation for a node that asked for a name. */
+/** The name and creation that the acceptor assigns to a node that asked for a name. */
 export interface NamedMessage {
   readonly kind: "named";
   readonly name: string;
   readonly creation: number;
 }
 
-/** Name and challenge of the acceptor. */
+/** The acceptor's name, and the challenge with which it checks the initiator's cookie. */
 export interface ChallengeMessage {
   readonly kind: "challenge";
   readonly old: boolean;
@@ -49,19 +49,19 @@ export interface ChallengeMessage {
 /** The fields that an old name message lacks. */
 export interface ComplementMessage {
   readonly kind: "complement";
-  /** The high 32 flags; the low 32 bits are 0. */
+  /** The high 32 flags. The low 32 bits are 0. */
   readonly flags: bigint;
   readonly creation: number;
 }
 
-/** Digest and challenge of the initiator. */
+/** The initiator's answer to the acceptor's challenge, and its own challenge. */
 export interface ReplyMessage {
   readonly kind: "reply";
   readonly challenge: number;
   readonly digest: Buffer;
 }
 
-/** Digest of the acceptor. */
+/** The acceptor's answer to the initiator's challenge, which ends the handshake. */
 export interface AckMessage {
   readonly kind: "ack";
   readonly digest: Buffer;
@@ -93,7 +93,7 @@ export function encodeStatus(status: StatusMessage["status"]): Buffer {
   return Buffer.from(`s${status}`, "latin1");
 }
 
-/** Unlike all other messages, this one has the name in UTF-8. */
+/** Encodes the `named:` status. Unlike all other messages, it has the name in UTF-8. */
 export function encodeNamed(name: string, creation: number): Buffer {
   const text = Buffer.from(name);
   const frame = Buffer.allocUnsafe(13 + text.length);
@@ -146,7 +146,7 @@ export function encodeAck(digest: Buffer): Buffer {
   return Buffer.concat([Buffer.from([TAG.ACK]), digest]);
 }
 
-/** Decodes a message of the initiator. @throws IsthmusError `HANDSHAKE_MALFORMED` */
+/** Decodes a message that the initiator sent. @throws IsthmusError `HANDSHAKE_MALFORMED` */
 export function decodeFromInitiator(frame: Buffer): InitiatorMessage {
   switch (frame[0]) {
     case TAG.NAME:
@@ -184,7 +184,7 @@ export function decodeFromInitiator(frame: Buffer): InitiatorMessage {
   }
 }
 
-/** Decodes a message of the acceptor. @throws IsthmusError `HANDSHAKE_MALFORMED` */
+/** Decodes a message that the acceptor sent. @throws IsthmusError `HANDSHAKE_MALFORMED` */
 export function decodeFromAcceptor(frame: Buffer): AcceptorMessage {
   switch (frame[0]) {
     case TAG.NAME:
@@ -240,7 +240,7 @@ function decodeNamed(frame: Buffer): NamedMessage {
   }
 }
 
-/** A Latin-1 name with a 16-bit length. Further bytes are ignored, as in OTP. */
+/** Reads a Latin-1 name with a 16-bit length prefix. Any bytes after it are ignored, as in OTP. */
 function sizedName(frame: Buffer, at: number): string {
   const length = frame.readUInt16BE(at);
   const end = at + 2 + length;
@@ -266,7 +266,7 @@ function unknownTag(frame: Buffer): Error {
   return malformed(frame.length === 0 ? "an empty message" : `a message with tag ${frame[0]}`);
 }
 
-/** A `HANDSHAKE_MALFORMED` error; `what` completes "The peer sent ...". */
+/** Creates a `HANDSHAKE_MALFORMED` error. `what` completes the sentence "The peer sent ...". */
 export function malformed(what: string): Error {
   return handshakeError(
     "HANDSHAKE_MALFORMED",

@@ -1,3 +1,5 @@
+// Runs the handshake state machines on a stream, adding the framing, timeouts and cancellation.
+
 import { randomBytes } from "node:crypto";
 import type { EventEmitter } from "node:events";
 import type { Duplex } from "node:stream";
@@ -21,14 +23,14 @@ import {
 import { InitiatorHandshake, type InitiatorOptions } from "./initiator.ts";
 import { explainRefusal, ownCertificates, tlsError } from "./tls-errors.ts";
 
-/** Time for a refused peer to read the reason before the connection is closed. */
+/** How long a refused peer gets to read our last message before we destroy the connection. */
 const LINGER_MS = 1000;
 
 /** Framing, limits and cancellation for {@link runInitiator} and {@link runAcceptor}. */
 export interface RunOptions {
-  /** Size of the length prefix: 2 on TCP (default), 4 in TLS. */
+  /** The size of each message's length prefix, in bytes. It is 2 over TCP (the default) and 4 over TLS. */
   readonly lengthBytes?: 2 | 4;
-  /** Time limit of each step in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
+  /** The timeout for each step, in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
   readonly timeoutMs?: number;
   /** The size limit for a message, in bytes. Default {@link DEFAULT_MAX_HANDSHAKE_FRAME_BYTES}. */
   readonly maxFrameBytes?: number;
@@ -42,7 +44,7 @@ export interface RunOptions {
 /** Result of a successful handshake on a stream. */
 export interface HandshakeRun {
   readonly outcome: HandshakeOutcome;
-  /** Bytes that arrived after the last message of the handshake; they belong to the channel. Often empty. */
+  /** Any bytes that arrived after the last handshake message. They are the start of the normal distribution traffic. */
   readonly rest: Buffer;
 }
 
@@ -53,8 +55,8 @@ const systemChallenge = () => randomBytes(4).readUInt32BE();
 /**
  * Runs the handshake as initiator on a connected stream (TCP, or TLS after its own handshake).
  *
- * Afterwards the stream is paused and has no listeners. In the same turn, check `stream.destroyed`, add your listeners
- * and call `resume()`. On failure the stream is destroyed.
+ * On success, the stream is paused and has no listeners. In the same turn of the event loop, check `stream.destroyed`, add
+ * your listeners and call `resume()`. On failure, the stream is destroyed.
  * @throws IsthmusError rejects with one of the `HANDSHAKE_*` and `TLS_*` codes, `NODE_NAME_INVALID`
  */
 export async function runInitiator(
@@ -156,7 +158,7 @@ function run(stream: Duplex, makeMachine: () => Machine, options: RunOptions): P
         fail(
           handshakeError(
             "HANDSHAKE_TIMEOUT",
-            `The peer sent no complete message within ${timeoutMs} ms. Check that node and the network. If you started the node with & in a terminal, jobs may say Stopped: start it with < /dev/null.`,
+            `The peer sent no complete message within ${timeoutMs} ms. Check that the peer is running and reachable. If you started it in the background with &, the shell may have suspended it (jobs shows it as Stopped). In that case, start it with < /dev/null.`,
             { context: { timeoutMs } },
           ),
         ),

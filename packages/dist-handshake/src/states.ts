@@ -95,7 +95,7 @@ export abstract class HandshakeMachine<
   }
 
   protected checkNotStarted(): void {
-    if (this.current.kind !== "idle") throw outOfOrder("The handshake was started before");
+    if (this.current.kind !== "idle") throw outOfOrder("The handshake has already been started");
   }
 
   /**
@@ -106,7 +106,8 @@ export abstract class HandshakeMachine<
    */
   receive(frame: Buffer): HandshakeStep {
     const { kind } = this.current;
-    if (kind === "idle" || this.ended) throw outOfOrder(`The handshake received a frame while ${kind}`);
+    if (kind === "idle" || this.ended)
+      throw outOfOrder(`The handshake received a frame in the state ${kind}`);
     try {
       const message = this.decode(frame);
       const row: Readonly<Record<string, object>> = TRANSITIONS[this.role];

@@ -19,7 +19,7 @@ import { type TlsSide, tlsClientOptions, tlsPeerProblem, tlsServerOptions } from
 
 /** The timeout and cancellation for {@link connectTls} and {@link acceptTls}. */
 export interface TlsRunOptions {
-  /** Time limit of the whole TLS handshake in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
+  /** The timeout for the whole TLS handshake, in milliseconds. Default {@link DEFAULT_HANDSHAKE_TIMEOUT_MS}. */
   readonly timeoutMs?: number;
   /** Aborts the handshake with `HANDSHAKE_ABORTED`. */
   readonly signal?: AbortSignal;
@@ -29,7 +29,7 @@ export interface TlsRunOptions {
 /**
  * Runs the TLS handshake as client on a TCP socket. Then call `runInitiator` with `lengthBytes: 4`. On failure the
  * socket is destroyed.
- * @param peer the node to connect to; the certificate must be for its host
+ * @param peer the node to connect to. Its certificate must be valid for the host in this name.
  * @throws IsthmusError rejects with `TLS_*`, `HANDSHAKE_TIMEOUT`, `HANDSHAKE_ABORTED`
  */
 export async function connectTls(
@@ -59,7 +59,7 @@ export async function connectTls(
   });
 }
 
-/** Cached, because creating a TLS context takes longer than a handshake. */
+/** The TLS server for each set of options. It is cached, because creating a TLS context takes longer than a handshake. */
 const servers = new WeakMap<TlsSide, Server>();
 
 /**
@@ -88,7 +88,7 @@ export async function acceptTls(
     const server = Object.create(shared) as Server;
     EventEmitter.call(server);
     server.once("tlsClientError", (error, secure) => {
-      // for a refused certificate, `error` only says that the connection ended
+      // If we refused the certificate, `error` only says that the connection ended, so look up the real reason.
       const refused = secure.authorizationError ? tlsPeerProblem(secure, side) : undefined;
       failed(refused ?? error);
     });
@@ -135,13 +135,13 @@ function runTls(
           cause: signal?.reason,
         }),
       );
-    // the TLS socket closes a little later and may report the reason
+    // Wait one turn, because the TLS socket closes a little later and may report the reason.
     const closed = () => setImmediate(() => failed(undefined));
     function finish(): void {
       settled = true;
       timer.cancel();
       signal?.removeEventListener("abort", onAbort);
-      // from now on the TLS socket reports errors
+      // From now on, errors are reported by the TLS socket.
       ignoreErrors(socket);
       socket.removeListener("error", failed);
       socket.removeListener("close", closed);

@@ -1,23 +1,27 @@
+// Turns the TLS errors of Node.js and OpenSSL into errors that say what to fix.
+
 import type { IsthmusError } from "@isthmus/wire";
 import { type HandshakeErrorCode, handshakeError } from "./errors.ts";
 import { dateProblem, type Pem, validitiesIn } from "./tls-pem.ts";
 
 export const UNTRUSTED =
-  "The peer's certificate is not signed by a trusted authority. Set ca to the authority that signed it.";
+  "The peer's certificate is not signed by a trusted certificate authority (CA). Set ca to the certificate of the CA that signed it.";
 const EXPIRED =
   "The peer's certificate is expired or not valid yet. Renew it, and compare the clocks of both hosts.";
 const REJECTED =
-  "The peer does not accept our certificate. Add the authority that signed it to the peer's ca, or use another certificate.";
-const PEER_WANTS = "The peer requires a certificate, and we sent none. Set cert and key for this role.";
-const WE_WANT =
-  "The peer sent no certificate that a trusted authority signed. Configure a certificate on the peer.";
+  "The peer does not accept our certificate. Add the CA that signed it to the peer's ca, or use another certificate.";
+const PEER_REQUIRES_CERT =
+  "The peer requires a certificate, and we sent none. Set cert and key in this node's TLS options.";
+const PEER_SENT_NO_CERT =
+  "The peer sent no certificate that a trusted CA signed. Configure a certificate on the peer.";
 const NOT_TLS =
   "The peer does not speak TLS on this port. Start it with -proto_dist inet_tls, or connect without TLS.";
 const NEGOTIATION =
   "The two sides have no TLS version or cipher in common. Set the same minVersion, maxVersion and ciphers on both.";
 const INVALID =
   "The certificate or key cannot be used. Check that both are PEM and belong together, and check the passphrase.";
-const MISMATCH = "The key does not belong to the certificate. Give the key that it was issued for.";
+const MISMATCH =
+  "The key does not belong to the certificate. Use the private key that the certificate was issued for.";
 const CLOSED =
   "The peer closed the connection during the TLS handshake. Look for the reason in the peer's log.";
 
@@ -59,14 +63,14 @@ const CODES: Readonly<Record<string, Entry>> = {
     ],
   ),
   ...all(
-    ["TLS_CERT_REQUIRED", PEER_WANTS],
+    ["TLS_CERT_REQUIRED", PEER_REQUIRES_CERT],
     [
       "ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED",
       "ERR_SSL_TLSV1_ALERT_CERTIFICATE_REQUIRED",
       "ERR_SSL_SSLV3_ALERT_NO_CERTIFICATE",
     ],
   ),
-  ...all(["TLS_CERT_REQUIRED", WE_WANT], ["ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE"]),
+  ...all(["TLS_CERT_REQUIRED", PEER_SENT_NO_CERT], ["ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE"]),
   ...all(
     ["TLS_PEER_NOT_TLS", NOT_TLS],
     [
@@ -114,13 +118,13 @@ export function tlsError(error: unknown): IsthmusError | undefined {
     const { host } = error as { host?: unknown };
     return handshakeError(
       "TLS_NAME_MISMATCH",
-      `The peer's certificate is not valid for ${typeof host === "string" ? host : "the host of its node name"}. Issue one with this host as subjectAltName.`,
+      `The peer's certificate is not valid for ${typeof host === "string" ? host : "the host of its node name"}. Issue a certificate that has this host as a subjectAltName.`,
       { cause: error },
     );
   }
   const entry = Object.hasOwn(CODES, code) ? CODES[code] : undefined;
   if (entry !== undefined) return made(entry, error);
-  // Node.js reports a connection that ends during the TLS handshake with this text only
+  // Node.js has no error code for a connection that ends during the TLS handshake, so match the message.
   if (code === "ECONNRESET" && String(message).includes("before secure TLS connection")) {
     return tlsClosed(error);
   }
@@ -134,21 +138,24 @@ function made([code, message]: Entry, cause: unknown): IsthmusError {
   return handshakeError(code, message, { cause });
 }
 
-/** The connection ended during the TLS handshake. */
+/** Creates the error for a connection that ended during the TLS handshake. */
 export function tlsClosed(cause: unknown): IsthmusError {
   return made(["TLS_CLOSED", CLOSED], cause);
 }
 
-/** The peer closed the connection without sending any TLS data. */
+/** Creates the error for a peer that closed the connection without sending any TLS data. */
 export function tlsMissing(cause: unknown): IsthmusError {
   return made(["TLS_PEER_NOT_TLS", NOT_TLS], cause);
 }
 
-/** The TLS handshake took too long. A node without TLS keeps waiting for more bytes, so it looks the same as a node that hangs. */
+/**
+ * Creates the error for a TLS handshake that timed out. A node without TLS keeps waiting for more bytes, so it looks like a
+ * node that hangs.
+ */
 export function tlsTimeout(timeoutMs: number, isSilent: boolean): IsthmusError {
   const message = isSilent
-    ? `The peer has sent nothing within ${timeoutMs} ms: it does not speak TLS on this port, or it hangs. Start it with -proto_dist inet_tls, or connect without TLS.`
-    : `The TLS handshake was not complete within ${timeoutMs} ms. Check that node and the network.`;
+    ? `The peer sent nothing within ${timeoutMs} ms. Either it does not speak TLS on this port, or it hangs. Start it with -proto_dist inet_tls, or connect without TLS.`
+    : `The TLS handshake did not finish within ${timeoutMs} ms. Check the peer and the network.`;
   return handshakeError("HANDSHAKE_TIMEOUT", message, { context: { timeoutMs } });
 }
 
@@ -164,13 +171,16 @@ const REFUSALS: readonly string[] = [
 /** The certificate we used on each TLS socket, kept because a peer may reject it after the TLS handshake. */
 export const ownCertificates = new WeakMap<object, Pem>();
 
-/** Blames our own certificate for `error`, if the peer closed the connection and the certificate is outside its validity period. */
+/**
+ * If the peer closed the connection and our own certificate is expired or not valid yet, returns an error that says so.
+ * Otherwise returns `error`.
+ */
 export function explainRefusal(error: unknown, certificate: Pem | undefined): unknown {
   if (certificate === undefined || !REFUSALS.includes((error as IsthmusError).code)) return error;
   const problems = validitiesIn(certificate).map((link) => dateProblem(link, Date.now()));
   const at = problems.findIndex((one) => one !== undefined);
   if (at < 0) return error;
-  const problem = `${at > 0 ? "has an authority in its chain that " : ""}${problems[at]}`;
+  const problem = `${at > 0 ? "has a CA certificate in its chain that " : ""}${problems[at]}`;
   return handshakeError(
     "TLS_CERT_EXPIRED",
     `The peer ended the connection, and our own certificate ${problem}. Renew it, and check the clock of this host.`,

@@ -16,23 +16,27 @@ import { type Pem, type PemKind, pemProblem } from "./tls-pem.ts";
 
 export type { Pem };
 
-/** TLS options for one role, named after OTP's `ssl_dist_optfile`, with secure defaults. */
+/**
+ * TLS options for either outgoing or incoming connections. They mirror OTP's `ssl_dist_optfile`, but have secure defaults.
+ */
 export interface TlsSide {
-  /** Our certificate and its chain. Required to accept connections; otherwise only when the peer asks for one. */
+  /**
+   * Our certificate and its chain. It is required for incoming connections, and for outgoing ones if the peer asks for it.
+   */
   readonly cert?: Pem;
-  /** The private key. Default: the one in `cert`. */
+  /** The private key. Default: the key in `cert`. */
   readonly key?: Pem;
   /** Passphrase of an encrypted `key`. */
   readonly passphrase?: string;
-  /** The certificate authorities (CAs) that may sign the peer's certificate. Required with `verify`; there is no default. */
+  /** The certificate authorities (CAs) that may sign the peer's certificate. This is required unless `verify` is false. */
   readonly ca?: Pem | readonly Pem[];
   /** Verify the peer's certificate (`verify_peer`). Default true. For outgoing connections this includes its name. */
   readonly verify?: boolean;
-  /** For incoming connections with `verify`: refuse a peer without certificate. Default true. */
+  /** Whether to refuse an incoming connection that has no certificate. It applies only with `verify`. Default true. */
   readonly failIfNoPeerCert?: boolean;
   /**
-   * For outgoing connections: the name sent as SNI and required in the certificate. Default: the host part of the node
-   * name (an IP address is not sent). `false`: no name is sent or required.
+   * For outgoing connections, the name to send as SNI and to require in the peer's certificate. The default is the host part
+   * of the node name. An IP address is checked but not sent. With `false`, no name is sent or checked.
    */
   readonly serverName?: string | false;
   readonly minVersion?: SecureVersion;
@@ -40,13 +44,13 @@ export interface TlsSide {
   /** OpenSSL cipher names, separated by colons. */
   readonly ciphers?: string;
   readonly honorCipherOrder?: boolean;
-  /** Diffie-Hellman parameters, PEM. */
+  /** Diffie-Hellman parameters in PEM format. */
   readonly dhparam?: Pem;
 }
 
 /**
- * Options for `tls.connect`. Add the address, or a connected `socket`.
- * @param peer the node to connect to; the certificate must be for its host part, as with `inet_tls_dist`
+ * Builds the options for `tls.connect`. You still need to add the address, or a connected `socket`.
+ * @param peer the node to connect to. Its certificate must be valid for the host in this name, as with `inet_tls_dist`.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`, `NODE_NAME_INVALID`
  */
 export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions {
@@ -54,7 +58,7 @@ export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions
   return {
     secureContext: secureContext(side),
     rejectUnauthorized: side.verify ?? true,
-    // SNI allows host names only (RFC 6066); an empty one is not sent
+    // SNI allows only host names (RFC 6066). An empty string turns it off.
     servername: name === false || isIP(name) !== 0 ? "" : name,
     checkServerIdentity: (_asked, cert) => (name === false ? undefined : checkServerIdentity(name, cert)),
   };
@@ -111,7 +115,7 @@ export function tlsNodeProblem(socket: TLSSocket, node: string): IsthmusError | 
 
 function hasPeerCertificate(socket: TLSSocket): boolean {
   const found = socket.getPeerCertificate();
-  // Node.js returns an empty object when there is no certificate
+  // Node.js returns an empty object when there is no certificate.
   return found !== null && Object.keys(found).length > 0;
 }
 
@@ -127,14 +131,14 @@ function secureContext(side: TlsSide): SecureContext {
 /** @throws IsthmusError `TLS_OPTIONS_INVALID` for mistakes that Node.js would ignore */
 function contextOptions(side: TlsSide): SecureContextOptions {
   if ((side.verify ?? true) && side.ca === undefined) {
-    throw invalid("ca is missing, which verify requires");
+    throw invalid("ca is missing, but is required to verify the peer's certificate");
   }
   for (const pem of authorities(side)) requirePem("ca", pem, "certificate");
   requirePem("cert", side.cert, "certificate");
   requirePem("key", side.key, "private key");
   requirePem("dhparam", side.dhparam, "DH parameters");
   if (side.minVersion !== undefined && side.maxVersion !== undefined && side.minVersion > side.maxVersion) {
-    throw invalid("minVersion is above maxVersion");
+    throw invalid("minVersion is higher than maxVersion");
   }
   const key = side.key ?? side.cert;
   return {
@@ -161,5 +165,5 @@ function authorities({ ca }: TlsSide): Pem[] {
 }
 
 function invalid(problem: string, cause?: unknown): IsthmusError {
-  return handshakeError("TLS_OPTIONS_INVALID", `Invalid TLS options: ${problem}. Correct them.`, { cause });
+  return handshakeError("TLS_OPTIONS_INVALID", `Invalid TLS options: ${problem}.`, { cause });
 }

@@ -24,16 +24,16 @@ export function pemProblem(pem: Pem, kind: PemKind): string | undefined {
   const text = Buffer.from(pem).toString("latin1");
   if (text.trim() === "") return "is empty";
   if (text.includes("\0") && /^(\xff\xfe|\xfe\xff|\0?-\0?-)/.test(text))
-    return "is in UTF-16; save it as UTF-8";
+    return "is in UTF-16. Save it as UTF-8";
   if (text.startsWith("0\x82"))
-    return "is in DER or PKCS #12, which are binary; convert it to PEM with openssl";
+    return "is in DER or PKCS #12, which are binary formats. Convert it to PEM with openssl";
   if (!text.includes("-----BEGIN ")) return `is not PEM: it has no -----BEGIN ${kind.toUpperCase()}-----`;
-  if (/-----\\n/.test(text)) return 'has "\\n" as two characters where its lines must end';
+  if (/-----\\n/.test(text)) return 'contains the two characters "\\n" instead of real line breaks';
   const blocks = [...text.matchAll(BLOCK)];
   if (blocks.length < text.split("-----BEGIN ").length - 1)
     return "is damaged: each -----BEGIN and each -----END must have a line of its own";
   const fitting = blocks.filter(([, label]) => LABELS[kind].test(label!));
-  if (fitting.length === 0) return `has no ${kind}, but a ${blocks[0]![1]!.toLowerCase()}`;
+  if (fitting.length === 0) return `has no ${kind}. It contains a ${blocks[0]![1]!.toLowerCase()}`;
   const damaged = kind === "certificate" ? fitting.findIndex(([block]) => !isCertificate(block)) : -1;
   return damaged < 0 ? undefined : `is damaged: its certificate number ${damaged + 1} cannot be read`;
 }
@@ -64,7 +64,7 @@ export function validitiesIn(pem: Pem): Validity[] {
     });
 }
 
-/** Why a certificate is not valid at this time, worded to follow its name in a sentence. Undefined if it is valid. */
+/** Returns why a certificate is not valid at the time `now`, such as "expired on 2026-12-24", or undefined if it is valid. */
 export function dateProblem({ from, to }: Validity, now: number): string | undefined {
   if (now > to.getTime()) return `expired on ${dayOf(to)}`;
   return now < from.getTime() ? `is not valid before ${dayOf(from)}` : undefined;

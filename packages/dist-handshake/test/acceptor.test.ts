@@ -11,7 +11,7 @@ import { encodeComplement, encodeName, encodeOldName, encodeReply, encodeStatus 
 import { acceptor, initiator, node, pair } from "./support/nodes.ts";
 
 const text = (frames: readonly Buffer[] = []) => frames.map((frame) => frame.toString("latin1"));
-/** What OTP 23 announces. */
+/** The flags that OTP 23 announces. */
 const OTP_23 = 0x101df7fbdn;
 const code = (expected: string) => expect.objectContaining({ code: expected });
 
@@ -61,7 +61,7 @@ describe("an acceptor", () => {
   });
 
   it("accepts OTP 25 and later, and foreign nodes with fewer flags", () => {
-    // the last one is a C or Java node of old: no atom cache, no V4_NC
+    // The last entry is an old C or Java node, which has no atom cache and no V4_NC.
     for (const flags of [0xd07df7fbdn, 0x6d07df7fbdn, MANDATORY_25 | FLAG.DIST_MONITOR]) {
       const run = pair(initiator({ local: node("a@h", { flags }) }), acceptor());
       expect(run.acceptor?.outcome?.flags).toBe(flags & HIDDEN_FULL);
@@ -71,7 +71,7 @@ describe("an acceptor", () => {
   it.each([
     ["OTP 23", encodeName(OTP_23, 3, "old@h"), undefined],
     ["OTP 23 with the old name", encodeOldName(OTP_23, "old@h"), encodeComplement(OTP_23, 3)],
-    // neither HANDSHAKE_23 nor BIG_CREATION by default
+    // By default, OTP 22 announces neither HANDSHAKE_23 nor BIG_CREATION.
     ["OTP 22", encodeOldName(0x3df7fbdn & ~FLAG.UNLINK_ID & ~FLAG.HANDSHAKE_23, "old@h"), undefined],
   ])("refuses %s with advice", (_release, name, complement) => {
     const machine = acceptor();
@@ -120,7 +120,7 @@ describe("an acceptor", () => {
     expect(step.write[1]?.readBigUInt64BE(1)).toBe(HIDDEN_FULL | FLAG.NAME_ME);
   });
 
-  it("refuses answers of decide that do not fit the peer", () => {
+  it("refuses a result of decide that does not fit the peer", () => {
     const asking = encodeName(HIDDEN_FULL | FLAG.NAME_ME, 0, "h");
     const plain = encodeName(HIDDEN_FULL, 5, "a@h");
     const cases: [Buffer, AcceptDecision][] = [
@@ -170,7 +170,7 @@ describe("an acceptor", () => {
     }
   });
 
-  it("accepts each message at its point only", () => {
+  it("accepts each message only in the state that expects it", () => {
     const name = encodeName(HIDDEN_FULL, 5, "a@h");
     const old = encodeOldName(HIDDEN_FULL, "a@h");
     const reply = encodeReply(1, Buffer.alloc(16));
@@ -201,7 +201,7 @@ describe("an acceptor", () => {
       code: "HANDSHAKE_CLOSED",
       context: { peer: "a@h", state: "awaiting_reply" },
     });
-    expect(error?.message).toContain("connects to b@h");
+    expect(error?.message).toContain("connect to b@h");
   });
 
   it("refuses NAME_ME in its own flags", () => {

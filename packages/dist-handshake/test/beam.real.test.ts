@@ -54,7 +54,7 @@ describe.each(installedOtps())("OTP $release", (otp) => {
   ) => {
     const options = { local: hidden(name, [COOKIE]), peer: "m@127.0.0.1", ...change };
     const run = await runInitiator(await socket(), options);
-    // it counts us as connected a little after its last message
+    // The BEAM counts us as connected only shortly after it sends its last handshake message.
     await beam.until(`lists:member('${run.outcome.localName}', nodes(connected)).`, "true");
     return run;
   };
@@ -269,7 +269,7 @@ describe.each(installedOtps())("OTP $release", (otp) => {
     await expect(runInitiator(to, { local, peer: "strict@127.0.0.1" })).rejects.toEqual(
       code("HANDSHAKE_NOT_ALLOWED"),
     );
-    // a node that asks for its name has none to allow; the cure in the message works
+    // A node that asks for a dynamic name has no name to allow yet. Check that the fix in the error message works.
     const nameless = hidden("127.0.0.1", [COOKIE], { flags: HIDDEN_FULL | FLAG.NAME_ME, creation: 0 });
     const ask = async () =>
       runInitiator(await tcp(await epmd.lookup("strict")), { local: nameless, peer: "strict@127.0.0.1" });

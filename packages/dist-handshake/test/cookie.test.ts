@@ -58,7 +58,7 @@ describe("a cookie file", () => {
   const same = (left: Cookie, right: string) => expect(digest(1, left)).toEqual(digest(1, Cookie.of(right)));
   const code = (expected: string) => expect.objectContaining({ code: expected });
 
-  it("may have an ACL if systemd made it, which looks like a right of the group", () => {
+  it("may have an ACL if systemd made it, which looks like a group permission", () => {
     const [credential, open, outside] = [file("s3cret", 0o440), file("s3cret", 0o444), file("s3cret", 0o440)];
     const before = process.env["CREDENTIALS_DIRECTORY"];
     try {
@@ -73,7 +73,7 @@ describe("a cookie file", () => {
     }
   });
 
-  it("is read without the blanks after its line", () => {
+  it("is read without the white space after its line", () => {
     for (const end of ["", "\n", "\r\n", "\n\n \r\n"]) same(Cookie.fromFile(file(`ABC${end}`)), "ABC");
     same(Cookie.fromFile(file("with blank \n")), "with blank ");
   });

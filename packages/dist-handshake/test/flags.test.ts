@@ -10,7 +10,7 @@ import {
 } from "@isthmus/dist-handshake";
 import { describe, expect, it } from "vitest";
 
-// default words of real releases, as seen on the wire
+// The default flags of real OTP releases, as seen on the wire.
 const OTP_23 = 0x101df7fbdn;
 const OTP_25 = 0xd07df7fbdn;
 const OTP_29 = 0x6d07df7fbdn;
@@ -43,7 +43,7 @@ describe("flags", () => {
     expect(HIDDEN_PASS_THROUGH & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS | FLAG.PUBLISHED)).toBe(0n);
     expect(missingMandatory(HIDDEN_PASS_THROUGH)).toEqual([]);
     expect(HIDDEN_PASS_THROUGH & ~HIDDEN_FULL).toBe(0n);
-    // and nothing else of a hidden OTP 25: io in Unicode and labels of traces included
+    // It has all other flags of a hidden OTP 25 node, including Unicode io and sequential trace labels.
     expect(flagNames(OTP_25 & ~FLAG.PUBLISHED & ~HIDDEN_PASS_THROUGH)).toEqual([
       "DIST_HDR_ATOM_CACHE",
       "FRAGMENTS",

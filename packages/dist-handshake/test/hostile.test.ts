@@ -17,7 +17,7 @@ const SECRET = "Tr0ub4dor&3";
 const cookies = [Cookie.of(SECRET)];
 const codes: readonly string[] = HANDSHAKE_ERROR_CODES;
 
-// conversations that go well, whose frames are then damaged
+// Successful handshakes, whose frames the tests then corrupt.
 const good = [
   pair(initiator(), acceptor()),
   pair(initiator({ epmdHighVersion: 5 }), acceptor({ decide: () => "alive" })),
@@ -29,7 +29,7 @@ const good = [
 const frames = (from: "initiator" | "acceptor") =>
   good.flatMap((run) => run.sent.filter((one) => one.from === from).map((one) => one.bytes));
 
-/** Frames of the other side: whole, with a byte changed, cut, extended, or made up. */
+/** Generates the peer's frames, either intact, with one byte changed, truncated, extended or random. */
 function input(from: "initiator" | "acceptor"): fc.Arbitrary<Buffer[]> {
   const known = fc.constantFrom(...frames(from));
   const flipped = fc.tuple(known, fc.nat(), fc.integer({ min: 1, max: 255 })).map(([frame, at, bits]) => {

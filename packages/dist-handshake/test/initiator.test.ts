@@ -186,7 +186,7 @@ describe("an initiator", () => {
     expect(old.closed().error?.message).toContain("25.0 to 25.2");
   });
 
-  it("ignores the end of the connection after its own end", () => {
+  it("ignores a closed connection once the handshake has ended", () => {
     const machine = initiator();
     pair(machine, acceptor());
     expect(machine.closed()).toEqual({ write: [] });
@@ -222,7 +222,7 @@ describe("an initiator", () => {
     expect(() => initiator({ peer: "nonsense" })).toThrowError(code("NODE_NAME_INVALID"));
   });
 
-  it("accepts each message at its point only", () => {
+  it("accepts each message only in the state that expects it", () => {
     const challenge = encodeChallenge(HIDDEN_FULL, 1, 1, "b@h");
     const ack = Buffer.from("a0123456789abcdef");
     const status = encodeStatus("ok");

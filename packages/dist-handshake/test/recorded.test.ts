@@ -64,7 +64,7 @@ describe("our state machines in place of recorded nodes", () => {
       local: {
         name: challenge.name,
         creation: challenge.creation,
-        // a node that gives a name adds this flag by itself
+        // A node that assigns a name adds this flag automatically.
         flags: challenge.flags & ~FLAG.NAME_ME,
         cookies,
       },
@@ -116,7 +116,7 @@ describe("recorded nodes of OTP 23 are refused", () => {
     });
     machine.start();
     const theirs = recorded.frames.filter(({ from }) => from === "initiator");
-    // the old name has half of the flags; the others follow
+    // The old name message has only the low 32 flags. The rest follow in the complement message.
     const errors = theirs.slice(0, name.old ? 2 : 1).map(({ bytes }) => machine.receive(bytes).error);
     expect(errors).toMatchObject(name.old ? [undefined, tooOld] : [tooOld]);
   });

@@ -12,7 +12,7 @@ const code = (expected: string) => expect.objectContaining({ code: expected });
 const OURS = ["data", "end", "close", "error"] as const;
 const listeners = (stream: WireDuplex) => OURS.map((event) => stream.listenerCount(event));
 
-/** Our driver in the place of the recorded initiator, and what it is to receive and to send. */
+/** Runs our initiator in place of the recorded one, and returns the bytes that it should receive and send. */
 function replay(lengthBytes: 2 | 4) {
   const recorded = recording("h25-v25");
   const from = (who: "initiator" | "acceptor") =>
@@ -230,7 +230,7 @@ describe("the stream functions", () => {
     expect(stream.listenerCount("error")).toBe(0);
   });
 
-  it("refuse long messages by their length, and recognize TLS", async () => {
+  it("refuse large messages by their length, and recognize TLS", async () => {
     const first = async (hex: string, change: Partial<Parameters<typeof runInitiator>[1]> = {}) => {
       const { stream, run } = start(change);
       for (const byte of Buffer.from(hex, "hex")) stream.give(Buffer.from([byte]));

@@ -8,7 +8,7 @@ const anyone = MANDATORY_25 & ~FLAG.HANDSHAKE_23;
 const withName = node("h", { flags: HIDDEN_FULL | FLAG.NAME_ME });
 const given = { named: "x@h", creation: 9 };
 
-/** Every way through both machines that is not an error at once. */
+/** Every path through both state machines that does not fail immediately. */
 const runs = [
   pair(initiator(), acceptor()),
   pair(initiator({ epmdHighVersion: OLD }), acceptor()),

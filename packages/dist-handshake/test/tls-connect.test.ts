@@ -42,7 +42,7 @@ describe("TLS between two of our nodes", () => {
   });
   afterAll(() => made.remove());
 
-  /** A dialled socket, while `accept` gets the other end. */
+  /** Opens a TCP connection, and passes its server end to `accept`. */
   function dial(accept: (socket: Socket) => void): Promise<Socket> {
     return new Promise((resolve) => {
       const server = createServer((socket) => {
@@ -59,7 +59,7 @@ describe("TLS between two of our nodes", () => {
     });
   }
 
-  /** Both ends after their TLS handshakes, or why not. */
+  /** Runs the TLS handshake on both ends, and returns each end's socket or error. */
   async function join(client: TlsSide, server: TlsSide, peer = "b@localhost") {
     let accepted: Promise<TLSSocket> | undefined;
     const socket = await dial((other) => {
@@ -103,7 +103,7 @@ describe("TLS between two of our nodes", () => {
     expect(other).toEqual(code("TLS_NAME_MISMATCH"));
   });
 
-  it("reads the certificate once, however many connect, and each shows its own", async () => {
+  it("reads the certificate once, however many clients connect, and checks each client's certificate", async () => {
     let reads = 0;
     const side: TlsSide = {
       ...good,
@@ -137,7 +137,7 @@ describe("TLS between two of our nodes", () => {
     expect(new Set(answered).size).toBe(10);
   });
 
-  it("names our own certificate when the peer refuses it for its dates", async () => {
+  it("names our own certificate when the peer refuses it because of its validity period", async () => {
     const old = made.certificate("old", ca, "DNS:localhost", -1);
     const expired = { cert: old.cert, key: old.key, ca: ca.cert };
     const said = {
@@ -149,7 +149,7 @@ describe("TLS between two of our nodes", () => {
     expect(String(explainRefusal(refusal, `${ca.cert}${old.cert}`))).toContain(
       "in its chain that expired on",
     );
-    // with TLS 1.3 the client has finished its handshake when the server refuses it
+    // With TLS 1.3, the client has already finished its handshake when the server refuses it.
     const { dialled, accepted } = await join(expired, good);
     expect(accepted).toMatchObject({ message: expect.stringContaining("The peer's certificate is expired") });
     const run = runInitiator(dialled as TLSSocket, {
@@ -207,7 +207,7 @@ describe("TLS between two of our nodes", () => {
     );
   });
 
-  it("trusts only the configured authority", async () => {
+  it("trusts only the configured CA", async () => {
     expect((await join({ ...good, ca: stranger.cert }, good)).dialled).toEqual(code("TLS_CERT_UNTRUSTED"));
     expect((await join(good, { ...good, ca: stranger.cert })).accepted).toEqual(code("TLS_CERT_UNTRUSTED"));
     const two = { ...good, ca: [stranger.cert, ca.cert] };

@@ -18,7 +18,7 @@ describe("a file with certificates", () => {
     ["without a last line end", (pem) => pem.trimEnd()],
     ["with text around it", (pem) => `subject=CN = authority\n\n${pem}\nrubbish \xff\n`],
     ["two of them", (pem) => pem + pem],
-  ])("is taken: %s", (_how, change) => {
+  ])("is accepted: %s", (_how, change) => {
     const pem = change(ca.cert);
     expect(pemProblem(pem, "certificate")).toBeUndefined();
     expect(() => tlsClientOptions({ ca: pem }, "b@h")).not.toThrow();
@@ -27,12 +27,16 @@ describe("a file with certificates", () => {
   it.each<[string, (pem: string, key: string) => string | Buffer, string]>([
     ["nothing", () => " \n", "is empty"],
     ["another text", () => "s3cret", "is not PEM"],
-    ["one line from an environment file", (pem) => pem.replaceAll("\n", "\\n"), "as two characters"],
+    [
+      "one line from an environment file",
+      (pem) => pem.replaceAll("\n", "\\n"),
+      "instead of real line breaks",
+    ],
     ["one line with blanks", (pem) => pem.replaceAll("\n", " "), "a line of its own"],
     ["indented lines", (pem) => pem.replace(/^/gm, "  "), "a line of its own"],
     ["no line end between two", (pem) => pem.trimEnd() + pem, "a line of its own"],
     ["a cut file", (pem) => pem.slice(0, 300), "a line of its own"],
-    ["a key", (_pem, key) => key, "has no certificate, but a private key"],
+    ["a key", (_pem, key) => key, "has no certificate. It contains a private key"],
     ["a damaged second one", (pem) => pem + pem.replace(/\n[^\n]{20}/, "\nAAAA"), "number 2 cannot be read"],
     ["DER", (pem) => new X509Certificate(pem).raw, "is in DER or PKCS #12"],
     ["UTF-16", (pem) => Buffer.from(`\ufeff${pem}`, "utf16le"), "is in UTF-16"],
@@ -42,9 +46,9 @@ describe("a file with certificates", () => {
     expect(() => tlsClientOptions({ ca: pem }, "b@h")).toThrowError(problem);
   });
 
-  it("is not taken for a key, nor for parameters", () => {
-    expect(pemProblem(ca.cert, "private key")).toBe("has no private key, but a certificate");
-    expect(pemProblem(ca.cert, "DH parameters")).toBe("has no DH parameters, but a certificate");
+  it("is not mistaken for a key or for DH parameters", () => {
+    expect(pemProblem(ca.cert, "private key")).toBe("has no private key. It contains a certificate");
+    expect(pemProblem(ca.cert, "DH parameters")).toBe("has no DH parameters. It contains a certificate");
     expect(pemProblem(ca.key, "private key")).toBeUndefined();
   });
 });

@@ -5,7 +5,7 @@ import { type Certificate, Certificates } from "./support/certificates.ts";
 import { hidden, OurNode } from "./support/our-node.ts";
 
 const COOKIE = "monster";
-/** A BEAM loads much code for its first connection over TLS: on a busy machine that takes longer than a handshake may. */
+/** A BEAM loads a lot of code for its first TLS connection. On a busy machine, that can exceed the handshake timeout. */
 const PATIENT = { timeoutMs: 60_000 };
 const code = (expected: string) => expect.objectContaining({ code: expected });
 
@@ -57,7 +57,7 @@ describe.each(installedOtps())("TLS distribution of OTP $release", (otp) => {
     open.push({ stop: () => void secure.destroy() });
     const local = hidden("us@localhost", [COOKIE]);
     const run = await runInitiator(secure, { local, peer, lengthBytes: 4, ...PATIENT });
-    // it counts us as connected a little after its last message
+    // The BEAM counts us as connected only shortly after it sends its last handshake message.
     await beam.until("nodes(hidden).", "[us@localhost]");
     return { ...run, secure };
   };
@@ -88,12 +88,12 @@ describe.each(installedOtps())("TLS distribution of OTP $release", (otp) => {
   });
 
   it("requires a certificate", async () => {
-    // the answer that says so is new in TLS 1.3; OTP 29 is the first to prefer that
+    // The "certificate required" alert is new in TLS 1.3, and OTP 29 is the first release to prefer that version.
     const expected = otp.release < 29 ? "TLS_NEGOTIATION_FAILED" : "TLS_CERT_REQUIRED";
     await expect(dial({ ca: ca.cert })).rejects.toEqual(code(expected));
   });
 
-  it("refuses our certificate from an unknown authority", async () => {
+  it("refuses our certificate from an unknown CA", async () => {
     const theirs = made.certificate("theirs", stranger, "DNS:localhost");
     await expect(dial({ cert: theirs.cert, key: theirs.key, ca: ca.cert })).rejects.toEqual(
       code("TLS_CERT_REJECTED"),
@@ -112,11 +112,11 @@ describe.each(installedOtps())("TLS distribution of OTP $release", (otp) => {
     });
   });
 
-  it("is refused with a certificate from an unknown authority", async () => {
+  it("is refused with a certificate from an unknown CA", async () => {
     await expect(dial({ ...trusted(), ca: stranger.cert })).rejects.toEqual(code("TLS_CERT_UNTRUSTED"));
     const node = await listen({ ...trusted(), ca: stranger.cert });
     expect(await connectToUs()).toBe("false");
-    // since TLS 1.3 it sees that it has none of our authority, and sends none
+    // With TLS 1.3, the BEAM sees that it has no certificate from our CA, and sends none.
     const expected = otp.release < 29 ? "TLS_CERT_UNTRUSTED" : "TLS_CERT_REQUIRED";
     expect(await node.arrival()).toEqual({ error: code(expected) });
   });

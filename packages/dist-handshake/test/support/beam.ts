@@ -17,7 +17,7 @@ export function portOf(server: Server): number {
   return address.port;
 }
 
-/** An epmd with requests as Erlang nodes send them. */
+/** A real epmd, with helpers that send it requests as Erlang nodes do. */
 export class Epmd {
   readonly port: number;
   readonly #process: Process;
@@ -31,7 +31,7 @@ export class Epmd {
     return new Epmd(await startEpmd());
   }
 
-  /** Port of a node, by PORT2. */
+  /** Looks up a node's port with a PORT2 request. */
   async lookup(name: string): Promise<number> {
     const socket = await tcp(this.port);
     const request = Buffer.from(`\0\0z${name}`, "latin1");
@@ -44,7 +44,7 @@ export class Epmd {
     return answer.readUInt16BE(2);
   }
 
-  /** Announces a node by ALIVE2 until the socket, which is returned, is destroyed. */
+  /** Registers a node with ALIVE2. The registration lasts until the returned socket is destroyed. */
   async register(name: string, port: number, highVersion = 6): Promise<Socket> {
     const socket = await tcp(this.port);
     const request = Buffer.alloc(17 + name.length);
@@ -72,9 +72,9 @@ export class Epmd {
 export interface BeamOptions {
   readonly otp: Otp;
   readonly epmd: Epmd;
-  /** Full name on 127.0.0.1 or localhost; `undefined@127.0.0.1` for one that asks for its name. */
+  /** The full name, on 127.0.0.1 or localhost. Use `undefined@127.0.0.1` for a dynamic node name. */
   readonly name: string;
-  /** Given on the command line; without it there must be a `cookieFile`. */
+  /** The cookie to pass on the command line. If it is not set, `cookieFile` is required. */
   readonly cookie?: string;
   /** Content of `.erlang.cookie` in its home folder. */
   readonly cookieFile?: string;
@@ -100,7 +100,7 @@ export class Beam {
     return new Beam(await startBeam({ ...same, shortNames: !name.includes(".") }), home);
   }
 
-  /** What it wrote, log included. */
+  /** Everything that the node has printed, including its log. */
   get output(): string {
     return this.#node.output;
   }

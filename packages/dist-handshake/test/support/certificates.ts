@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-/** A certificate or authority: paths, and the PEM text in them. */
+/** The file paths and PEM contents of a certificate or CA. */
 export interface Certificate {
   readonly certFile: string;
   readonly keyFile: string;
@@ -16,7 +16,7 @@ export class Certificates {
   readonly folder = mkdtempSync(join(tmpdir(), "isthmus-tls-"));
   #serial = 1;
 
-  /** An authority of its own. */
+  /** Creates a self-signed CA. */
   authority(name: string): Certificate {
     const files = this.#files(name);
     this.#openssl([

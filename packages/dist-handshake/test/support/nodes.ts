@@ -22,7 +22,7 @@ export function acceptor(change: Partial<AcceptorOptions> = {}): AcceptorHandsha
   return new AcceptorHandshake({ local: node("b@h"), random: () => 2, decide: () => "ok", ...change });
 }
 
-/** How a pair ended. */
+/** The result of a handshake between two state machines. */
 export interface PairResult {
   /** The last step of each side that had an outcome or an error. */
   readonly initiator: HandshakeStep | undefined;
@@ -30,11 +30,11 @@ export interface PairResult {
   /** State kinds, in the order in which they were entered. */
   readonly initiatorStates: readonly string[];
   readonly acceptorStates: readonly string[];
-  /** Everything written, for one to look at. */
+  /** Every frame that was written, for tests to inspect. */
   readonly sent: readonly { readonly from: "initiator" | "acceptor"; readonly bytes: Buffer }[];
 }
 
-/** Joins two machines in memory; the end of one side closes the other. */
+/** Connects two state machines in memory. When one side ends, the other sees a closed connection. */
 export function pair(i: InitiatorHandshake, a: AcceptorHandshake): PairResult {
   const sent: { from: "initiator" | "acceptor"; bytes: Buffer }[] = [];
   const states = { initiator: [i.state.kind as string], acceptor: [a.state.kind as string] };

@@ -19,7 +19,7 @@ export type Arrival = { readonly done: HandshakeRun; readonly stream: Duplex } |
 
 type Change = Partial<Omit<AcceptorOptions, "random"> & RunOptions> & {
   readonly tls?: TlsSide;
-  /** As which version it is announced to epmd. */
+  /** The distribution version to register with epmd. */
   readonly highVersion?: number;
 };
 
@@ -36,7 +36,7 @@ export class OurNode {
     this.#alive = alive;
   }
 
-  /** @param as the name known to epmd, if it is another one */
+  /** @param as the name to register with epmd, if it differs from the node's name */
   static async start(epmd: Epmd, local: LocalSide, change: Change = {}, as = local.name): Promise<OurNode> {
     const { tls, highVersion, ...options } = change;
     const { timeoutMs } = options;
@@ -84,7 +84,7 @@ export class OurNode {
   }
 }
 
-/** A node that takes a call and never answers. */
+/** A node that accepts a connection and never answers. */
 export class SilentNode {
   /** Fulfilled when a peer has sent its name. */
   readonly called: Promise<void>;
@@ -118,7 +118,7 @@ export class SilentNode {
   }
 }
 
-/** A hidden node of ours with the given cookies, the first of which dials. */
+/** Our side as a hidden node with the given cookies. The first cookie is used for outgoing connections. */
 export function hidden(name: string, cookies: readonly string[], change: Partial<LocalSide> = {}): LocalSide {
   return {
     name,

@@ -1,6 +1,6 @@
 import { Duplex } from "node:stream";
 
-/** A stream whose other end is the test: `give` is what arrives, `sent` what was written. */
+/** A stream whose other end is the test. `give` feeds it incoming bytes, and `sent` has the bytes written to it. */
 export class WireDuplex extends Duplex {
   readonly sent: Buffer[] = [];
   ended = false;
@@ -30,12 +30,12 @@ export class WireDuplex extends Duplex {
   }
 }
 
-/** Lets everything that is due run: timers of the stream module, promises, immediates. */
+/** Waits until pending stream callbacks, promises and immediates have run. */
 export async function settle(turns = 4): Promise<void> {
   for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** The bytes in pieces: whole, one by one, or cut at the given places. */
+/** Splits the bytes into chunks, either as one chunk, byte by byte, or at the given offsets. */
 export function pieces(bytes: Buffer, how: "whole" | "bytes" | readonly number[]): Buffer[] {
   if (how === "whole") return [bytes];
   if (how === "bytes") return Array.from(bytes, (byte) => Buffer.from([byte]));
@@ -43,7 +43,7 @@ export function pieces(bytes: Buffer, how: "whole" | "bytes" | readonly number[]
   return [...cuts, bytes.length].map((end, i) => bytes.subarray(i === 0 ? 0 : cuts[i - 1], end));
 }
 
-/** Frames with their length before each. */
+/** Adds a length prefix to each frame. */
 export function framed(frames: readonly Buffer[], lengthBytes: 2 | 4): Buffer {
   return Buffer.concat(
     frames.flatMap((frame) => {
