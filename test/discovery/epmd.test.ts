@@ -110,7 +110,7 @@ describeNetwork("nodes on hosts with an epmd each", () => {
       await beam(one, "stock", otp);
       await js.says({ nodes: ["shop@h2.test", "shop@h3.test", "stock@h2.test"] });
       await one.unplug();
-      await js.says({ failed: expect.stringMatching(/^None of 2 hosts answers/) });
+      await js.says({ failed: expect.stringMatching(/^None of the 2 hosts answered/) });
       await one.plug();
       await two.plug();
       await js.says({ nodes: ["shop@h2.test", "shop@h3.test", "stock@h2.test"] });

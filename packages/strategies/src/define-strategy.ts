@@ -9,9 +9,9 @@ import {
 } from "./options.ts";
 import type { Strategy } from "./strategy.ts";
 
-/** The parts of a strategy; see {@link defineStrategy}. */
+/** The name, option schemas and constructor that {@link defineStrategy} turns into a strategy factory. */
 export interface StrategyDefinition<S extends OptionSchemas> {
-  /** The name in configuration files: `kubernetes-dns`. */
+  /** The strategy's name in configuration files, such as `kubernetes-dns`. */
   readonly name: string;
   /** The options, by their camelCase names. */
   readonly options: S;
@@ -24,9 +24,9 @@ export interface StrategyFactory<S extends OptionSchemas = OptionSpecs> {
   /** @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
   (options: OptionsInput<S>): Strategy;
   readonly strategyName: string;
-  /** The options of its definition. */
+  /** The option schemas that were passed to {@link defineStrategy}. */
   readonly options?: OptionSchemas;
-  /** Whether an option has this name, in any spelling. */
+  /** Whether the strategy has an option with this name, in camelCase, in snake_case or as an alias. */
   accepts(option: string): boolean;
   /**
    * Creates a strategy from unchecked options, such as those of a configuration file. Names may be in camelCase, in

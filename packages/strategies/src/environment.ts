@@ -8,7 +8,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "LIBCLUSTER_";
 const STRATEGY = "LIBCLUSTER_STRATEGY";
-/** The variables of skycluster, which Gigalixir also sets, with their strategy and option. */
+/** The environment variables that skycluster reads and Gigalixir sets, each with its strategy, option and type. */
 const VARIABLES = [
   ["LIBCLUSTER_MULTICAST_PORT", "gossip", "port", "integer"],
   ["LIBCLUSTER_MULTICAST_PORT_IF_ADDR", "gossip", "if_addr", "string"],
@@ -37,7 +37,10 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
     return isSet(query) ? { strategy: "dns-cluster", config: { query } } : undefined;
   }
   if (!isSet(named) && strategies.length > 1) {
-    throw invalid(STRATEGY, `is not set, and there are variables of ${strategies.join(" and of ")}. Set it.`);
+    throw invalid(
+      STRATEGY,
+      `is not set, and other LIBCLUSTER_* variables configure both ${strategies.join(" and ")}. Set it to the strategy to use.`,
+    );
   }
   const strategy = isSet(named) ? named.replace(/^(Elixir\.|:)/, "") : (strategies[0] as string);
   const kind = strategy.replace(/^Cluster\.Strategy\./, "").toLowerCase();
@@ -52,7 +55,7 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
   return { strategy, config };
 }
 
-/** Refuses misspelled variables. */
+/** Throws for a `LIBCLUSTER_*` variable that looks like a misspelling of a known one. */
 function checkNames(env: Environment): void {
   const known: string[] = [STRATEGY, ...VARIABLES.map(([name]) => name)];
   for (const name of Object.keys(env)) {

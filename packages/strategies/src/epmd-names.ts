@@ -6,12 +6,12 @@ import { matchesAny } from "./node-names.ts";
 import { type Polling, startPolling } from "./polling-strategy.ts";
 import type { Discovery, Strategy, StrategyContext } from "./strategy.ts";
 
-/** The time between polls of the hosts' epmds. */
+/** How often to ask each host's epmd for its nodes. */
 const INTERVAL_MS = 5000;
 const HOST_TIMEOUT_MS = 5000;
 const MAX_WARNED = 10_000;
 
-/** The name of a BEAM that is not distributed. Such a node can announce itself, but cannot be dialed. */
+/** The node name of a BEAM that is not distributed. Such a node can announce itself, but cannot be dialed. */
 const NAMELESS = "nonode@nohost";
 
 /**
@@ -38,7 +38,7 @@ export function withEpmdNames(strategy: Strategy): Strategy {
             if (latest?.ok !== true) throw latest && withoutContext(latest.error, "retryAfter");
             return { ...latest, nodes: await expand(latest.nodes, signal) };
           };
-          // longer than the deadline of one host
+          // The poll timeout must be longer than HOST_TIMEOUT_MS.
           polling = startPolling(context, { intervalMs: INTERVAL_MS, timeoutMs: 60_000, discover });
         }
       };
@@ -59,10 +59,10 @@ function isPattern(node: string): boolean {
   return /^[^@]*[*,]/.test(node);
 }
 
-/** Replaces the patterns in a list of names. */
+/** Returns a function that replaces each pattern in a list of node names with the matching nodes from epmd. */
 function expansion({ logger, clock, epmdPort: port }: StrategyContext) {
   const epmd = { clock, timeoutMs: HOST_TIMEOUT_MS, ...(port === undefined ? {} : { port }) };
-  /** What each host has listed in this round. */
+  /** The nodes that each host's epmd listed in the current poll. */
   const answers = new Map<string, readonly string[]>();
   const round = new HostsRound(logger, async (host, signal) => {
     const { nodes } = await listNames({ ...epmd, host, signal });
@@ -70,7 +70,9 @@ function expansion({ logger, clock, epmdPort: port }: StrategyContext) {
     answers.set(host, listed);
     return listed;
   });
-  /** Hosts that we have already warned about. They are remembered because a partial source lists different hosts each time. */
+  /**
+   * Hosts that we have already warned about. The set outlives a poll, because some sources list different hosts each time.
+   */
   const warned = new Set<string>();
   return async (names: readonly string[], signal: AbortSignal): Promise<string[]> => {
     const patterns = new Map<string, string[]>();

@@ -4,7 +4,7 @@ import { codesOf, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/internal";
 /** The codes that this package throws. */
 export const STRATEGIES_ERRORS = {
   STRATEGY_OPTIONS_INVALID: {
-    meaning: "An option of a strategy or topology has a wrong name or value.",
+    meaning: "An option of a strategy or topology is unknown or has an invalid value.",
     cure: "Correct the option that the message names.",
   },
   STRATEGY_UNKNOWN: {
@@ -17,7 +17,7 @@ export const STRATEGIES_ERRORS = {
     cure: "Check the source that the message names. Discovery keeps retrying.",
   },
   HTTP_FAILED: {
-    meaning: "An HTTP service is unreachable, too slow, or sends too much.",
+    meaning: "An HTTP service is unreachable or too slow, or its response is too large.",
     cure: "Check the URL and the network.",
   },
   HTTP_STATUS: {
@@ -29,11 +29,11 @@ export const STRATEGIES_ERRORS = {
     cure: "Check that the URL points to the right service.",
   },
   STRATEGY_FAILED: {
-    meaning: "A strategy threw an error without a code.",
+    meaning: "A strategy threw an error that is not an `IsthmusError`.",
     cure: "Fix the strategy. The original error is in `cause`.",
   },
   CONNECT_FAILED: {
-    meaning: "The connect hook threw an error without a code.",
+    meaning: "The connect hook threw an error that is not an `IsthmusError`.",
     cure: "Check that the node is running and reachable. The original error is in `cause`.",
   },
   CONNECT_TIMEOUT: {
@@ -42,7 +42,7 @@ export const STRATEGIES_ERRORS = {
   },
   CONNECT_IGNORED: {
     meaning: "The BEAM that should make the connection is not running in distributed mode.",
-    cure: "Start it with a node name.",
+    cure: "Start that BEAM with a node name (`--name` or `--sname`).",
   },
   CONNECT_ABORTED: {
     meaning:
@@ -50,12 +50,12 @@ export const STRATEGIES_ERRORS = {
     cure: "No action is needed.",
   },
   DISCONNECT_FAILED: {
-    meaning: "The disconnect hook threw an error without a code.",
-    cure: "No action is needed, because it is retried. The original error is in `cause`.",
+    meaning: "The disconnect hook threw an error that is not an `IsthmusError`.",
+    cure: "No action is needed, because the disconnect is retried. The original error is in `cause`.",
   },
   TOPOLOGY_EXISTS: {
     meaning: "A topology with this name already exists.",
-    cure: "Replace it, or remove it first.",
+    cure: "Replace the existing topology, or remove it first.",
   },
   TOPOLOGY_UNKNOWN: {
     meaning: "No topology has this name.",
@@ -63,10 +63,10 @@ export const STRATEGIES_ERRORS = {
   },
   CLUSTER_STOPPED: {
     meaning: "The cluster was stopped.",
-    cure: "Start a new one.",
+    cure: "Start a new cluster with `startCluster`.",
   },
   ENVIRONMENT_INVALID: {
-    meaning: "An environment variable is missing, unknown, or has a wrong value.",
+    meaning: "An environment variable is missing, unknown, or has an invalid value.",
     cure: "Set or correct the variable that the message names.",
   },
 } satisfies ErrorFacts;
@@ -77,10 +77,10 @@ export const STRATEGIES_ERROR_CODES = codesOf(STRATEGIES_ERRORS);
 /** One of {@link STRATEGIES_ERROR_CODES}. */
 export type StrategiesErrorCode = keyof typeof STRATEGIES_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an IsthmusError with one of this package's codes. */
 export const strategiesError: ErrorOf<StrategiesErrorCode> = newError;
 
-/** Creates the error for a wrong option of a strategy. */
+/** Creates the error for an invalid strategy option. */
 export function optionInvalid(
   strategy: string,
   option: string,
@@ -90,12 +90,12 @@ export function optionInvalid(
   return strategiesError("STRATEGY_OPTIONS_INVALID", message, { cause, context: { strategy, option } });
 }
 
-/** Returns `error` itself when it has a code, else wraps it into an error with `code`. */
+/** Returns `error` unchanged if it is an IsthmusError. Otherwise wraps it in a new error with `code` and `message`. */
 export function toIsthmusError(error: unknown, code: StrategiesErrorCode, message: string): IsthmusError {
   return isIsthmusError(error) ? error : strategiesError(code, message, { cause: error });
 }
 
-/** The same error without one entry of its context, for a receiver that must not act on it. */
+/** Returns a copy of the error without the context entry `name`, such as `retryAfter`, so that callers do not act on it. */
 export function withoutContext(error: IsthmusError, name: string): IsthmusError {
   const { [name]: value, ...context } = error.context;
   if (value === undefined) return error;

@@ -11,8 +11,8 @@ export type TopologyEvent =
       readonly removed: readonly string[];
     }
   /**
-   * Suspiciously many nodes are missing from a discovery result, so these `nodes` are kept for now. `answers` counts
-   * the suspicious results so far.
+   * Suspiciously many nodes are missing from a discovery result, so these `nodes` are kept for now. `answers` counts the
+   * suspicious results so far.
    */
   | {
       readonly type: "shrink_held";
@@ -20,7 +20,7 @@ export type TopologyEvent =
       readonly nodes: readonly string[];
       readonly answers: number;
     }
-  /** A wanted node is connected, whichever side dialed. */
+  /** A discovered node is now connected, regardless of which side dialed. */
   | { readonly type: "connected"; readonly topology: string; readonly node: string }
   /** A connection attempt failed. `attempt` starts again from 1 after each successful connection. */
   | {
@@ -31,7 +31,7 @@ export type TopologyEvent =
       readonly retryMs: number;
       readonly error: IsthmusError;
     }
-  /** The connection to a wanted node was lost, or an unwanted node was disconnected. */
+  /** The connection to a discovered node was lost, or a node that discovery no longer lists was disconnected. */
   | {
       readonly type: "disconnected";
       readonly topology: string;
@@ -42,7 +42,7 @@ export type TopologyEvent =
   /** Discovery failed. The last good result stays in effect. */
   | { readonly type: "discovery_failed"; readonly topology: string; readonly error: IsthmusError };
 
-/** Any node connected or disconnected, as `net_kernel:monitor_nodes` reports it. */
+/** Reports that a node connected or disconnected, whether or not a topology lists it, like `net_kernel:monitor_nodes`. */
 export type NodeEvent =
   | { readonly type: "nodeup"; readonly node: string }
   | { readonly type: "nodedown"; readonly node: string; readonly reason: IsthmusError | undefined };
@@ -61,15 +61,15 @@ export interface OverflowEvent {
   readonly dropped: number;
 }
 
-/** Receives events. Errors that it throws are logged. */
+/** Receives a topology's events. If the listener throws, the error is logged. */
 export type TopologyListener = (event: TopologyEvent) => void;
 
-/** As {@link TopologyListener}, for the events of a cluster. */
+/** Receives a cluster's events. If the listener throws, the error is logged. */
 export type ClusterListener = (event: ClusterEvent) => void;
 
-/** Options of a stream of events. */
+/** Controls how an event stream starts, buffers and ends. */
 export interface EventStreamOptions {
-  /** Ends the stream. */
+  /** Aborting this signal ends the stream. */
   readonly signal?: AbortSignal;
   /** How many events may wait for a slow reader. Beyond that, the oldest are replaced by one `overflow` event. @default 1000 */
   readonly limit?: number;
@@ -100,7 +100,7 @@ export class EventHub<E extends { readonly type: string }> {
 
   /** Calls `listener` for every event from now on. @returns a function that unsubscribes */
   on(listener: (event: E) => void): () => void {
-    // a wrapper, so that the same listener can subscribe twice
+    // Wrap the listener, so that the same function can subscribe twice.
     const own = (event: E): void => listener(event);
     if (!this.#closed) this.#listeners.add(own);
     return () => this.#listeners.delete(own);

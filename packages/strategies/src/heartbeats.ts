@@ -7,7 +7,7 @@ export class Heartbeats {
     this.#maxNodes = maxNodes;
   }
 
-  /** In the order of their first heartbeat. */
+  /** The known nodes, in the order of their first heartbeat. */
   get nodes(): string[] {
     return [...this.#lastHeartbeats.keys()];
   }
@@ -20,12 +20,12 @@ export class Heartbeats {
     return isKnown ? "known" : "new";
   }
 
-  /** @returns whether the node was there */
+  /** Forgets a node. @returns whether the node was known */
   remove(node: string): boolean {
     return this.#lastHeartbeats.delete(node);
   }
 
-  /** Removes the nodes without a heartbeat since `since`. @returns these nodes */
+  /** Removes the nodes whose last heartbeat is older than `since`. @returns the removed nodes */
   expire(since: number): string[] {
     const silent = [...this.#lastHeartbeats].filter(([, at]) => at < since).map(([node]) => node);
     for (const node of silent) this.#lastHeartbeats.delete(node);

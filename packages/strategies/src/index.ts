@@ -1,5 +1,5 @@
 /**
- * Discovers the nodes of a cluster and keeps them connected. Each strategy has an entry of its own, such as
+ * Discovers the nodes of a cluster and keeps them connected. Each strategy has its own entry point, such as
  * `@isthmus/strategies/kubernetes`.
  *
  * @example

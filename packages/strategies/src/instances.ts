@@ -7,22 +7,22 @@ import type { Endpoint, Strategy } from "./strategy.ts";
 
 /** A machine, task or container that a platform lists. */
 export interface Instance {
-  /** Undefined while it has no address. */
+  /** The instance's address or host name, or undefined if it has none yet. */
   readonly host: string | undefined;
-  /** The name of its node or its basename, if the platform knows it. */
+  /** The full name or basename of the instance's node, if the platform knows it. */
   readonly node?: string | undefined;
-  /** The port in its registration. */
+  /** The port that the instance is registered with. */
   readonly port?: unknown;
 }
 
-/** What a platform has answered. */
+/** The instances that a platform listed in one poll. */
 export interface Instances {
   readonly instances: readonly Instance[];
   /** Whether the list may be incomplete. */
   readonly partial?: boolean;
 }
 
-/** The option `use_port`. */
+/** The schema of the `use_port` option. */
 export const usePort = about(
   "Set to `true` if the registered port is the distribution port. Then epmd is not needed.",
   v.optional(flag, false),

@@ -1,4 +1,4 @@
-/** A JSON object. Any other JSON value is treated as an object with no members. */
+/** A parsed JSON object whose values have not been checked yet. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 const NOTHING: JsonObject = {};
@@ -12,7 +12,7 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The objects of a list. Go writes an empty list as `null`. */
+/** Returns the items of a list as objects. Anything else, such as the `null` that Go writes for an empty list, gives `[]`. */
 export function asObjects(value: unknown): readonly JsonObject[] {
   return Array.isArray(value) ? value.map(asObject) : [];
 }

@@ -7,16 +7,16 @@ export const STRATEGIES_LOG = {
     cure: "Check the node name, the cookie, epmd and the firewall.",
   },
   "cannot list nodes": {
-    meaning: "The local node did not answer when asked which nodes it is connected to.",
-    cure: "Check that it runs and is not overloaded.",
+    meaning: "The BEAM node that makes the connections did not return its list of connected nodes.",
+    cure: "Check that the node is running and is not overloaded.",
   },
   "cannot query kubernetes (unauthorized)": {
     meaning: "The API server does not accept the token.",
     cure: "Check the service account and its role.",
   },
   "cluster events listener failed": {
-    meaning: "Your listener of `serveClusterEvents` threw an error.",
-    cure: "Fix the listener; `err` has the stack.",
+    meaning: "A listener that you passed to `onPublished` threw an error.",
+    cure: "Fix the listener. The `err` field has the stack trace.",
   },
   "cluster events message ignored": {
     meaning: "A process sent an unknown request to `Cluster.Events`.",
@@ -34,18 +34,18 @@ export const STRATEGIES_LOG = {
     meaning: "A node could not be disconnected. This will be retried.",
   },
   "discovery complete again": {
-    meaning: "All sources of a strategy answer again.",
+    meaning: "All of a strategy's discovery sources are responding again.",
   },
   "discovery failed": {
-    meaning: "A strategy got no answer. The last known nodes are kept.",
+    meaning: "A strategy could not get the list of nodes. The last known nodes are kept.",
     cure: "Check the service that the strategy queries.",
   },
   "discovery incomplete": {
-    meaning: "Some sources of a strategy do not answer. Their last known nodes are kept.",
+    meaning: "Some of a strategy's discovery sources are not responding. Their last known nodes are kept.",
     cure: "Check the sources that the log entry names.",
   },
   "discovery works again": {
-    meaning: "Discovery answers again.",
+    meaning: "Discovery succeeded after an earlier failure.",
   },
   "droplet without address skipped": {
     meaning: "A droplet has no address in the chosen network.",
@@ -54,7 +54,7 @@ export const STRATEGIES_LOG = {
   "endpoint slices not readable": {
     meaning:
       "The API does not let this service account list EndpointSlices. The strategy falls back to Endpoints, which are deprecated.",
-    cure: "Add `endpointslices` of the group `discovery.k8s.io` to its role.",
+    cure: "Add the resource `endpointslices` in the API group `discovery.k8s.io` to the service account's Role.",
   },
   "endpoints truncated": {
     meaning: "Kubernetes lists only 1,000 addresses in an Endpoints object.",
@@ -62,7 +62,7 @@ export const STRATEGIES_LOG = {
   },
   "event listener failed": {
     meaning: "One of your event listeners threw an error. The other listeners are still called.",
-    cure: "Correct the listener; the error has its stack.",
+    cure: "Fix the listener. The `err` field has the stack trace.",
   },
   "goodbye not sent": {
     meaning: "This node could not announce its shutdown. Other nodes will notice when its heartbeats stop.",
@@ -82,7 +82,7 @@ export const STRATEGIES_LOG = {
   },
   "heartbeat not sent": {
     meaning: "A heartbeat could not be sent, so other nodes may conclude that this one has stopped.",
-    cure: "Check the network, or the database.",
+    cure: "For `gossip`, check the network. For `postgres`, check the database.",
   },
   "heartbeats sent again": {
     meaning: "Heartbeats reach the network or the database again.",
@@ -92,15 +92,15 @@ export const STRATEGIES_LOG = {
   },
   "host does not answer": {
     meaning: "The host's epmd does not answer. Its last known nodes are kept.",
-    cure: "Check that the host is up and epmd runs.",
+    cure: "Check that the host is up and that epmd is running on it.",
   },
   "invalid node name skipped": {
     meaning: "A discovery source listed something that is not a valid node name.",
-    cure: "Correct it at the source.",
+    cure: "Correct the entry in the discovery source.",
   },
   "invalid notification ignored": {
     meaning: "A database notification has an unknown format.",
-    cure: "Check who else uses the channel.",
+    cure: "Check whether another application uses the same channel.",
   },
   "max_nodes reached": {
     meaning: "The number of known nodes has reached `max_nodes`. Further nodes are ignored.",
@@ -111,37 +111,39 @@ export const STRATEGIES_LOG = {
     cure: "Check that the container can reach it.",
   },
   "missing nodes kept": {
-    meaning: "Some nodes are missing from an answer. They will be removed if the next answers confirm that.",
+    meaning:
+      "Some nodes are missing from a discovery result. They are kept for now, and will be removed if they stay missing.",
   },
   "no node has a matching name": {
     meaning:
       "None of the nodes on a host matches `node_basename`. The `nodes` field shows what the host's epmd lists.",
-    cure: "Correct the basename, or start the nodes with such a name.",
+    cure: "Correct `node_basename`, or start the nodes with names that match it.",
   },
   "node discovered": {
     meaning: "A strategy has found a new node.",
   },
   "node limit reached": {
-    meaning: "A source names more nodes than the limit. The others are ignored.",
-    cure: "Look for a wrong query, or raise the limit.",
+    meaning:
+      "More nodes have announced themselves than the `postgres` strategy can track. Further nodes are ignored.",
+    cure: "Check whether another application sends notifications on the same channel.",
   },
   "node not in allowed_nodes": {
     meaning: "A heartbeat names a node that `allowed_nodes` does not match. It is ignored.",
-    cure: "Add the node if it belongs to the cluster.",
+    cure: "Add the node to `allowed_nodes` if it belongs to the cluster.",
   },
   "pods without host name skipped": {
     meaning: "Some pods have no host name, which `mode: hostname` needs.",
-    cure: "Set `hostname` and `subdomain` of the pods, or use another `mode`.",
+    cure: "Set `hostname` and `subdomain` in the pod spec, or use another `mode`.",
   },
   "selector matches nothing": {
-    meaning: "The API has no object with these labels, so there is no node to connect to.",
+    meaning: "No Kubernetes object matches the label selector, so there is no node to connect to.",
     cure: "Compare `selector` and `namespace` with the labels of your service.",
   },
   "silent node disconnected": {
     meaning: "A node was disconnected because discovery no longer lists it and it did not respond.",
   },
   "silent nodes removed": {
-    meaning: "Nodes have sent no heartbeat for too long.",
+    meaning: "Some nodes were removed from the list because their heartbeats stopped.",
   },
   "source has no node": {
     meaning:
@@ -150,7 +152,7 @@ export const STRATEGIES_LOG = {
   },
   "strategy stop failed": {
     meaning: "A strategy threw an error when it was stopped.",
-    cure: "Report it with the error.",
+    cure: "If it is a built-in strategy, report a bug and include the `err` field.",
   },
   "subscriber limit reached": {
     meaning: "Too many processes subscribe to cluster events.",
@@ -158,13 +160,13 @@ export const STRATEGIES_LOG = {
   },
   "tasks without awsvpc skipped": {
     meaning: "ECS tasks with the network mode `bridge` or `host` have no address of their own.",
-    cure: "Use the mode `awsvpc`, or the strategy `cloud-map` or `ec2`.",
+    cure: "Run the tasks in the `awsvpc` network mode, or use the `cloud-map` or `ec2` strategy.",
   },
   "watch forbidden": {
     meaning: "The service account is not allowed to watch, so the strategy polls instead.",
-    cure: "Allow the verb `watch` in its role.",
+    cure: "Add the verb `watch` to the service account's Role.",
   },
   "watch interrupted": {
-    meaning: "The connection to the API server was lost. It is opened again.",
+    meaning: "The watch connection to the Kubernetes API server was lost. It will be reopened.",
   },
 } satisfies LogFacts;

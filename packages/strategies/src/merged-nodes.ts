@@ -3,17 +3,17 @@ import { withoutContext } from "./errors.ts";
 import type { Discovery, Endpoints, StrategyContext } from "./strategy.ts";
 
 interface Part {
-  /** Undefined until the first answer. */
+  /** The nodes that this lookup last reported, or undefined before its first result. */
   nodes: readonly string[] | undefined;
   endpoints?: Endpoints | undefined;
   error: IsthmusError | undefined;
 }
 
-/** A part of {@link MergedNodes}. */
+/** A handle for one of the lookups that {@link MergedNodes} combines. */
 export interface NodesPart {
-  /** Receives the reports of this part. */
+  /** The context through which this lookup reports its results. */
   readonly context: StrategyContext;
-  /** Removes the part and its nodes. */
+  /** Removes this lookup and its nodes from the merged result. */
   remove(): void;
 }
 
@@ -28,7 +28,8 @@ export class MergedNodes {
   }
 
   /**
-   * @param nodes pass `[]` for a part that only reports failures, so that the merged report does not wait for its nodes
+   * Adds a lookup. @param nodes its initial nodes. Pass `[]` if it only reports failures, so that the merged result does not
+   * wait for it.
    */
   add(nodes?: readonly string[]): NodesPart {
     const part: Part = { nodes, error: undefined };
@@ -47,7 +48,7 @@ export class MergedNodes {
     if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
     else if (this.#context.keepsConnections && discovery.error.context["empty"] && this.#hasOthers(part))
-      // only this part is empty, so the other parts' nodes must be kept
+      // Only this lookup is empty. Remove the error's `empty` flag, so that the other lookups' nodes are kept.
       Object.assign(part, {
         nodes: [],
         endpoints: undefined,
@@ -67,7 +68,7 @@ export class MergedNodes {
     const nodes = [...new Set(parts.flatMap((part) => part.nodes ?? []))].sort();
     const ports = parts.flatMap((part) => Object.entries(part.endpoints ?? {}));
     const text = [...nodes, ...ports.map(([, { port }]) => port)].join(" ");
-    // At the start, an empty list would wrongly claim that the parts that have not answered yet have no nodes.
+    // Do not report an empty list at startup while some lookups have not answered yet, because they may still find nodes.
     const waiting = parts.some((part) => part.nodes === undefined);
     const nothing = waiting && text === "" && this.#reported === undefined;
     const changed = !nothing && (error === undefined || text !== this.#reported);
@@ -76,7 +77,7 @@ export class MergedNodes {
       const endpoints = ports.length > 0 && { endpoints: Object.fromEntries(ports) };
       this.#context.report({ ok: true, nodes, ...endpoints, ...(waiting && { partial: true }) });
     }
-    // reported last, because the status shows the last report
+    // Report the failure after the nodes, because the topology's status shows the most recent report.
     const current = failure ?? (changed ? error : undefined);
     if (current !== undefined) this.#context.report({ ok: false, error: current });
   }

@@ -5,8 +5,8 @@ import { strategiesError } from "./errors.ts";
 import { about, accepted, list, parsed, text } from "./schemas.ts";
 
 /**
- * The name of the node `basename` at an address or host name: `app@10.0.0.5`, `app@fd00::1`. IPv6 addresses have no
- * brackets.
+ * Builds a node name from a basename and an address or host name, such as `app@10.0.0.5` or `app@fd00::1`. IPv6 addresses
+ * have no brackets.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when that is not a valid node name
  */
 export function nodeName(basename: string, host: string): string {
@@ -60,7 +60,7 @@ export const namePatterns = list(
   ),
 );
 
-/** What the option `node_basename` means. */
+/** The description of the `node_basename` option, shared by all strategies. */
 export const BASENAME =
   "The part of the node names before `@`. With a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
 
@@ -77,18 +77,18 @@ export const basenames = parsed("a non-empty string, or a list of strings", (val
 /** The optional form of `node_basename`. */
 export const ownBasename = about(`${BASENAME} Default: this node's basename.`, v.optional(basenames));
 
-/** Whether one of `patterns` matches. Without patterns every name does. */
+/** Whether `name` matches one of `patterns`. If `patterns` is undefined, every name matches. */
 export function matchesAny(name: string, patterns: readonly NamePattern[] | undefined): boolean {
   return (
     patterns === undefined ||
     patterns.some((pattern) =>
-      // `search`, unlike `test`, ignores the state of a global expression
+      // Use `search`, because `test` keeps state between calls if the regular expression has the `g` flag.
       typeof pattern === "string" ? matches(pattern, name) : name.search(pattern) >= 0,
     )
   );
 }
 
-/** Backtracks only to the last `*`, so the running time is at most the pattern's length times the name's length. */
+/** Matches a glob. It backtracks only to the last `*`, so it takes at most pattern length times name length steps. */
 function matches(pattern: string, name: string): boolean {
   let p = 0;
   let star = -1;

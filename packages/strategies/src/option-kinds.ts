@@ -2,18 +2,18 @@
 import * as v from "valibot";
 import * as schemas from "./schemas.ts";
 
-/** One kind of option: which values it accepts, and how they are read. Created by the functions of {@link option}. */
+/** Describes the values that an option accepts, and how to parse them. Create one with the functions in {@link option}. */
 export interface OptionKind<T> {
   /** Completes the sentence "NAME must be ...". */
   readonly expected: string;
   /** @returns the value, or undefined when `value` is invalid */
   readonly parse: (value: unknown) => T | undefined;
-  /** Names of this option in other programs. */
+  /** Other accepted names for this option, such as libcluster's. */
   readonly aliases: readonly string[];
-  /** The default; undefined for an {@link option.optional} one. */
+  /** The default value. It is undefined for required and {@link option.optional} options. */
   readonly fallback?: T;
   readonly required: boolean;
-  /** Never shown in an error. */
+  /** Whether errors must hide the option's value. */
   readonly secret: boolean;
 }
 
@@ -25,11 +25,11 @@ type RequiredOption<T> = OptionKind<T> & { readonly required: true };
 type DefaultedOption<T> = OptionKind<T> & { readonly required: false };
 type Made<T, C> = C extends { readonly default: T } ? DefaultedOption<T> : RequiredOption<T>;
 
-/** Settings of every kind. */
+/** The settings that every kind of option accepts. */
 interface Common<T> {
-  /** Names in other programs. snake_case forms need not be listed. */
+  /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
   readonly aliases?: readonly string[];
-  /** With a default the option is not required. */
+  /** The default value. An option that has one is not required. */
   readonly default?: T;
   readonly secret?: boolean;
 }
@@ -54,7 +54,7 @@ function of<T, C extends Common<T>>(schema: schemas.Schema<T>, common: C | undef
   return kind(schemas.expectedBy(schema), (value) => schemas.accepted(schema, value), common) as Made<T, C>;
 }
 
-/** The schema of an option. */
+/** Converts an {@link OptionKind} to a valibot schema. A schema is returned unchanged. */
 export function schemaOf(spec: OptionKind<unknown> | v.GenericSchema): v.GenericSchema & schemas.OptionFacts {
   if (!("parse" in spec)) return spec;
   const { expected, parse, required, fallback, aliases, secret } = spec;
@@ -73,19 +73,19 @@ export const option = {
   /** A whole number. */
   integer: <const C extends Common<number> & { readonly min: number; readonly max: number }>(common: C) =>
     of(schemas.whole(common.min, common.max), common),
-  /** A time in milliseconds, by default from 1 to a day. */
+  /** A duration in milliseconds. The default range is 1 ms to one day. */
   milliseconds: <const C extends Common<number> & { readonly min?: number; readonly max?: number }>(
     common: C,
   ) => of(schemas.milliseconds(common.min, common.max), common),
-  /** True or false, also as the words true, false, yes, no, 1, 0. */
+  /** A boolean. The strings "true", "false", "yes", "no", "1" and "0" are accepted too. */
   boolean: <const C extends Common<boolean>>(common?: C) => of(schemas.flag, common),
   /** One of the given words, which may also be written as an Elixir atom such as `:ip`. */
   oneOf: <const W extends string, const C extends Common<W>>(words: readonly W[], common?: C) =>
     of(schemas.oneOf(words), common),
-  /** An HTTP URL without user and password; with `query` it may have a query string. */
+  /** An HTTP URL without a user or password. Set `query` to allow a query string. */
   url: <const C extends Common<string> & { readonly query?: boolean }>(common?: C) =>
     of(schemas.httpUrl(common?.query), common),
-  /** A list. A single value is a list of one. */
+  /** A list. A single value is accepted as a list with one item. */
   list: <T, const C extends Common<readonly T[]>>(item: OptionKind<T>, common?: C) =>
     of(schemas.list(schemas.parsed(item.expected, item.parse)), common),
   /** A function. Its arguments and result are not checked. */
@@ -93,7 +93,7 @@ export const option = {
   fn: <F extends (...args: any[]) => unknown>() => of(schemas.fn<F>(), {}) as RequiredOption<F>,
   /** Any value that `parse` accepts by returning something other than undefined. */
   any: kind,
-  /** Makes a kind optional, without a default. */
+  /** Makes an option optional, without a default. */
   optional<T>(given: OptionKind<T>): DefaultedOption<T | undefined> {
     const { expected, parse, aliases, secret } = given;
     return { expected, parse, aliases, secret, required: false };

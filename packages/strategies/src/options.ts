@@ -4,11 +4,11 @@ import { optionInvalid } from "./errors.ts";
 import { type OptionKind, schemaOf } from "./option-kinds.ts";
 import { check, expectedBy } from "./schemas.ts";
 
-/** The options of a strategy, by their camelCase names: schemas of valibot, or results of `option`. */
+/** A strategy's options by their camelCase names. Each is a valibot schema, or is created with `option`. */
 // biome-ignore lint/suspicious/noExplicitAny: each option has a type of its own
 export type OptionSchemas = Readonly<Record<string, v.GenericSchema | OptionKind<any>>>;
 
-/** The options that a strategy gets, with defaults. */
+/** The parsed options that a strategy receives, with defaults filled in. */
 export type OptionsOf<S extends OptionSchemas> = {
   readonly [K in keyof S]: S[K] extends OptionKind<infer T>
     ? T
@@ -25,7 +25,7 @@ type RequiredKeys<S extends OptionSchemas> = {
       : never;
 }[keyof S];
 
-/** The options that a caller gives: the required ones, and any of the others. */
+/** The options as the caller writes them, where options with a default may be omitted. */
 export type OptionsInput<S extends OptionSchemas> = {
   readonly [K in RequiredKeys<S>]: OptionsOf<S>[K];
 } & { readonly [K in Exclude<keyof S, RequiredKeys<S>>]?: OptionsOf<S>[K] | undefined };
@@ -42,8 +42,9 @@ export function optionNames(specs: OptionSchemas): Map<string, string> {
 }
 
 /**
- * Reads the options of `strategy`. Their names may be in camelCase, in snake_case, or aliases from other programs.
- * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` for unknown names, missing and wrong values
+ * Validates and parses a strategy's options. Their names may be in camelCase or snake_case, or be aliases such as
+ * libcluster's.
+ * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` if an option is unknown, missing or invalid
  */
 export function readOptions<S extends OptionSchemas>(
   strategy: string,
@@ -58,7 +59,7 @@ export function readOptions<S extends OptionSchemas>(
     if (name === undefined) throw unknownOption(strategy, key, specs);
     const other = written.get(name);
     if (other !== undefined) {
-      const message = `${key} and ${other} are two names of one option of ${strategy}. Remove one of them.`;
+      const message = `${key} and ${other} are two names for the same option of ${strategy}. Remove one of them.`;
       throw optionInvalid(strategy, key, message);
     }
     written.set(name, key);

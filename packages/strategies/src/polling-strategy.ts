@@ -3,25 +3,27 @@ import { strategiesError, toIsthmusError } from "./errors.ts";
 import { retryAfterMs } from "./http/http-client.ts";
 import type { Endpoints, Strategy, StrategyContext } from "./strategy.ts";
 
-/** The result of one round. */
+/** The result of one poll. */
 export interface PollAnswer {
   readonly nodes: readonly string[];
   /** Whether the list may be incomplete. @default false */
   readonly partial?: boolean;
   readonly endpoints?: Endpoints;
-  /** Overrides the interval before the next round, in milliseconds. */
+  /** Overrides the delay before the next poll, in milliseconds. */
   readonly nextMs?: number;
-  /** How many machines or tasks the source lists, for the warning when none has a node. */
+  /** How many machines or tasks the source listed. It is logged with the warning that no nodes were found. */
   readonly instances?: number;
 }
 
 /** How often to poll a source, and the function that does it. */
 export interface PollOptions {
-  /** The time from the end of one round to the start of the next, with 10 % jitter. */
+  /** The time from the end of one poll to the start of the next, in milliseconds. 10 % jitter is added. */
   readonly intervalMs: number;
-  /** A round that takes longer is aborted and counts as failed. @default 15000 */
+  /** A poll that takes longer than this many milliseconds is aborted and counts as failed. @default 15000 */
   readonly timeoutMs?: number;
-  /** Describes the query. If it is set, a warning is logged when answers become empty, because the query may be misspelled. */
+  /**
+   * A description of the query. If it is set, a warning is logged when the query finds no nodes, since it may be misspelled.
+   */
   readonly wanted?: string | undefined;
   /** Finds the nodes. A rejection is reported as a failure. */
   discover(signal: AbortSignal): Promise<PollAnswer>;
@@ -31,14 +33,14 @@ export interface PollOptions {
 
 /** A running polling loop. Each poll is called a round. */
 export interface Polling {
-  /** Starts a round now, or as soon as the current one and a service's `Retry-After` are over. */
+  /** Polls now. If a poll is running or the service has sent `Retry-After`, the new poll starts as soon as that is over. */
   refresh(): void;
-  /** Aborts the current round; resolves when it is over. */
+  /** Stops polling and aborts the current poll. Resolves when that poll has ended. */
   stop(): Promise<void>;
 }
 
 const DEFAULT_TIMEOUT_MS = 15_000;
-const LONGEST_BACKOFF_MS = 30_000;
+const MAX_BACKOFF_MS = 30_000;
 
 /**
  * Polls a source, one round at a time, and reports each result. After each failure the delay doubles, up to 30 seconds
@@ -82,7 +84,7 @@ class PollLoop implements Polling {
     const { intervalMs } = options;
     this.#context = context;
     this.#options = options;
-    this.#backoff = { firstMs: intervalMs, maxMs: Math.max(LONGEST_BACKOFF_MS, intervalMs) };
+    this.#backoff = { firstMs: intervalMs, maxMs: Math.max(MAX_BACKOFF_MS, intervalMs) };
     this.#random = options.random ?? Math.random;
     if (context.signal.aborted) this.#stopped = true;
     else {
@@ -121,12 +123,12 @@ class PollLoop implements Polling {
   async #run(abort: AbortController): Promise<void> {
     const { intervalMs, timeoutMs = DEFAULT_TIMEOUT_MS, wanted, discover } = this.#options;
     const deadline = this.#context.clock.after(timeoutMs, () => {
-      const message = `The source did not answer within ${timeoutMs} ms. Check that it runs and is reachable.`;
+      const message = `The discovery source did not answer within ${timeoutMs} ms. Check that it is running and reachable.`;
       abort.abort(strategiesError("DISCOVERY_FAILED", message, { context: { timeoutMs } }));
     });
     let delay: number;
     try {
-      // `async` turns a throw into a rejection
+      // The async wrapper turns a synchronous throw into a rejection.
       const answer = (async () => discover(abort.signal))();
       const { nextMs, instances, ...found } = await untilAborted(answer, abort.signal);
       const isEmpty = wanted !== undefined && found.nodes.length === 0;
@@ -151,7 +153,7 @@ class PollLoop implements Polling {
   }
 }
 
-/** The result of `work`, or a rejection as soon as `signal` is aborted, because `work` may ignore it. */
+/** Waits for `work`, but rejects as soon as `signal` is aborted, because `work` may ignore the signal. */
 function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const aborted = (): void => reject(signal.reason);

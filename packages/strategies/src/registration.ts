@@ -2,11 +2,11 @@ import { MergedNodes } from "./merged-nodes.ts";
 import { type Polling, startPolling } from "./polling-strategy.ts";
 import type { Strategy, StrategyContext } from "./strategy.ts";
 
-/** The entry of our own node in a registry. */
+/** Our own node's entry in a service registry such as Consul or etcd. */
 export interface Registration {
   /** The registry drops the entry after this many milliseconds without a renewal. */
   readonly ttlMs: number;
-  /** Renews the entry, or writes it when the registry lacks it. */
+  /** Renews the entry, or creates it if it is missing. */
   renew(self: string, signal: AbortSignal): Promise<void>;
   withdraw(self: string, signal: AbortSignal): Promise<unknown>;
 }
@@ -16,7 +16,7 @@ const WITHDRAW_MS = 2000;
 /**
  * A strategy that looks up nodes in a registry, and keeps our own node registered there. It renews `registration` three
  * times within each time to live (TTL), and stops when our node begins to shut down.
- * @param lookUp starts the lookups, each as a part of `merged`
+ * @param lookUp starts the lookups, and adds each of them to `merged`
  */
 export function registryStrategy(
   lookUp: (merged: MergedNodes) => Polling[],

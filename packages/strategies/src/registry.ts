@@ -5,7 +5,7 @@ import { strategiesError } from "./errors.ts";
 // biome-ignore lint/suspicious/noExplicitAny: each factory has options of its own
 type Load = () => Promise<StrategyFactory<any>>;
 
-/** Every strategy: how it is loaded, and its module names in libcluster and other programs. */
+/** For each strategy, the function that loads it and its module names in libcluster and other Elixir libraries. */
 const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: string[]]>> = {
   epmd: [async () => (await import("./epmd/index.ts")).epmd, "Cluster.Strategy.Epmd"],
   "local-epmd": [async () => (await import("./local-epmd/index.ts")).localEpmd, "Cluster.Strategy.LocalEpmd"],
@@ -52,14 +52,14 @@ const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: stri
 /** The names of this package's strategies. */
 export const STRATEGY_NAMES: readonly string[] = Object.keys(STRATEGIES);
 
-/** The names that each strategy has in libcluster and other programs. */
+/** Each strategy's module names in libcluster and other Elixir libraries. */
 export const STRATEGY_MODULES: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries(STRATEGIES).map(([name, [, ...modules]]) => [name, modules]),
 );
 
 /**
- * Loads a strategy by its name, or by its module name in libcluster or another program, with or without the prefix
- * `Elixir.`. `_` and `-` are the same.
+ * Loads a strategy by its name, or by its module name in libcluster or another Elixir library. The `Elixir.` prefix is
+ * optional, and `_` may be written instead of `-`.
  * @throws IsthmusError `STRATEGY_UNKNOWN`
  */
 export async function loadStrategy(name: string): Promise<StrategyFactory> {

@@ -9,15 +9,19 @@ export type Schema<T> = v.GenericSchema<unknown, T>;
 
 /** Documentation and other metadata that {@link about} attaches to a schema. */
 export interface OptionFacts {
-  /** For `isthmus explain`, editors and the reference. It states the default if the schema has none. */
+  /**
+   * The text for `isthmus explain`, editors and the reference. If the schema has no default value, the text explains the
+   * default.
+   */
   readonly description?: string;
-  /** Its names in other programs. snake_case forms need not be listed. */
+  /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
   readonly aliases?: readonly string[];
-  /** Never shown in an error. */
+  /** Whether errors must hide the option's value. */
   readonly secret?: boolean;
   /**
-   * Tells the reader of a configuration file to treat the value specially. A relative `path` starts from the file's folder, and so
-   * does the program of a `command`. In a `textMap`, numbers keep the spelling that they have in the file.
+   * Tells the configuration loader to treat the value specially. A relative `path`, or the program of a `command`, is
+   * resolved against the configuration file's folder. In a `textMap`, numbers are kept exactly as they are written in the
+   * file.
    */
   readonly holds?: "path" | "command" | "textMap";
 }
@@ -29,7 +33,7 @@ export function about<T extends v.GenericSchema>(description: string, schema: T,
 
 /** Validates a value, with messages that never quote it. */
 export function check<T>(schema: Schema<T>, value: unknown): v.SafeParseResult<Schema<T>> {
-  // valibot's own messages show the value, which may be a secret
+  // Replace valibot's default messages, because they show the value, which may be a secret.
   const message = ({ expected, type }: v.BaseIssue<unknown>) => `must be ${expected ?? `a valid ${type}`}.`;
   return v.safeParse(schema, value, { message });
 }
@@ -64,7 +68,7 @@ export function textOf(what: string): Schema<string> {
 }
 
 /** Any non-empty string. */
-export const text = textOf("text that is not empty");
+export const text = textOf("a non-empty string");
 
 /** The path of a file or folder. */
 export const filePath: Schema<string> = Object.assign(textOf("a path"), { holds: "path" });
@@ -90,12 +94,12 @@ export function seconds(min: number, max: number): Schema<number> {
 
 /** A duration in whole milliseconds, by default up to a day. */
 export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
-  return whole(min, max, "milliseconds, a whole number");
+  return whole(min, max, "a whole number of milliseconds");
 }
 
-/** Milliseconds; libcluster's `infinity` is read as `endless`. */
+/** Accepts a number of milliseconds, or libcluster's `infinity`, which is replaced with the value of `endless`. */
 export function orInfinity<T>(schema: Schema<number>, endless: T): Schema<number | T> {
-  return parsed("milliseconds, or infinity", (value) =>
+  return parsed("a number of milliseconds, or infinity", (value) =>
     value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"
       ? endless
       : accepted(schema, value),
@@ -103,7 +107,7 @@ export function orInfinity<T>(schema: Schema<number>, endless: T): Schema<number
 }
 
 const FLAG = "must be true or false.";
-/** True or false, also as the words true, false, yes, no, 1, 0. */
+/** A boolean. The strings "true", "false", "yes", "no", "1" and "0" are accepted too. */
 export const flag: Schema<boolean> = v.pipe(
   v.union([v.boolean(), v.pipe(v.string(), v.regex(/^(true|false|yes|no|1|0)$/i, FLAG))], FLAG),
   v.transform((value) => /^(true|yes|1)$/i.test(String(value))),
@@ -129,13 +133,13 @@ export function httpUrl(mayHaveQuery = false): Schema<string> {
   return v.pipe(v.string(message), v.check(fits, message));
 }
 
-/** A list. A single value is a list of one. */
+/** A list. A single value is accepted as a list with one item. */
 export function list<T>(item: Schema<T>): Schema<readonly T[]> {
   const many = v.array(item);
-  const read = parsed(`a list, each item ${expectedBy(item)}`, (value) =>
+  const read = parsed(`a list in which each item is ${expectedBy(item)}`, (value) =>
     accepted(many, Array.isArray(value) ? value : [value]),
   );
-  // the alternatives are for the JSON schema
+  // `options` tells the JSON Schema generator that both a list and a single item are valid.
   return Object.assign(
     v.lazy(() => read),
     { options: [many, item] },
@@ -163,7 +167,7 @@ export function fn<F>(): Schema<F> {
   return v.custom<F>((value) => typeof value === "function", "must be a function.");
 }
 
-/** The option `polling_interval`. */
+/** Builds the schema of the `polling_interval` option. */
 export function pollingInterval(byDefault = 5000, min = 1, more?: OptionFacts) {
-  return about("Milliseconds between two rounds.", v.optional(milliseconds(min), byDefault), more);
+  return about("The time between polls, in milliseconds.", v.optional(milliseconds(min), byDefault), more);
 }

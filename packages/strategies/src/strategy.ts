@@ -2,7 +2,7 @@ import type { Clock, IsthmusError, Logger } from "@isthmus/wire";
 
 /** Where a node listens. */
 export interface Endpoint {
-  /** @default the host in its name */
+  /** @default the host in the node's name */
   readonly host?: string | undefined;
   /** @default the port that epmd on that host reports */
   readonly port?: number | undefined;
@@ -24,9 +24,9 @@ export type Discovery =
     }
   | { readonly ok: false; readonly error: IsthmusError };
 
-/** What a running strategy may use. */
+/** What a strategy receives when it starts, including the function through which it reports nodes. */
 export interface StrategyContext {
-  /** Our own node name, `name@host`. A strategy may report it; it is never dialed. */
+  /** Our own node name, as `name@host`. A strategy may include it in its results, but it is never dialed. */
   readonly self: string;
   /**
    * Reports the current result. It may be called at any time and any number of times, but calls are ignored once
@@ -48,19 +48,19 @@ export interface StrategyContext {
    * @default false
    */
   readonly keepsConnections?: boolean;
-  /** Port of the nodes' epmds. @default `ERL_EPMD_PORT` of the environment, or 4369 */
+  /** The port of epmd on the nodes' hosts. @default the environment variable `ERL_EPMD_PORT`, or 4369 */
   readonly epmdPort?: number | undefined;
   /** Whether the strategy must not announce our node, as in a dry run. @default false */
   readonly passive?: boolean;
 }
 
-/** A source of node names. `start` is called once; `refresh` and `stop` any number of times after it. */
+/** A source of node names. `start` is called once. After that, `refresh` and `stop` may be called any number of times. */
 export interface Strategy {
-  /** Whether its nodes come from its options, so that even an empty answer can be trusted. @default false */
+  /** Whether the strategy has a fixed list of nodes, so that even an empty result can be trusted. @default false */
   readonly isFixed?: boolean | undefined;
   /** Starts discovery. An error or a rejection counts as a failed discovery. */
   start(context: StrategyContext): void | Promise<void>;
-  /** Asks the source now. */
+  /** Queries the discovery source now, without waiting for the next poll. */
   refresh?(): void;
   /** Called when our node is about to leave. Stops announcing the node and deregisters it. */
   drain?(): void;
@@ -79,9 +79,9 @@ export interface ClusterHooks {
    * aborted when the connection is no longer needed. `endpoint` is given if discovery knows it.
    */
   connect(node: string, signal: AbortSignal, endpoint?: Endpoint): Promise<void>;
-  /** Rejects when the node stays connected; the next round retries. */
+  /** Disconnects a node. If the promise rejects, the disconnect is retried at the next periodic check. */
   disconnect(node: string): Promise<void>;
-  /** All connected nodes, including hidden ones. Called in each round; must not throw. */
+  /** Returns all connected nodes, including hidden ones. It is called every `intervalMs`, and must not throw. */
   listNodes(): readonly string[];
   /**
    * Checks whether a connected node responds. A node that discovery no longer lists is checked once, and disconnected
@@ -89,14 +89,14 @@ export interface ClusterHooks {
    */
   answers?(node: string): Promise<boolean>;
   /**
-   * Calls `listener` for each new connection, whichever side dialed. Without this hook, the next round detects the
-   * connection.
+   * Calls `listener` for each new connection, whichever side dialed. Without this hook, new connections are noticed at the
+   * next periodic call to `listNodes`.
    * @returns a function that unsubscribes
    */
   onNodeUp?(listener: (node: string) => void): () => void;
   /**
-   * Calls `listener` for each lost connection, even one that is replaced at once. Without this hook, the next round
-   * detects the loss.
+   * Calls `listener` for each lost connection, even one that is replaced at once. Without this hook, lost connections are
+   * noticed at the next periodic call to `listNodes`.
    * @returns a function that unsubscribes
    */
   onNodeDown?(listener: (node: string, reason?: IsthmusError) => void): () => void;

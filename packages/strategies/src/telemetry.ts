@@ -1,15 +1,15 @@
 import { channel } from "node:diagnostics_channel";
 import type { IsthmusError } from "@isthmus/wire";
 
-/** Message of the channels `connectOk` and `disconnectOk`. */
+/** The message published on the `connectOk` and `disconnectOk` channels. */
 export interface TelemetryDone {
   readonly node: string;
-  /** The topologies that want the node, or wanted it. */
+  /** The topologies that list the node, or that listed it before the disconnect. */
   readonly topologies: readonly string[];
   readonly durationMs: number;
 }
 
-/** Message of the channels `connectError` and `disconnectError`. */
+/** The message published on the `connectError` and `disconnectError` channels. */
 export interface TelemetryFailed {
   readonly node: string;
   readonly topologies: readonly string[];
@@ -18,44 +18,44 @@ export interface TelemetryFailed {
   readonly error: IsthmusError;
 }
 
-/** Message of the channel `discoveryOk`. */
+/** The message published on the `discoveryOk` channel. */
 export interface TelemetryDiscovered {
   readonly topology: string;
-  /** Number of nodes in the answer, including our own if it is there. */
+  /** The number of discovered nodes, including our own node if it was listed. */
   readonly nodes: number;
 }
 
-/** Message of the channel `discoveryError`. */
+/** The message published on the `discoveryError` channel. */
 export interface TelemetryDiscoveryFailed {
   readonly topology: string;
   readonly error: IsthmusError;
 }
 
-/** Message of the channels `nodeUp` and `nodeDown`. */
+/** The message published on the `nodeUp` and `nodeDown` channels. */
 export interface TelemetryNode {
   readonly node: string;
 }
 
 /**
- * Channels of `node:diagnostics_channel`. The first four are libcluster's telemetry events, such as
- * `[:libcluster, :connect_node, :ok]`. Messages are created only for subscribers.
+ * The names of our `node:diagnostics_channel` channels. The first four correspond to libcluster's telemetry events, such as
+ * `[:libcluster, :connect_node, :ok]`. Messages are created only if a channel has subscribers.
  */
 export const TELEMETRY_CHANNELS = {
-  /** {@link TelemetryDone}: our node dialed and is connected. */
+  /** Our node dialed a node and connected. The message is a {@link TelemetryDone}. */
   connectOk: "isthmus:connect_node:ok",
-  /** {@link TelemetryFailed} */
+  /** A connection attempt failed. The message is a {@link TelemetryFailed}. */
   connectError: "isthmus:connect_node:error",
-  /** {@link TelemetryDone} */
+  /** Our node disconnected a node. The message is a {@link TelemetryDone}. */
   disconnectOk: "isthmus:disconnect_node:ok",
-  /** {@link TelemetryFailed} */
+  /** A disconnect failed. The message is a {@link TelemetryFailed}. */
   disconnectError: "isthmus:disconnect_node:error",
-  /** {@link TelemetryDiscovered} */
+  /** A strategy reported its nodes. The message is a {@link TelemetryDiscovered}. */
   discoveryOk: "isthmus:discovery:ok",
-  /** {@link TelemetryDiscoveryFailed} */
+  /** A strategy reported a failure. The message is a {@link TelemetryDiscoveryFailed}. */
   discoveryError: "isthmus:discovery:error",
-  /** {@link TelemetryNode}: a node is connected, wanted or not, whichever side dialed. */
+  /** Any node connected, whichever side dialed. The message is a {@link TelemetryNode}. */
   nodeUp: "isthmus:node:up",
-  /** {@link TelemetryNode} */
+  /** Any node disconnected. The message is a {@link TelemetryNode}. */
   nodeDown: "isthmus:node:down",
 } as const;
 

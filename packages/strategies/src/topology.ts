@@ -14,11 +14,14 @@ import {
 } from "./events.ts";
 import type { Strategy } from "./strategy.ts";
 
-/** How nodes are connected. */
+/** The settings for dialing and redialing nodes. */
 export interface ConnectingOptions {
   /** The delays between attempts to reach one node. @default 500 ms, doubling up to 15 s, with jitter */
   readonly backoff?: BackoffOptions;
-  /** How often wanted and connected nodes are compared, in milliseconds. Known changes are handled at once. @default 5000 */
+  /**
+   * How often to check that the discovered nodes are connected, in milliseconds. Changes that the hooks report are handled
+   * immediately. @default 5000
+   */
   readonly intervalMs?: number;
   /** How many connection attempts may run at once. @default 64 */
   readonly maxDials?: number;
@@ -33,11 +36,11 @@ export interface ConnectingOptions {
 
 /** What happens to nodes that disappear from discovery. */
 export interface RemovalOptions {
-  /** What happens to a connected node that discovery no longer lists. @default "immediately" disconnected */
+  /** What happens to a connected node that discovery no longer lists. @default "immediately", which disconnects it */
   readonly removal?: Removal;
   /**
-   * Which answers must be confirmed before nodes are removed. It has no effect with `when_lost`, which never disconnects.
-   * @default an empty answer is trusted when it comes three times in a row, or after 30 s
+   * Which discovery results must be confirmed before nodes are removed. It has no effect with `removal: "when_lost"`.
+   * @default an empty result is trusted once it has come three times in a row, or after 30 s
    */
   readonly guard?: ShrinkGuardOptions;
   /**
@@ -50,7 +53,7 @@ export interface RemovalOptions {
 
 /** A strategy, the node that it connects, and the rules for dialing and removing nodes. */
 export interface TopologyOptions extends ConnectingOptions, RemovalOptions, Connector {
-  /** For logs and events. */
+  /** The topology's name, for logs and events. */
   readonly name: string;
   readonly strategy: Strategy;
 }
@@ -63,9 +66,9 @@ export interface TopologyNode {
    * because we are draining.
    */
   readonly state: "connected" | "connecting" | "waiting" | "idle";
-  /** Failed attempts since the last connection. */
+  /** The number of failed attempts since the node was last connected. */
   readonly attempts: number;
-  /** Code of the last failure; undefined when connected. */
+  /** The error code of the last failed attempt, or undefined if the node is connected. */
   readonly error: string | undefined;
   /** Milliseconds until the next attempt, while `waiting`. */
   readonly retryMs: number | undefined;
@@ -74,9 +77,9 @@ export interface TopologyNode {
 /** The state of a topology. */
 export interface TopologyStatus {
   readonly topology: string;
-  /** Every wanted node. */
+  /** Every node that the topology tries to keep connected. */
   readonly nodes: readonly TopologyNode[];
-  /** Nodes that were missing from the last result, but are still wanted until their absence is confirmed. */
+  /** Nodes that were missing from the last discovery result, but are kept until later results confirm that they are gone. */
   readonly kept: readonly string[];
   /**
    * Connected nodes that discovery no longer lists. They are in their grace period, or are kept until they disconnect.
@@ -104,7 +107,7 @@ export interface Topology extends AsyncDisposable {
    * unsubscribes
    */
   on(listener: TopologyListener): () => void;
-  /** The events from now on, until `signal` is aborted, the loop is left, or the topology is stopped. */
+  /** Iterates over future events until `signal` is aborted, the caller leaves the loop, or the topology stops. */
   events(
     options?: Omit<EventStreamOptions, "snapshot">,
   ): AsyncIterableIterator<TopologyEvent | OverflowEvent>;
@@ -121,8 +124,9 @@ const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 500, maxMs: 15_000 };
  * Keeps the nodes that a strategy discovers connected. All missing nodes are dialed concurrently, each with its own
  * backoff. A failed discovery changes nothing.
  *
- * Logging connections is left to the code that provides the hooks. The topology logs `cannot connect`, as a warning for
- * a new error, and at info level for a repeated error on the 2nd, 4th, 8th... attempt.
+ * Successful connections are logged only at debug or info level, because the node or hooks usually log them. A failed attempt
+ * is logged as `cannot connect`. A new error is a warning, and a repeated error is logged at info level on the 2nd, 4th,
+ * 8th... attempt.
  */
 export function startTopology(options: TopologyOptions): Topology {
   const { name, strategy, compat = false } = options;
@@ -164,7 +168,7 @@ export function startTopology(options: TopologyOptions): Topology {
   };
 }
 
-/** {@link ConnectingOptions} with defaults. */
+/** Fills in the defaults for {@link ConnectingOptions}. */
 export function withDefaults(options: ConnectingOptions & Pick<RemovalOptions, "compat">): Connecting {
   const { intervalMs = 5000, random = Math.random, backoff, compat = false } = options;
   return {
@@ -181,7 +185,7 @@ export function withDefaults(options: ConnectingOptions & Pick<RemovalOptions, "
   };
 }
 
-/** {@link RemovalOptions} with defaults. With `compat` every answer is trusted. */
+/** Fills in the defaults for {@link RemovalOptions}. With `compat`, every discovery result is trusted. */
 export function removalRules(options: RemovalOptions): RemovalRules {
   const { removal = "immediately", compat = false, guard = compat ? { minimumNodes: 0 } : {} } = options;
   return { removal, guard };

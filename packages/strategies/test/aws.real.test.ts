@@ -1,4 +1,4 @@
-// ecs and cloud-map against moto.
+// Tests the ecs and cloud-map strategies against moto, an AWS emulator.
 import { CreateSecurityGroupCommand, DescribeSubnetsCommand, EC2Client } from "@aws-sdk/client-ec2";
 import { cloudMap } from "@isthmus/strategies/cloud-map";
 import { ecs } from "@isthmus/strategies/ecs";
@@ -27,13 +27,13 @@ async function administer(name: string, target: string) {
     JSON.parse(JSON.stringify(await call(action, input, new AbortController().signal)));
 }
 
-it("ecs names the tasks that run", async () => {
+it("ecs finds the running tasks", async () => {
   const call = await administer("ecs", "AmazonEC2ContainerServiceV20141113");
   const ec2 = new EC2Client(aws);
   const { Subnets = [] } = await ec2.send(new DescribeSubnetsCommand({}));
   const { GroupId } = await ec2.send(new CreateSecurityGroupCommand({ GroupName: "a", Description: "a" }));
   ec2.destroy();
-  // otherwise moto takes each description of a task as a step towards its end
+  // Otherwise moto moves a task one step closer to STOPPED each time it is described.
   await fetch(`${moto.url}/moto-api/state-manager/set-transition`, {
     method: "POST",
     headers: { "content-type": "application/json" },
@@ -43,7 +43,10 @@ it("ecs names the tasks that run", async () => {
   const containerDefinitions = [{ name: "shop", image: "shop", memory: 128 }];
   await call("RegisterTaskDefinition", { family: "shop", networkMode: "awsvpc", containerDefinitions });
   const { tasks } = await call("RunTask", {
-    ...{ cluster: "live", taskDefinition: "shop", launchType: "FARGATE", count: 2 },
+    cluster: "live",
+    taskDefinition: "shop",
+    launchType: "FARGATE",
+    count: 2,
     networkConfiguration: {
       awsvpcConfiguration: { subnets: [Subnets[0]!.SubnetId], securityGroups: [GroupId] },
     },
@@ -59,7 +62,7 @@ it("ecs names the tasks that run", async () => {
   await expect.poll(() => wrong.failure()?.message).toMatch(/ClusterNotFound/);
 });
 
-it("cloud-map names more than the eight instances of DNS", async () => {
+it("cloud-map finds more than the eight instances that DNS would return", async () => {
   const call = await administer("servicediscovery", "Route53AutoNaming_v20170314");
   await call("CreateHttpNamespace", { Name: "local" });
   const { Namespaces } = await call("ListNamespaces", {});

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { type Mfa, mfaHooks, readMfa } from "../src/cluster/mfa-hooks.ts";
 import { recordingLogger, settled } from "./support/fake-cluster.ts";
 
-/** A BEAM whose answers the test sets. */
+/** A fake BEAM node whose answers the test controls. */
 class FakeBeam {
   readonly node = "beam@h";
   readonly calls: string[] = [];
@@ -61,7 +61,7 @@ describe("hooks that call functions of a BEAM", () => {
   );
 
   it.each<[Term, string, RegExp]>([
-    [false, "CONNECT_FAILED", /beam@h could not connect to a@h: it is unreachable/],
+    [false, "CONNECT_FAILED", /beam@h could not connect to a@h: the node is unreachable/],
     [atom("ignored"), "CONNECT_IGNORED", /beam@h is not distributed/],
     [tuple(atom("error"), atom("nope")), "CONNECT_FAILED", /the answer was \{error, nope\}/],
   ])("treat the answer %s as an error", async (answer, code, message) => {

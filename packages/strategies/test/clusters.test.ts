@@ -347,7 +347,7 @@ describe("the specification of a topology", () => {
     [
       { strategy: () => shop({ nodes: [] }), config: { nodes: [] } },
       "STRATEGY_OPTIONS_INVALID",
-      /has config/,
+      /sets config/,
     ],
     ["a string", "STRATEGY_OPTIONS_INVALID", /is not a map/],
   ])("is refused as %j, and nothing is started", async (specification, code, message) => {

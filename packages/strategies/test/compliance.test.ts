@@ -35,7 +35,7 @@ strategyCompliance("a fixed list", {
   badOptions: { "a host without a name": () => epmd({ hosts: ["@h"] }) },
 });
 
-/** What is wrong with a strategy is found by the check of that sentence. */
+/** Checks that the compliance check with this name detects the strategy's defect. */
 describe("the compliance suite finds", () => {
   const check = (sentence: string, options: Partial<ComplianceOptions> & Pick<ComplianceOptions, "source">) =>
     COMPLIANCE_CHECKS[sentence]!({ withinMs: 200, ...options });

@@ -3,13 +3,13 @@ import { type Clock, type IsthmusError, isIsthmusError, systemClock } from "@ist
 import { describe, expect, it } from "vitest";
 import { recordingLogger } from "./support/fake-cluster.ts";
 
-/** A source of nodes for one check, and strategies that ask it. */
+/** A discovery source for one check, with a factory for strategies that query it. */
 export interface ComplianceSource {
   /** Makes a strategy that asks this source. */
   make(): Strategy;
   /** What the strategy finds there, in any order. */
   readonly nodes: readonly string[];
-  /** Makes the source fail from now on. To be left out where nothing can fail, such as a fixed list. */
+  /** Makes the source fail from now on. Omit it for a source that cannot fail, such as a fixed list. */
   fail?(): void | Promise<void>;
   close?(): void | Promise<void>;
 }
@@ -20,18 +20,18 @@ export interface ComplianceOptions {
   source(): ComplianceSource | Promise<ComplianceSource>;
   /** Milliseconds in which an answer or a failure must be reported. @default 10000 */
   readonly withinMs?: number;
-  /** Calls that must throw STRATEGY_OPTIONS_INVALID, by what is wrong with their options. */
+  /** Calls that must throw STRATEGY_OPTIONS_INVALID, keyed by a description of the mistake. */
   readonly badOptions?: Readonly<Record<string, () => unknown>>;
-  /** Tokens, passwords and the like that the source is given: they must be in no error and in no log line. */
+  /** The source's tokens and passwords, which must not appear in any error or log line. */
   readonly secrets?: readonly string[];
   /** @default "bridge@127.0.0.1" */
   readonly self?: string;
 }
 
-/** A check by the sentence that it proves. Rejects when that is not so. */
+/** The checks, keyed by the requirement that each one tests. A check rejects if the requirement is not met. */
 export type ComplianceCheck = (options: ComplianceOptions) => Promise<void>;
 
-/** Registers what every strategy must do as tests. */
+/** Registers a test for each requirement that every strategy must meet. */
 export function strategyCompliance(title: string, options: ComplianceOptions): void {
   describe(`${title}, as every strategy,`, () => {
     for (const [sentence, check] of Object.entries(COMPLIANCE_CHECKS)) it(sentence, () => check(options));
@@ -120,7 +120,7 @@ export const COMPLIANCE_CHECKS: Readonly<Record<string, ComplianceCheck>> = {
   "leaves no timer and no handle": async (options) => {
     const before = resources();
     await running(options, ({ answered }) => answered());
-    // what the other side of a connection holds goes a little later
+    // The other end of a connection releases its handles a little later.
     const more = (): string[] => excess(resources(), before);
     for (const end = Date.now() + 20_000; more().length > 0 && Date.now() < end; ) await turns();
     expect(more(), "left behind").toEqual([]);
@@ -139,7 +139,7 @@ export const COMPLIANCE_CHECKS: Readonly<Record<string, ComplianceCheck>> = {
     }),
 };
 
-/** `make` throws what a strategy with wrong options must throw. */
+/** Checks that `make` throws the error that a strategy must throw for invalid options. */
 export function checkRefusal(make: () => unknown, options: Pick<ComplianceOptions, "secrets">): void {
   let thrown: unknown;
   try {
@@ -164,7 +164,7 @@ interface Running {
   end(): Promise<void>;
 }
 
-/** Starts a strategy, lets `body` look at it, and ends it; no timer of its clock may be left then. */
+/** Starts a strategy, runs `body` on it and stops it. Then checks that it has left no timers running. */
 async function running(
   options: ComplianceOptions,
   body: (running: Running) => Promise<void>,
@@ -184,7 +184,7 @@ async function running(
       abort.abort(new Error("the check is over"));
       await strategy.stop();
     };
-    // not waited for: a strategy may take any time; what it throws is a failure, as in a topology
+    // Not awaited, because `start` may take any time. As in a topology, a throw counts as a discovery failure.
     const started = (async () =>
       strategy.start({
         self: options.self ?? "bridge@127.0.0.1",
@@ -226,7 +226,7 @@ function expectNoSecrets(value: unknown, { secrets = [] }: Pick<ComplianceOption
   for (const secret of secrets) expect(text.includes(secret), "a secret is shown").toBe(false);
 }
 
-/** Every text in `value`: of errors also message, stack and causes. */
+/** Collects every string in `value`, including the message, stack and causes of errors. */
 function texts(value: unknown, seen: Set<unknown>): string[] {
   if (typeof value === "string") return [value];
   if (typeof value !== "object" || value === null || seen.has(value)) return [];
@@ -251,7 +251,7 @@ async function waitUntil(condition: () => boolean, what: string, withinMs: numbe
   }
 }
 
-/** What keeps the process alive, by kind. */
+/** Counts the handles that keep the process alive, by kind. */
 function resources(): Map<string, number> {
   const counts = new Map<string, number>();
   for (const kind of process.getActiveResourcesInfo()) counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -263,7 +263,7 @@ function excess(now: ReadonlyMap<string, number>, before: ReadonlyMap<string, nu
   return [...now].filter(([kind, count]) => count > (before.get(kind) ?? 0)).map(([kind]) => kind);
 }
 
-/** The system's clock, which knows how many of its timers run. */
+/** The system clock, wrapped so that it counts its active timers. */
 class CountingClock implements Clock {
   pending = 0;
 

@@ -23,7 +23,7 @@ afterAll(async () => {
   await epmd.stop();
 });
 
-/** Runs a program that ends by itself. @returns what it has printed first */
+/** Runs a program that exits by itself. @returns its first output */
 async function run(name: string, text: string): Promise<unknown> {
   const file = new URL(`${name}-${process.pid}.ts`, import.meta.url);
   const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);

@@ -17,7 +17,7 @@ it.each(STRATEGY_NAMES)("the page of discovery has a section for %s, with a vali
   (await loadStrategy(name)).from(config);
 });
 
-/** Runs the example for a host against a service that answers so. @returns its first report */
+/** Runs the manual's example for a provider against a mock service with these responses. @returns its first report */
 async function firstReport(host: string, answer: Parameters<typeof jsonService>[0], more = {}) {
   const { config } = examples.find((one) => one.config.url?.includes(host));
   const { url, requests } = await jsonService(answer);
@@ -31,7 +31,7 @@ async function firstReport(host: string, answer: Parameters<typeof jsonService>[
 
 it("its example for Tailscale finds the devices", async () => {
   const devices = [{ addresses: ["100.87.74.78", "fd7a:115c:a1e0::1"], name: "shop.tail.ts.net" }];
-  // with the pattern their epmds would be asked
+  // With a basename pattern, the strategy would query the hosts' epmds.
   const report = await firstReport("tailscale", () => ({ devices }), { node_basename: "shop" });
   expect(report).toEqual({ ok: true, nodes: ["shop@100.87.74.78"] });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { type Environment, environmentTopology } from "../src/environment.ts";
 
-/** What went wrong, all of it as one text. */
+/** Returns all details of the error as one string. */
 function failure(run: () => unknown): { code: string; message: string; everything: string } {
   try {
     run();
@@ -61,7 +61,7 @@ describe("the topology of the environment", () => {
   it.each<[Environment, RegExp]>([
     [
       { ...kubernetes, LIBCLUSTER_MULTICAST_TTL: "1" },
-      /LIBCLUSTER_STRATEGY is not set, and there are variables of gossip and of kubernetes/,
+      /LIBCLUSTER_STRATEGY is not set, and other LIBCLUSTER_\* variables configure both gossip and kubernetes/,
     ],
     [{ LIBCLUSTER_MULTICAST_PORT: "hunter2" }, /LIBCLUSTER_MULTICAST_PORT must be a whole number/],
     [{ LIBCLUSTER_STRATGY: "hunter2" }, /LIBCLUSTER_STRATGY is unknown. Did you mean LIBCLUSTER_STRATEGY\?/],

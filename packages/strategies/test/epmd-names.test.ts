@@ -79,7 +79,7 @@ describe("a basename with a pattern", () => {
     await topology.stop();
   });
 
-  it("that fits none is reported with the names that there are", async () => {
+  it("that matches no node is reported with the names that exist", async () => {
     await add("store");
     const run = runStrategy(dnsPoll({ query: "a.test", nodeBasename: "shop*", resolver }));
     await expect.poll(run.nodes).toEqual([]);

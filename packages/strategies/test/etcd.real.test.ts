@@ -82,7 +82,7 @@ describe.skipIf(kubernetesMissing)("with a real etcd", () => {
     await expect.poll(run.nodes).toEqual(["a@h"]);
   });
 
-  it("a user logs in, also again when the token is void", async () => {
+  it("a user logs in, also again when the token is no longer valid", async () => {
     const rights = ["role add shop", "role grant-permission shop --prefix readwrite /shop/"];
     const users = ["user add root:root", "user add shop:hunter2", "user grant-role shop shop"];
     for (const line of [...rights, ...users, "auth enable"]) await ctl(line);

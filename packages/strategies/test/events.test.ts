@@ -8,7 +8,7 @@ interface Event {
 }
 const event = (type: string | number): Event => ({ type: String(type) });
 
-/** Reads so many events, or to the end. */
+/** Reads the given number of events, or until the stream ends. */
 async function read(stream: AsyncIterator<Event>, most = Infinity): Promise<unknown[]> {
   const found: unknown[] = [];
   while (found.length < most) {

@@ -28,7 +28,9 @@ describe.skipIf(installed === "none")("with a real Nomad", () => {
   function deploy(Count: number) {
     const Tags = ["node=shop-${NOMAD_ALLOC_INDEX}"];
     const group = {
-      ...{ Name: "nodes", Count, Networks: [{ DynamicPorts: [{ Label: "dist" }] }] },
+      Name: "nodes",
+      Count,
+      Networks: [{ DynamicPorts: [{ Label: "dist" }] }],
       Services: [{ Name: "shop", Provider: "nomad", PortLabel: "dist", Tags }],
       Tasks: [{ Name: "node", Driver: "raw_exec", Config: { command: "sleep", args: ["60"] } }],
     };
@@ -42,13 +44,16 @@ describe.skipIf(installed === "none")("with a real Nomad", () => {
     folder = mkdtempSync(join(tmpdir(), "isthmus-nomad-"));
     const [http, rpc, serf, unused] = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
     url = `http://127.0.0.1:${http}`;
-    // by default an agent looks for clouds, Consul, Vault, Docker and updates
+    // Turn off the agent's default probes for clouds, Consul, Vault, Docker and updates.
     const options = {
       "fingerprint.allowlist": "arch,cpu,host,memory,network,nomad,signal,storage",
       "driver.allowlist": "raw_exec",
     };
     const config = {
-      ...{ data_dir: folder, ports: { http, rpc, serf }, disable_update_check: true, acl: { enabled: true } },
+      data_dir: folder,
+      ports: { http, rpc, serf },
+      disable_update_check: true,
+      acl: { enabled: true },
       consul: {
         address: `127.0.0.1:${unused}`,
         auto_advertise: false,
@@ -59,7 +64,7 @@ describe.skipIf(installed === "none")("with a real Nomad", () => {
     };
     writeFileSync(join(folder, "agent.json"), JSON.stringify(config));
     const line = [join(installed, "bin/nomad"), "agent", "-dev", `-config=${folder}/agent.json`];
-    // as root it would change the cgroups of the machine, so it sees none
+    // Hide the cgroups from the agent, because as root it would change them.
     const hidden = [
       "unshare",
       "--mount",

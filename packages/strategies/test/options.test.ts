@@ -69,22 +69,22 @@ describe("options of a strategy", () => {
 
   it.each([
     [{}, /node_basename of shop is missing/],
-    [{ node_basename: "" }, /node_basename of shop must be text that is not empty, not ""/],
+    [{ node_basename: "" }, /node_basename of shop must be a non-empty string, not ""/],
     [{ node_basename: "a", poling_interval: 1 }, /poling_interval is not an option.*mean polling_interval\?/],
-    [{ node_basename: "a", polling_interval: 0 }, /milliseconds, a whole number from 1 to 86400000, not 0/],
+    [{ node_basename: "a", polling_interval: 0 }, /a whole number of milliseconds from 1 to 86400000, not 0/],
     [{ node_basename: "a", polling_interval: "5s" }, /not "5s"/],
-    [{ node_basename: "a", nodeBasename: "b" }, /two names of one option/],
+    [{ node_basename: "a", nodeBasename: "b" }, /two names for the same option/],
     [{ node_basename: "a", port: 65_536 }, /from 0 to 65535/],
     [{ node_basename: "a", mode: "udp" }, /one of ip, dns, not "udp"/],
     [{ node_basename: "a", verify: "maybe" }, /true or false/],
-    [{ node_basename: "a", tags: ["x", 1] }, /a list, each item text/],
+    [{ node_basename: "a", tags: ["x", 1] }, /a list in which each item is a non-empty string/],
   ])("refuses %j", (given, message) => {
     expect(error(() => shop.from(given))).toEqual(invalid(message));
   });
 
   it("never shows a secret", () => {
     const thrown = error(() => shop.from({ node_basename: "a", token: ["hunter2"] }));
-    expect(thrown).toEqual(invalid(/^token of shop must be text that is not empty\.$/));
+    expect(thrown).toEqual(invalid(/^token of shop must be a non-empty string\.$/));
   });
 
   it("can be schemas of valibot, and kinds that a program has written itself", () => {

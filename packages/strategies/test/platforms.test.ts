@@ -25,7 +25,7 @@ beforeEach(() => {
 });
 afterEach(() => vi.unstubAllEnvs());
 
-/** @returns region and service of a request with the right signature */
+/** Checks a request's signature. @returns the region and service that it was signed for */
 function signedFor(asked: Asked): string {
   const authorization = parseAuthorization(asked.headers.authorization!);
   expect(sigv4(asked, "s3cret", authorization)).toBe(authorization.signature);
@@ -35,7 +35,9 @@ function signedFor(asked: Asked): string {
 describe("ecs", () => {
   const ARN = "arn:aws:ecs:eu-north-1:1:task/live/";
   const task = (i: number, service = "shop", lastStatus = "RUNNING") => ({
-    ...{ taskArn: `${ARN}${i}`, group: `service:${service}`, lastStatus },
+    taskArn: `${ARN}${i}`,
+    group: `service:${service}`,
+    lastStatus,
     containers: [{ networkInterfaces: [{ privateIpv4Address: `10.0.0.${i}` }] }],
   });
   const actionOf = ({ headers }: Asked) => String(headers["x-amz-target"]).split(".")[1];
@@ -108,8 +110,8 @@ describe("ecs", () => {
   });
 
   it.each([
-    [{}, /not in an ECS task.* Set cluster and service/],
-    [{ cluster: "live", service: "shop" }, /Set region/],
+    [{}, /not in an ECS task.* Set the ecs strategy's cluster and service options/],
+    [{ cluster: "live", service: "shop" }, /Set the region option/],
   ])("outside of a task says what %j lacks", async (options, message) => {
     const run = runStrategy(ecs.from({ ...options, endpoint: "http://127.0.0.1:1" }));
     await expect.poll(() => run.failure()?.message).toMatch(message);
@@ -130,7 +132,9 @@ it("cloud-map has ports, and knows that a full answer may lack instances", async
 
 describe("gce", () => {
   const vm = (i: number, status = "RUNNING") => ({
-    ...{ name: `shop-${i}`, status, networkInterfaces: [{ networkIP: `10.0.0.${i}` }] },
+    name: `shop-${i}`,
+    status,
+    networkInterfaces: [{ networkIP: `10.0.0.${i}` }],
     zone: "https://www.googleapis.com/compute/v1/projects/acme/zones/europe-west1-b",
   });
   const kind = "compute#instanceAggregatedList";
@@ -341,7 +345,7 @@ describe("custom", () => {
 
 it.each<[string, object, RegExp]>([
   ["gce", {}, /Set labels or filter/],
-  ["ecs", { service: [] }, /is empty/],
+  ["ecs", { service: [] }, /is an empty list/],
   ["nomad", { service: "a", base_url: "nomad:4646" }, /not a valid URL/],
   ["etcd", { prefix: "/a", username: "u" }, /Set both/],
   ["custom", { file: "a", name_path: "name" }, /Set path/],

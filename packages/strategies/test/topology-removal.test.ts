@@ -101,7 +101,7 @@ describe("a removal with a grace period", () => {
   });
 });
 
-describe("a node that is known until it is lost", () => {
+describe("removal: when_lost", () => {
   const removal = "when_lost" as const;
   const sayPartly = async (nodes: readonly string[]): Promise<void> => {
     strategy.report({ ok: true, nodes, partial: true });

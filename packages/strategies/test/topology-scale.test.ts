@@ -6,7 +6,7 @@ import { FakeCluster, FakeStrategy, settled } from "./support/fake-cluster.ts";
 const MANY = 1000;
 const nodes = Array.from({ length: MANY }, (_, n) => `app${n}@10.0.${n >> 8}.${n & 255}`);
 
-/** Counts how often all nodes are listed: each time costs as much as there are nodes. */
+/** Counts the calls to `listNodes`, each of which takes time proportional to the number of nodes. */
 class CountingCluster extends FakeCluster {
   lists = 0;
   override listNodes(): readonly string[] {

@@ -176,7 +176,7 @@ describe("a topology", () => {
       clock.advance(topology.status().nodes[0]!.retryMs!);
     }
     expect(delays).toEqual([0, 375, 750, 1500, 3000, 6000]);
-    // one that lasted puts an end to that
+    // A connection that lasts resets the backoff.
     cluster.last.succeed();
     await settled();
     clock.advance(15_000);
@@ -299,7 +299,7 @@ describe("discovery", () => {
     expect(events.at(-1)).toMatchObject({ type: "nodes", added: ["b@h", "c@h"], removed: ["a@h"] });
     expect(topology.status().nodes.map(({ node }) => node)).toEqual(["b@h", "c@h"]);
     expect(cluster.disconnected).toEqual([]);
-    // it is not ours any more
+    // The topology no longer owns this node.
     cluster.lose("a@h");
     clock.advance(5000);
     expect(cluster.attempts.length).toBe(3);
@@ -365,7 +365,7 @@ describe("discovery", () => {
     const [attempt] = cluster.attempts;
     strategy.report({ ok: true, nodes: ["b@h"] });
     expect(attempt!.signal.reason).toMatchObject({ code: "CONNECT_ABORTED", context: { node: "a@h" } });
-    // a hook that does not heed the signal
+    // A hook that ignores its abort signal.
     attempt!.succeed();
     await settled();
     expect(cluster.disconnected).toEqual(["a@h"]);

@@ -1,4 +1,4 @@
-// One of several sources of a topology has lost all its nodes.
+// Tests what happens when one of a topology's several sources loses all its nodes.
 import { type Removal, type Strategy, startTopology } from "@isthmus/strategies";
 import { dnsPoll } from "@isthmus/strategies/dns-poll";
 import { IsthmusError, silentLogger } from "@isthmus/wire";
@@ -40,7 +40,7 @@ it.each<[Removal, string[]]>([
   expect([wanted(), hooks.disconnected]).toEqual([later, []]);
 });
 
-it("a lookup in Consul without instances costs its own nodes, not those of the others", async () => {
+it("a lookup in Consul without instances loses its own nodes, but not those of other lookups", async () => {
   const strategy = new FakeStrategy();
   const { clock, wanted } = await start(strategy, "when_lost");
   const merged = new MergedNodes(strategy.context!);

@@ -1,4 +1,4 @@
-// What services answer on bad days. In none of it a working connection ends.
+// Checks that no working connection is closed when discovery services misbehave. "Weather" means such a fault.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer, type ServerResponse } from "node:http";
 import { createServer, type Socket } from "node:net";
@@ -23,10 +23,10 @@ import { slice } from "./kubernetes/objects.ts";
 const WEATHER = ["partial", "empty", "cut", "refused", "wrong", "foreign", "flapping", "slow"] as const;
 const HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 
-/** The weather, and what a source answers in it. */
+/** A fake discovery source, and the fault that it currently simulates. */
 class Sky {
   weather: (typeof WEATHER)[number] | "fair" = "fair";
-  /** Answers, also missing ones. */
+  /** The number of requests handled, including those that got no answer. */
   answers = 0;
   readonly ends: (() => unknown)[] = [];
 
@@ -40,7 +40,7 @@ class Sky {
   }
 }
 
-/** Sends `bytes` as the weather allows. */
+/** Sends `bytes`, with the current fault applied. */
 function send(sky: Sky, socket: Socket, bytes: Buffer): void {
   if (sky.weather === "slow") return;
   if (sky.weather === "refused") socket.destroy();
@@ -48,7 +48,7 @@ function send(sky: Sky, socket: Socket, bytes: Buffer): void {
   else socket.end(sky.weather === "cut" ? bytes.subarray(0, bytes.length - 5) : bytes);
 }
 
-/** @param body the answer that names these hosts */
+/** @param body builds the response that lists these hosts */
 async function http(sky: Sky, body: (hosts: readonly string[]) => unknown): Promise<string> {
   const waiting = new Set<ServerResponse>();
   const server = createHttpServer((_, response) => {
@@ -149,7 +149,9 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
   },
   async digitalocean(sky) {
     const droplet = (ip_address: string, id: number) => ({
-      ...{ id, name: "shop", status: "active" },
+      id,
+      name: "shop",
+      status: "active",
       networks: { v4: [{ ip_address, type: "private" }] },
     });
     const base_url = await http(sky, (hosts) => ({ droplets: hosts.map(droplet) }));
@@ -175,7 +177,8 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
   },
   async ecs(sky) {
     const task = (ip: string) => ({
-      ...{ taskArn: ip, lastStatus: "RUNNING" },
+      taskArn: ip,
+      lastStatus: "RUNNING",
       containers: [{ networkInterfaces: [{ privateIpv4Address: ip }] }],
     });
     const endpoint = await http(sky, (hosts) => ({ taskArns: hosts, tasks: hosts.map(task) }));
@@ -189,7 +192,8 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
   },
   async gce(sky) {
     const endpoint = await http(sky, (hosts) => ({
-      ...{ kind: "compute#instanceList", access_token: "t" },
+      kind: "compute#instanceList",
+      access_token: "t",
       items: hosts.map((networkIP) => ({ status: "RUNNING", networkInterfaces: [{ networkIP }] })),
     }));
     const where = { endpoint, metadata_endpoint: endpoint, project: "a", zone: "b" };
@@ -201,7 +205,9 @@ const SOURCES: Readonly<Record<string, (sky: Sky) => Promise<Strategy>>> = {
   },
   async etcd(sky) {
     const endpoints = await http(sky, (hosts) => ({
-      ...{ header: {}, ID: "7", TTL: "15" },
+      header: {},
+      ID: "7",
+      TTL: "15",
       kvs: hosts.map((host) => ({ value: btoa(`shop@${host}`) })),
     }));
     return make("etcd", { endpoints, prefix: "/shop" });
@@ -271,7 +277,7 @@ describe("working connections", () => {
     for (const end of sky.ends) await end();
   });
 
-  /** Lets a topology live through all weather. @returns the nodes that it has disconnected */
+  /** Runs a topology through every kind of fault. @returns the nodes that it disconnected */
   async function endure(strategy: Strategy, removal: Removal): Promise<readonly string[]> {
     const connected = new Set<string>();
     const disconnected: string[] = [];
@@ -311,7 +317,7 @@ describe("working connections", () => {
     return disconnected;
   }
 
-  it.each(Object.keys(SOURCES))("of %s outlast all weather", { timeout: 120_000 }, async (name) => {
+  it.each(Object.keys(SOURCES))("of %s survive every kind of fault", { timeout: 120_000 }, async (name) => {
     expect(await endure(await SOURCES[name]!(sky), "when_lost")).toEqual([]);
   });
 
@@ -319,7 +325,7 @@ describe("working connections", () => {
     expect(STRATEGY_NAMES.filter((name) => !(name in SOURCES))).toEqual(["epmd"]);
   });
 
-  it("do not if each answer counts, as in libcluster", async () => {
+  it("are closed if every answer is trusted, as in libcluster", async () => {
     expect(await endure(await SOURCES["rancher"]!(sky), "immediately")).not.toEqual([]);
   });
 });

@@ -214,7 +214,7 @@ config :libcluster, topologies: [
     expect(topologies.replace(/ Use one of .*/g, "")).toBe(`\
 # Not converted: only the application has node_basename: Application.get_env(:shop, :name)
 # Not converted: nonsense is not an option of dns-poll.
-# Not converted: polling_interval of dns-poll must be milliseconds, a whole number from 100 to 86400000, not "fast".
+# Not converted: polling_interval of dns-poll must be a whole number of milliseconds from 100 to 86400000, not "fast".
 # Not converted: only the application has list_nodes: fn -> Shop.nodes() end
 names:
   strategy: dns-poll

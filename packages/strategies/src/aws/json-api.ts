@@ -1,8 +1,8 @@
 // A client for the AWS APIs that speak JSON (ECS and Cloud Map), built on the SDK for EC2.
 //
-// Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Everything that depends on the environment is
-// the same in every AWS client, so we ask that one: the region, the credentials, the signature, a configured endpoint, FIPS,
-// dual-stack, and the domain of the region's partition. Only the service's own name comes from here.
+// Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Every AWS client reads the environment in the
+// same way, so the EC2 client supplies the region, the credentials, request signing, a configured endpoint, FIPS, dual-stack
+// and the region's domain. This file only substitutes the service's name.
 
 import { loadOptional } from "@isthmus/wire";
 import * as v from "valibot";
@@ -25,13 +25,13 @@ export const AWS_OPTIONS = {
 
 /** The names under which AWS knows a service. */
 export interface AwsService {
-  /** The strategy that uses it, for error messages. */
+  /** The name of the strategy that uses this service, for error messages. */
   readonly strategy: string;
-  /** The service ID of the SDK, which names the variable `AWS_ENDPOINT_URL_<ID>`. */
+  /** The SDK's service ID, as in the environment variable `AWS_ENDPOINT_URL_<ID>`. */
   readonly id: string;
   /** The service name in signatures. */
   readonly name: string;
-  /** The first label of its host name. */
+  /** The first label of the service's host name. */
   readonly host: string;
   /** The prefix of an action in `X-Amz-Target`. */
   readonly target: string;
@@ -51,7 +51,7 @@ interface AwsOptions {
 }
 
 /**
- * Finds out where the service is, without sending it a request.
+ * Returns the service's URL and a request signer, without sending a request to the service.
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`; `DISCOVERY_FAILED` without a region or with invalid AWS settings
  */
 export async function locateAws(
@@ -60,11 +60,11 @@ export async function locateAws(
 ): Promise<{ url: URL; signer: Signer }> {
   const who = `The strategy ${service.strategy}`;
   const sdk = await loadOptional(who, "@aws-sdk/client-ec2", () => import("@aws-sdk/client-ec2"));
-  // The CLI reads AWS_DEFAULT_REGION, but the JavaScript SDK does not.
+  // The AWS CLI reads AWS_DEFAULT_REGION, but the JavaScript SDK does not.
   const given = options.region || process.env["AWS_REGION"] || process.env["AWS_DEFAULT_REGION"];
   const { config } = new sdk.EC2Client({ serviceId: service.id, ...(given && { region: given }) });
   const region = await config.region().catch((cause: unknown) => {
-    const message = `${who} has no valid AWS region. Set region, or AWS_REGION.`;
+    const message = `${who} has no valid AWS region. Set the region option or AWS_REGION.`;
     throw strategiesError("DISCOVERY_FAILED", message, { cause });
   });
   try {

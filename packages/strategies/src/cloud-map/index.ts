@@ -34,8 +34,8 @@ const OPTIONS = {
 export type CloudMapOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * The maximum number of results that the API returns. It has no paging, so a larger service yields a random subset each
- * time.
+ * The maximum number of results that the API returns. The API has no paging, so each request for a service with more
+ * instances returns a random subset.
  */
 const MAX_RESULTS = 1000;
 

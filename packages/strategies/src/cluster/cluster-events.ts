@@ -4,7 +4,7 @@ import type { ClusterNode } from "./node-hooks.ts";
 
 type Target = Pid | { readonly name: Atom; readonly node: Atom };
 
-/** A process of {@link EventsNode}. */
+/** The part of a process that {@link serveClusterEvents} uses. */
 export interface EventsProcess {
   readonly pid: Pid;
   readonly alive: boolean;
@@ -28,16 +28,16 @@ export interface EventsNode extends ClusterNode {
   ): EventsProcess;
 }
 
-/** Options of {@link serveClusterEvents}. */
+/** The name, subscriber limit and logger of the `Cluster.Events` process. */
 export interface ClusterEventsOptions {
-  /** Registered name. @default "Cluster.Events", as in libcluster 1 and skycluster */
+  /** The process's registered name. @default "Cluster.Events", as in libcluster 1 and skycluster */
   readonly name?: string;
   /** Maximum number of subscribers. @default 10000 */
   readonly limit?: number;
   readonly logger?: Logger;
 }
 
-/** The process `Cluster.Events`. Made by {@link serveClusterEvents}. */
+/** A handle to the `Cluster.Events` process that {@link serveClusterEvents} started. */
 export interface ClusterEvents extends Disposable {
   readonly process: EventsProcess;
   /** Number of subscribers. */
@@ -49,7 +49,7 @@ export interface ClusterEvents extends Disposable {
    * connected node, which notifies its own subscribers. This process's subscribers do not get it.
    */
   publish(event: Term): void;
-  /** Stops the process. May be called again. */
+  /** Stops the process. It is safe to call more than once. */
   close(): void;
 }
 
@@ -69,7 +69,7 @@ const ERROR = atom("error");
  * | to `{'Elixir.Cluster.Events', OurNode}` | effect |
  * |---|---|
  * | `{subscribe, Pid}`, `{subscribe, {Name, Node}}` | the process gets `{nodeup, Node}` and `{nodedown, Node}` for connections of our node |
- * | `{unsubscribe, ...}` | ends that; so does the exit of the process |
+ * | `{unsubscribe, ...}` | ends the subscription, which also ends when the process exits |
  * | `{publish, Event}`, `{receive, Event}` | all subscribers get `Event` |
  *
  * @throws IsthmusError `NAME_TAKEN`, `NODE_CLOSED`, `PROCESS_LIMIT`
@@ -80,17 +80,17 @@ export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptio
   const self = atom(node.name);
   const registered = atom(registeredName(name));
   const listeners = new Set<(event: Term) => void>();
-  // Sending or monitoring would dial the node, which may be gone or may have been made up by a peer.
-  const isReached = ({ node: other }: Target): boolean =>
+  // Only use nodes that are already connected. Sending or monitoring would dial the node, which may be down or may not exist.
+  const isConnected = ({ node: other }: Target): boolean =>
     other === self || node.connection(other) !== undefined;
   const subscribers = new Map<string, { readonly target: Target; readonly monitor: Reference }>();
   const publish = (event: Term): void => {
-    for (const { target } of subscribers.values()) if (isReached(target)) process.send(target, event);
+    for (const { target } of subscribers.values()) if (isConnected(target)) process.send(target, event);
   };
   /** @returns whether the target is subscribed now */
   const subscribe = (target: Target): boolean => {
     const key = keyOf(target);
-    if (!isReached(target)) return false;
+    if (!isConnected(target)) return false;
     if (subscribers.has(key)) return true;
     if (subscribers.size >= limit) {
       logger.warn({ limit, subscriber: key }, "subscriber limit reached");
@@ -164,7 +164,7 @@ export function serveClusterEvents(node: EventsNode, options: ClusterEventsOptio
   };
 }
 
-/** A pid, or `{Name, Node}`. */
+/** Parses a pid or a `{Name, Node}` tuple. Returns undefined for any other term. */
 function targetOf(value: Term): Target | undefined {
   if (value instanceof Pid) return value;
   if (!(value instanceof Tuple) || value.size !== 2) return undefined;

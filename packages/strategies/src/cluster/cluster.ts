@@ -15,7 +15,7 @@ import { type ParsedTopology, readTopology, type TopologySpecification } from ".
 
 /** The topologies to start, and the settings that they share. */
 export interface ClusterOptions extends ConnectingOptions, Connector {
-  /** By name: libcluster's `topologies`. */
+  /** The topologies by name, like libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
   /**
    * The default `compat` setting for topologies. It also makes the delay between connection attempts fixed.
@@ -29,7 +29,7 @@ export interface ClusterStatus {
   /** Our own node name. */
   readonly self: string;
   readonly draining: boolean;
-  /** Every connected node, wanted or not. */
+  /** Every connected node, including nodes that no topology lists. */
   readonly connected: readonly string[];
   readonly topologies: readonly TopologyStatus[];
 }
@@ -37,15 +37,15 @@ export interface ClusterStatus {
 /**
  * Several topologies that share connections. Created by {@link startCluster}.
  *
- * A node that two topologies list is dialed only once. It is disconnected when the last of them drops it, and only if that
- * topology's `removal` says so.
+ * A node that two topologies list is dialed only once. It stays connected until neither topology lists it. The `removal`
+ * setting of the topology that dropped it last then decides whether it is disconnected.
  */
 export interface Cluster extends AsyncDisposable {
   /** @throws IsthmusError `TOPOLOGY_EXISTS`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN` */
   add(name: string, specification: TopologySpecification): Promise<void>;
   /**
-   * Replaces the specification of a topology. Its nodes stay until the new strategy answers. An invalid specification
-   * changes nothing.
+   * Replaces a topology's specification. The topology keeps its nodes until the new strategy reports a result. If the
+   * specification is invalid, nothing changes.
    * @throws IsthmusError `TOPOLOGY_UNKNOWN`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
    */
   replace(name: string, specification: TopologySpecification): Promise<void>;
@@ -55,37 +55,39 @@ export interface Cluster extends AsyncDisposable {
    * @throws IsthmusError `TOPOLOGY_UNKNOWN`
    */
   remove(name: string): Promise<void>;
-  /** The topologies and their nodes now. */
+  /** Returns the current state of the topologies and their nodes. */
   status(): ClusterStatus;
   /** Whether a topology keeps `node` connected. */
   dials(node: string): boolean;
-  /** Whether `node` is still connected although discovery no longer lists it. @param besides a topology to disregard */
+  /**
+   * Whether `node` is still connected although discovery no longer lists it. @param besides the name of a topology to ignore
+   */
   isLeaving(node: string, besides?: string): boolean;
   /** Where `node` listens, if discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined;
   /** Queries all strategies again, and dials every missing node without waiting for its backoff. */
   refresh(): void;
-  /** As {@link Topology.drain}, for all topologies. */
+  /** Drains every topology. See {@link Topology.drain}. */
   drain(): void;
   /**
    * Calls `listener` for every event. If you call this right after {@link startCluster}, you miss no events.
    * @returns a function that unsubscribes
    */
   on(listener: ClusterListener): () => void;
-  /** The events from now on, until `signal` is aborted, the loop is left, or the cluster is stopped. */
+  /** Iterates over future events until `signal` is aborted, the caller leaves the loop, or the cluster stops. */
   events(options?: EventStreamOptions): AsyncIterableIterator<ClusterEvent | OverflowEvent>;
   /** Stops all topologies and events. Existing connections stay open. It is safe to call more than once. */
   stop(): Promise<void>;
 }
 
 /**
- * Starts topologies that share connections and events, and can be added, replaced and removed later. One invalid
- * specification starts none.
+ * Starts topologies that share connections and events. You can add, replace and remove topologies later. If any specification
+ * is invalid, no topology is started.
  *
  * @example
  * ```ts
  * const cluster = await startCluster({
- *   node, // of startNode of `@isthmus/core`
+ *   node, // from startNode() in `@isthmus/core`
  *   topologies: {
  *     shop: { strategy: "Cluster.Strategy.Epmd", config: { hosts: ["shop1@10.0.0.5"] } },
  *     pods: { strategy: kubernetes, config: { selector: "app=shop", nodeBasename: "shop" }, removal: { graceMs: 30_000 } },
@@ -261,7 +263,7 @@ class RunningCluster implements Cluster {
   #connectionsOf(hooks: ClusterHooks): Connections {
     const known = this.#connections.get(hooks);
     if (known !== undefined) return known;
-    // Only our own hooks emit node events, or nodes would be reported twice.
+    // Only the cluster's default hooks emit node events. Otherwise a node could be reported twice.
     const own = hooks === this.#hooks;
     const onNode = own ? (event: ClusterEvent) => this.#hub.emit(event) : () => undefined;
     const connections = new Connections({ ...this.#connecting, hooks, onNode });

@@ -1,8 +1,9 @@
-// Keeps the wanted nodes connected on behalf of several topologies, which are called owners here.
+// Keeps the nodes that topologies have discovered (the "wanted" nodes) connected. A topology that wants a node is its
+// "owner".
 //
-// Each wanted node has one Dialer, however many owners want it. An owner that no longer wants a node can mark it as leaving,
-// which keeps the connection but stops redialing, or release it. The hooks may not report every change, so a periodic round
-// also compares the wanted nodes with the connected ones.
+// Each wanted node has one Dialer, which its owners share. An owner that no longer wants a node either releases it or marks
+// it as leaving. A leaving node stays connected but is not redialed. The hooks may miss a change, so a periodic check also
+// compares the wanted nodes with the connected nodes.
 
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import type { RetryDelays } from "@isthmus/wire/internal";
@@ -15,7 +16,7 @@ import { Dialer, type DialerEvents, type DialLimit, type FailedAttempt } from ".
 
 /** A topology that uses connections. */
 export interface ConnectionOwner {
-  /** For logs. */
+  /** The topology's name, for logs. */
   readonly name: string;
   /** Where a node listens, if this topology's discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined;
@@ -24,11 +25,11 @@ export interface ConnectionOwner {
   disconnected(node: string, reason: IsthmusError | undefined): void;
 }
 
-/** How nodes are connected. */
+/** The settings for dialing and redialing nodes. */
 export interface Connecting {
   readonly delays: RetryDelays;
   readonly limit: DialLimit;
-  /** The time between rounds that compare wanted and connected nodes, in milliseconds. */
+  /** How often to compare the wanted nodes with the connected nodes, in milliseconds. */
   readonly intervalMs: number;
   readonly connectTimeoutMs: number;
   readonly logger: Logger;
@@ -38,18 +39,18 @@ export interface Connecting {
 
 export interface ConnectionsOptions extends Omit<Connecting, "random"> {
   readonly hooks: ClusterHooks;
-  /** Called for every node that connects or disconnects, wanted or not. */
+  /** Called for every node that connects or disconnects, even if no topology lists it. */
   readonly onNode: (event: NodeEvent) => void;
 }
 
-/** A node with at least one owner. */
+/** The state of a node that at least one topology owns. */
 interface Entry {
   readonly dialer: Dialer;
-  /** Owners that want it connected. */
+  /** The topologies that want the node connected. */
   readonly wanting: Set<ConnectionOwner>;
-  /** Owners that no longer want the node. For them it is not redialed, but not yet disconnected either. */
+  /** The topologies that no longer list the node, but keep its current connection open. */
   readonly keeping: Set<ConnectionOwner>;
-  /** The last owner, if it wanted the node disconnected. */
+  /** The topology that released the node last, if that topology asked for a disconnect. */
   disconnectFor: ConnectionOwner | undefined;
 }
 
@@ -93,17 +94,17 @@ export class Connections {
     return this.#draining;
   }
 
-  /** All connected nodes, wanted or not. */
+  /** All connected nodes, including nodes that no topology lists. */
   get up(): ReadonlySet<string> {
     return this.#up;
   }
 
-  /** Number of nodes that have an owner, or must still be disconnected. */
+  /** The number of nodes that a topology owns or that still have to be disconnected. */
   get size(): number {
     return this.#entries.size + this.#unwanted.size;
   }
 
-  /** The state of a node that has an owner. */
+  /** Returns a node's connection state, or undefined if no topology owns the node. */
   stateOf(node: string): Omit<TopologyNode, "node"> | undefined {
     const dialer = this.#entries.get(node)?.dialer;
     if (dialer === undefined) return undefined;
@@ -126,7 +127,7 @@ export class Connections {
         if (this.#draining) entry.dialer.pause();
       }
       this.#unwanted.delete(node);
-      // Notify a new owner of an existing connection, just as the earlier owners were notified.
+      // If the node is already connected, tell a topology that claims it for the first time.
       const known = entry.keeping.delete(owner) || entry.wanting.has(owner);
       const joins = !known && entry.dialer.state === "connected";
       entry.wanting.add(owner);
@@ -136,13 +137,13 @@ export class Connections {
     }
   }
 
-  /** Whether a node is kept connected although no owner wants it. The owner named `besides` is disregarded. */
+  /** Whether a node is kept connected although no topology lists it. The topology named `besides` is ignored. */
   isLeaving(node: string, besides?: string): boolean {
     const { keeping, wanting = [] } = this.#entries.get(node) ?? {};
     return Boolean(keeping?.size) && [...wanting].every(({ name }) => name === besides);
   }
 
-  /** Where a node listens, if any owner's discovery has reported that. */
+  /** Returns the node's address and port, if a topology has discovered them. */
   endpointOf(node: string): Endpoint | undefined {
     const { wanting = [], keeping = [] } = this.#entries.get(node) ?? {};
     return [...wanting, ...keeping].map((owner) => owner.endpointOf(node)).find(Boolean);
@@ -156,7 +157,10 @@ export class Connections {
     if (entry.wanting.size === 0) entry.dialer.pause();
   }
 
-  /** Disconnects a leaving node if it does not respond. A node that died silently would otherwise stay until it misses a tick. */
+  /**
+   * Disconnects a node that discovery no longer lists if it does not respond. Otherwise, a node that died without closing its
+   * connection would stay connected until the tick timeout.
+   */
   async check(node: string, owner: ConnectionOwner): Promise<void> {
     const { hooks, logger } = this.#options;
     if (!this.isLeaving(node) || hooks.answers === undefined) return;
@@ -254,7 +258,7 @@ export class Connections {
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);
-      // a hook that ignores its signal can connect a node that was released meanwhile
+      // A connect hook that ignores its abort signal may have connected a node that was released in the meantime.
       if (current === undefined && own?.disconnectFor !== undefined)
         this.#disconnect(name, own.disconnectFor);
     };
@@ -276,7 +280,7 @@ export class Connections {
       },
       (cause: unknown) => {
         mark.busy = false;
-        const message = `The disconnect hook failed for ${node}. It will be retried; the error's cause has the details.`;
+        const message = `The disconnect hook failed for ${node}. It will be retried. See the error's cause for details.`;
         const error = toIsthmusError(cause, "DISCONNECT_FAILED", message);
         publish("disconnectError", () => ({ node, topologies, reason: error.message, error }));
         // The failure does not matter if the node is wanted again, or if everything has been stopped.
@@ -299,7 +303,8 @@ export class Connections {
     const { node, attempt, retryMs, error, changed } = failure;
     const topologies = this.#topologies(node);
     const fields = { topologies, node, code: error.code, reason: error.message, attempt, retryMs };
-    // A new error is a warning. A repeated one is logged only at the 2nd, 4th, 8th... attempt.
+    // Log a new error as a warning. Log a repeated error at info level on the 2nd, 4th, 8th... attempt, and otherwise at
+    // debug level.
     const level = changed ? "warn" : (attempt & (attempt - 1)) === 0 ? "info" : "debug";
     this.#options.logger[level](fields, "cannot connect");
     publish("connectError", () => ({ node, topologies, reason: connectReason(error), error }));

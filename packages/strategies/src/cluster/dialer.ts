@@ -2,7 +2,7 @@ import type { Clock, IsthmusError, Timer } from "@isthmus/wire";
 import type { RetryDelays } from "@isthmus/wire/internal";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 
-/** An attempt that failed. */
+/** A failed connection attempt. */
 export interface FailedAttempt {
   readonly node: string;
   /** The attempt's number. It starts again from 1 after each successful connection. */
@@ -14,11 +14,11 @@ export interface FailedAttempt {
   readonly retryMs: number;
 }
 
-/** Events of a {@link Dialer}. */
+/** Callbacks through which a {@link Dialer} reports changes to its connection. */
 export interface DialerEvents {
   /**
-   * @param failures number of failed attempts before
-   * @param durationMs duration of our attempt; undefined when the other side dialed
+   * @param failures the number of failed attempts before this connection
+   * @param durationMs how long our attempt took, or undefined if the other node dialed
    */
   connected(node: string, failures: number, durationMs: number | undefined): void;
   failed(failure: FailedAttempt): void;
@@ -64,7 +64,7 @@ export class Dialer {
   /** Failed attempts since the last connection. */
   #failures = 0;
   #error: IsthmusError | undefined;
-  /** How many connections in a row were lost soon after they opened. */
+  /** How many connections in a row closed soon after they opened. */
   #quickLosses = 0;
 
   constructor(options: DialerOptions) {
@@ -81,7 +81,7 @@ export class Dialer {
     return this.#failures;
   }
 
-  /** Error of the last attempt; undefined while connected. */
+  /** The last attempt's error, or undefined while the node is connected. */
   get error(): IsthmusError | undefined {
     return this.#error;
   }
@@ -93,7 +93,7 @@ export class Dialer {
     return state.is === "waiting" ? Math.max(0, state.until - this.#options.clock.now()) : undefined;
   }
 
-  /** Takes note of whether the node is connected, and dials if necessary. */
+  /** Records whether the node is connected, and dials it if necessary. */
   observe(connected: boolean, reason?: IsthmusError): void {
     const state = this.#state;
     if (state.is === "stopped") return;
@@ -102,7 +102,7 @@ export class Dialer {
     else if (state.is === "idle" && !this.#paused) this.#dial();
   }
 
-  /** Skips the wait for the next attempt: the next {@link Dialer.observe} dials. */
+  /** Cancels the backoff, so that the next call to {@link Dialer.observe} dials immediately. */
   hurry(): void {
     if (this.#state.is !== "waiting") return;
     this.#state.timer.cancel();
@@ -160,7 +160,7 @@ export class Dialer {
     });
     const state: Connecting = { is: "connecting", since: clock.now(), abort, deadline, leave };
     this.#state = state;
-    // the result of an attempt that was replaced or stopped is ignored
+    // Ignore the result if this attempt has been replaced or stopped in the meantime.
     (async () => connect(node, abort.signal))().then(
       () => {
         if (this.#state === state) this.#connected();
@@ -193,7 +193,7 @@ export class Dialer {
 
   #failed(attempt: Connecting, cause: unknown): void {
     const { node, delays, events } = this.#options;
-    const message = `No connection to ${node}. Check that it runs and is reachable.`;
+    const message = `Could not connect to ${node}. Check that it is running and reachable.`;
     const error = toIsthmusError(cause, "CONNECT_FAILED", message);
     const changed = this.#error?.code !== error.code;
     this.#failures += 1;
@@ -216,7 +216,7 @@ export class Dialer {
     events.lost(node, reason);
   }
 
-  /** Even a delay of 0 uses a timer, because a new connection may be about to replace the lost one. */
+  /** Schedules the next attempt. Even a delay of 0 uses a timer, because the other node may already be reconnecting. */
   #wait(ms: number): void {
     const { clock } = this.#options;
     const timer = clock.after(ms, () => {
@@ -237,11 +237,11 @@ export function fixedDelays(ms: number): RetryDelays {
  */
 export class DialLimit {
   readonly #max: number;
-  /** A set keeps the order, and an entry can leave from the middle. */
+  /** The waiting attempts. A Set keeps them in order and lets any of them be removed. */
   readonly #queue = new Set<() => void>();
   #running = 0;
 
-  /** @param max attempts at once, 1 or more */
+  /** @param max the maximum number of concurrent attempts, at least 1 */
   constructor(max: number) {
     this.#max = max;
   }

@@ -50,7 +50,7 @@ export class DiscoveryRun {
     if (this.#started) this.#attempt(() => this.#strategy.drain?.());
   }
 
-  /** Resolves when the strategy has stopped. From now on nothing is reported. */
+  /** Stops the strategy and ignores its further reports. Resolves when it has stopped. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
@@ -86,7 +86,7 @@ export class DiscoveryRun {
         report(discovery);
       },
     };
-    // not awaited, because `stop` must not wait for a slow start
+    // This is not awaited, because `stop` must not wait for a slow start.
     const started = (async () => this.#strategy.start(context))();
     if (this.#draining) this.drain();
     started.catch(async (error: unknown) => {
@@ -116,7 +116,7 @@ export class DiscoveryRun {
 
   #failed(error: unknown): void {
     if (this.#stopped !== undefined) return;
-    const message = `The discovery strategy of the topology ${this.#options.name} failed. Check the cause.`;
+    const message = `The discovery strategy of the topology ${this.#options.name} failed. See the error's cause for details.`;
     this.#options.report({ ok: false, error: toIsthmusError(error, "STRATEGY_FAILED", message) });
   }
 

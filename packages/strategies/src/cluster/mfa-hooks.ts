@@ -4,9 +4,9 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { ClusterHooks } from "../strategy.ts";
 
 /**
- * A function on a BEAM with its leading arguments, like libcluster's `{Module, Function, Arguments}`. The
- * node name is appended as the last argument. You may leave out the `Elixir.` prefix of a module, and a
- * string that starts with a colon is an atom.
+ * A function on a BEAM node with its leading arguments, like libcluster's `{Module, Function, Arguments}`. The node name is
+ * appended as the last argument. You may leave out a module's `Elixir.` prefix. A string argument that starts with a colon
+ * becomes an atom.
  */
 export type Mfa = readonly [module: string, fun: string, args?: readonly Term[]];
 
@@ -15,8 +15,8 @@ export interface MfaHooksOptions {
   /** The name of the BEAM node that connects. */
   readonly node: string;
   /**
-   * Calls a function there. With `@isthmus/core`:
-   * `(m, f, args, { signal }) => ours.processes.erpc.call(node, m, f, args, { signal })`.
+   * Calls a function on that node. With `@isthmus/core`, use `(m, f, args, { signal }) => ours.processes.erpc.call(node, m,
+   * f, args, { signal })`.
    */
   readonly rpc: (
     module: string,
@@ -24,11 +24,17 @@ export interface MfaHooksOptions {
     args: readonly Term[],
     options: { readonly signal?: AbortSignal },
   ) => Promise<Term>;
-  /** `true` and `ok` mean connected, `false` unreachable, `ignored` not distributed. @default `net_kernel:connect_node` */
+  /**
+   * Connects a node. It should return `true` or `ok` on success, `false` if the node is unreachable, and `ignored` if
+   * distribution is not running. @default `net_kernel:connect_node`
+   */
   readonly connect?: Mfa;
-  /** `true`, `ok`, `false` and `ignored` mean that there is no connection. @default `erlang:disconnect_node` */
+  /**
+   * Disconnects a node. The results `true`, `ok`, `false` and `ignored` all count as success. @default
+   * `erlang:disconnect_node`
+   */
   readonly disconnect?: Mfa;
-  /** Returns a list of node names; gets no further argument. @default `erlang:nodes(connected)` */
+  /** Lists the connected nodes. No node name is appended to its arguments. @default `erlang:nodes(connected)` */
   readonly listNodes?: Mfa;
   readonly logger?: Logger;
 }
@@ -38,13 +44,13 @@ const DISCONNECT: Mfa = ["erlang", "disconnect_node"];
 const LIST_NODES: Mfa = ["erlang", "nodes", [atom("connected")]];
 
 /**
- * Hooks that make a BEAM node connect and disconnect others, as libcluster does from inside. Other functions can replace
- * the default ones, such as those of Partisan.
+ * Returns hooks that use RPC to make a BEAM node connect and disconnect other nodes, as libcluster does from inside the node.
+ * You can replace the default functions, for example with Partisan's.
  *
- * {@link ClusterHooks.listNodes} returns the last answer of the node, and asks it again.
+ * {@link ClusterHooks.listNodes} returns the most recently fetched list, and refreshes it in the background.
  *
- * Since OTP 25 `global` treats a disconnected node as a partition and makes others disconnect it: prefer the removal
- * `never` for visible nodes.
+ * Since OTP 25, `global` treats a disconnect as a network partition and makes other nodes disconnect too. So prefer `removal:
+ * "never"` for visible nodes.
  */
 export function mfaHooks(options: MfaHooksOptions): ClusterHooks {
   return new MfaHooks(options);
@@ -86,7 +92,7 @@ class MfaHooks implements ClusterHooks {
     const answer = await this.#call(this.#functions.disconnect, [atom(node)]);
     if (["true", "ok", "false", "ignored"].includes(wordOf(answer) ?? "")) this.#change(node, false);
     else {
-      const message = `${this.self} did not disconnect ${node}, but answered ${show(answer)}. Check the function.`;
+      const message = `${this.self} did not disconnect ${node}: the call returned ${show(answer)}. Check the disconnect function.`;
       throw strategiesError("DISCONNECT_FAILED", message, { context: { node } });
     }
   }
@@ -110,13 +116,13 @@ class MfaHooks implements ClusterHooks {
     try {
       const answer = await this.#call(this.#functions.listNodes, []);
       if (!Array.isArray(answer) || !answer.every((node) => node instanceof Atom)) {
-        const message = `${this.self} answered ${show(answer)} instead of a list of nodes. Check the function.`;
+        const message = `${this.self} answered ${show(answer)} instead of a list of nodes. Check the listNodes function.`;
         throw strategiesError("DISCOVERY_FAILED", message, { context: { node: this.self } });
       }
       this.#listError = undefined;
       if (changes === this.#changes) this.#setNodes(new Set(answer.map(({ text }) => text)));
     } catch (cause) {
-      const message = `${this.self} does not list its nodes. Check that it runs and is reachable.`;
+      const message = `Could not get the list of connected nodes from ${this.self}. Check that it is running and reachable.`;
       const { code, message: reason } = toIsthmusError(cause, "DISCOVERY_FAILED", message);
       const level = this.#listError === code ? "debug" : "warn";
       this.#listError = code;
@@ -150,13 +156,16 @@ class MfaHooks implements ClusterHooks {
       const message = `${this.self} is not distributed, so it cannot connect. Start it with a node name.`;
       return strategiesError("CONNECT_IGNORED", message, { context: { node } });
     }
-    const why = word === "false" ? "it is unreachable or refused" : `the answer was ${show(answer)}`;
-    const message = `${this.self} could not connect to ${node}: ${why}. Check that ${node} runs, and its cookie.`;
+    const why =
+      word === "false"
+        ? "the node is unreachable or refused the connection"
+        : `the answer was ${show(answer)}`;
+    const message = `${this.self} could not connect to ${node}: ${why}. Check that ${node} is running and uses the same cookie.`;
     return strategiesError("CONNECT_FAILED", message, { context: { node } });
   }
 }
 
-/** Adds a wrapper, so that the same listener can subscribe twice. */
+/** Adds a listener and returns a function that removes it. The listener is wrapped, so that it can be added twice. */
 function subscribe(listeners: Set<(node: string) => void>, listener: (node: string) => void): () => void {
   const own = (node: string): void => listener(node);
   listeners.add(own);
@@ -172,7 +181,7 @@ export function readMfa([module, fun, args = []]: Mfa): Mfa {
   ];
 }
 
-/** The text of an atom. `true` and `false` are booleans here. */
+/** Returns an atom's name, or undefined for other terms. The atoms `true` and `false` arrive as booleans. */
 function wordOf(answer: Term): string | undefined {
   if (answer instanceof Atom) return answer.text;
   return typeof answer === "boolean" ? String(answer) : undefined;

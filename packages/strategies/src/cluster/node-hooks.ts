@@ -21,22 +21,23 @@ export interface ClusterNode {
   ): () => void;
 }
 
-/** Who connects the nodes of a topology: `node`, or your own `hooks`. */
+/** How a topology makes its connections. Set either `node` or your own `hooks`. */
 export interface Connector {
-  /** A node of `@isthmus/core`. Connections that others have opened count, too. */
+  /** A node from `@isthmus/core`. A connection that the topology did not open itself also counts as connected. */
   readonly node?: ClusterNode;
   readonly hooks?: ClusterHooks;
 }
 
-/** @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when neither is given */
+/** Returns `hooks`, or hooks for `node`. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` if neither is set */
 export function hooksOf({ node, hooks }: Connector): ClusterHooks {
   if (hooks !== undefined) return hooks;
   if (node !== undefined) return nodeHooks(node);
-  const message = "Nothing connects the nodes. Set node to a node of @isthmus/core, or set hooks.";
+  const message =
+    "Neither the node option nor the hooks option is set. Set node to a node from @isthmus/core, or pass your own hooks.";
   throw strategiesError("STRATEGY_OPTIONS_INVALID", message);
 }
 
-/** Hooks that connect the nodes of topologies to `node`. It keeps running when the topologies stop. */
+/** Returns hooks that connect `node` to the discovered nodes. Stopping a topology does not stop `node`. */
 export function nodeHooks(node: ClusterNode): ClusterHooks {
   return {
     self: node.name,

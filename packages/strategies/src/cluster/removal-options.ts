@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { about, flag, milliseconds, whole } from "../schemas.ts";
 
-// The schemas of `removal`, `guard` and `compat`, for programs and for files.
+// The schemas of a topology's `removal`, `guard` and `compat` options, shared by the API and the configuration file.
 
 const REMOVAL = "must be when_lost, immediately, never, or { grace_ms: MILLISECONDS }.";
 const removal = v.union(
@@ -27,19 +27,19 @@ const fraction = v.pipe(
 /** The keys of `guard`. */
 export const GUARD_OPTIONS = {
   minimumNodes: about(
-    "An answer that lists fewer other nodes than this must be confirmed before nodes are removed. Default: `1`.",
+    "If discovery finds fewer than this many other nodes, the result must be confirmed before any node is removed. Default: `1`.",
     v.optional(whole(0, 1_000_000)),
   ),
   maximumRemovalFraction: about(
-    "An answer that omits more than this fraction of the known nodes must be confirmed before they are removed. Default: `1`.",
+    "If discovery omits more than this fraction of the known nodes, the result must be confirmed before they are removed. Default: `1`.",
     v.optional(fraction),
   ),
   confirmations: about(
-    "How many identical answers count as confirmation. Default: `3`.",
+    "How many such results in a row count as confirmation. Default: `3`.",
     v.optional(whole(1, 1000)),
   ),
   confirmMs: about(
-    "An answer also counts as confirmed after this many milliseconds. Default: `30000`.",
+    "A result also counts as confirmed if no newer result arrives within this many milliseconds. Default: `30000`.",
     v.optional(milliseconds()),
   ),
 };
@@ -47,11 +47,11 @@ export const GUARD_OPTIONS = {
 /** The topology keys, apart from `guard`, that control what happens to nodes that are no longer listed. */
 export const REMOVAL_OPTIONS = {
   removal: about(
-    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`, but for `isthmus run` it is `immediately` if `guard` or `compat: true` is set.",
+    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
     v.optional(removal),
   ),
   compat: about(
-    "Set to `true` to behave like libcluster wherever the two differ. Every answer then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty answer. `gossip` and `postgres` keep silent nodes, and `kubernetes` lists Endpoints every 5 s.",
+    "Set to `true` to behave like libcluster wherever the two differ. Every discovery result then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty result. `gossip` and `postgres` keep nodes that stop sending heartbeats, and `kubernetes` lists Endpoints every 5 s.",
     v.optional(flag, false),
   ),
 };

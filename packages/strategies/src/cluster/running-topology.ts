@@ -26,7 +26,7 @@ export interface RunningTopologyOptions extends TopologySettings {
   readonly random: () => number;
 }
 
-/** A topology: runs its discovery, claims the nodes that it finds, and emits events. */
+/** Runs a topology's strategy, keeps the discovered nodes connected, and emits events about them. */
 export class RunningTopology implements ConnectionOwner {
   readonly name: string;
   readonly #options: RunningTopologyOptions;
@@ -78,7 +78,7 @@ export class RunningTopology implements ConnectionOwner {
     this.#discovery.drain();
   }
 
-  /** Replaces strategy and rules. The known nodes stay until the new strategy answers. */
+  /** Replaces the strategy and the removal rules. The known nodes are kept until the new strategy reports a result. */
   async replace(settings: TopologySettings): Promise<void> {
     if (this.#stopped !== undefined) return;
     const previous = this.#discovery;
@@ -172,5 +172,5 @@ export class RunningTopology implements ConnectionOwner {
   }
 }
 
-/** State of a node whose connections were stopped. */
+/** The status reported for a node that no longer has a dialer. */
 const RELEASED = { state: "idle", attempts: 0, error: undefined, retryMs: undefined } as const;

@@ -16,8 +16,8 @@ import type { TopologySettings } from "./running-topology.ts";
  */
 export interface TopologySpecification extends RemovalOptions {
   /**
-   * The name of a strategy (`kubernetes`), libcluster's module (`Cluster.Strategy.Kubernetes`), a factory, a function
-   * that creates a strategy, or a strategy.
+   * The strategy to use. This can be its name (`kubernetes`), libcluster's module name (`Cluster.Strategy.Kubernetes`), a
+   * factory, a function that creates a strategy, or a strategy object.
    */
   // biome-ignore lint/suspicious/noExplicitAny: each factory has options of its own
   readonly strategy: string | Strategy | StrategyFactory<any> | (() => Strategy | Promise<Strategy>);
@@ -27,7 +27,7 @@ export interface TopologySpecification extends RemovalOptions {
   readonly hooks?: ClusterHooks;
 }
 
-/** A specification after {@link readTopology}. */
+/** A topology specification that {@link readTopology} has validated. */
 export interface ParsedTopology {
   readonly settings: TopologySettings;
   readonly hooks: ClusterHooks | undefined;
@@ -46,7 +46,7 @@ const KEYS = {
 
 /**
  * Reads the specification of the topology `name`, and creates its strategy.
- * @param compatDefault `compat` for specifications without it
+ * @param compatDefault the value to use if the specification does not set `compat`
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN`
  */
 export async function readTopology(
@@ -91,7 +91,7 @@ function strategySource(
   }
   if ("strategyName" in strategy) return { create: () => strategy.from(config), repeatable: true };
   if (Object.keys(config).length > 0) {
-    const message = `The topology ${name} has config, but its strategy is already configured. Remove config, or give the strategy by name.`;
+    const message = `The topology ${name} sets config, but its strategy is an object or a function, which takes no config. Remove config, or give the strategy by name.`;
     throw invalid(name, message);
   }
   return typeof strategy === "function"

@@ -1,8 +1,9 @@
-// Turns the answers of one topology's strategy into decisions about which nodes to dial, keep and disconnect.
+// Decides which nodes to dial, keep and disconnect, based on the results ("answers") that a topology's strategy reports.
 //
-// A node that appears is wanted at once. A node that disappears is treated with care, because a broken source looks just
-// like a shrinking cluster. A partial answer is first completed with recently listed nodes. The guard then holds back an
-// answer that omits suspiciously many nodes until it is confirmed. Only after that does the topology's `removal` rule apply.
+// A new node is dialed immediately. A missing node is handled with more care, because a broken discovery source looks just
+// like a shrinking cluster. With `removal: when_lost`, a partial answer is merged with the recently listed nodes. With any
+// other setting, an answer that omits suspiciously many nodes must be confirmed first (see ShrinkGuard). The topology's
+// `removal` setting then applies to the nodes that are still missing.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Clock, Timer } from "@isthmus/wire";
@@ -17,13 +18,13 @@ import type { ConnectionOwner, Connections } from "./connections.ts";
  */
 export type Removal = "when_lost" | "immediately" | "never" | { readonly graceMs: number };
 
-/** The rules of a {@link WantedNodes}. */
+/** When and how to remove nodes that discovery no longer lists. */
 export interface RemovalRules {
   readonly removal: Removal;
   readonly guard: ShrinkGuardOptions;
 }
 
-/** Events of a {@link WantedNodes}. */
+/** Callbacks through which {@link WantedNodes} reports its decisions. */
 export interface WantedNodesEvents {
   /** Called before nodes are dialed or disconnected. */
   changed(nodes: readonly string[], added: readonly string[], removed: readonly string[]): void;
@@ -38,10 +39,10 @@ export interface WantedNodesOptions {
   readonly events: WantedNodesEvents;
 }
 
-/** How long a disconnected node is still dialed after a partial answer last listed it. */
+/** How long to keep dialing a disconnected node after it last appeared in a partial discovery result. */
 const PARTIAL_MS = 60_000;
 
-/** The nodes that one topology wants: the answers of its discovery, and its rules for missing nodes. */
+/** Tracks the nodes that one topology should be connected to, from its discovery results and removal rules. */
 export class WantedNodes {
   readonly #options: WantedNodesOptions;
   #rules: RemovalRules;
@@ -49,13 +50,13 @@ export class WantedNodes {
   #wanted: ReadonlySet<string> = new Set();
   #kept: readonly string[] = [];
   #confirmation: Timer | undefined;
-  /** Connected nodes that are not wanted any more, with the end of their grace period if they have one. */
+  /** Connected nodes that discovery no longer lists, each with its grace period timer, if any. */
   readonly #leaving = new Map<string, Timer | undefined>();
-  /** When each node was last listed, since the last complete answer. */
-  readonly #namedAt = new Map<string, number>();
+  /** When discovery last listed each node. A complete result clears the older entries. */
+  readonly #listedAt = new Map<string, number>();
   /** When the strategy was replaced. It is set while there may be nodes that only the previous strategy listed. */
   #replacedAt: number | undefined;
-  /** Whether even an empty answer from the new strategy can be trusted. */
+  /** Whether the new strategy has a fixed list of nodes, so that even an empty result can be trusted. */
   #isFixed = false;
   /** The last partial answer from the new strategy. */
   #last: ReadonlySet<string> | undefined;
@@ -66,7 +67,7 @@ export class WantedNodes {
     this.#guard = new ShrinkGuard(options.rules.guard);
   }
 
-  /** The wanted nodes, without our own. */
+  /** The nodes to keep connected, excluding our own node. */
   get wanted(): ReadonlySet<string> {
     return this.#wanted;
   }
@@ -76,7 +77,7 @@ export class WantedNodes {
     return this.#kept;
   }
 
-  /** Connected nodes that are not wanted any more. */
+  /** Connected nodes that discovery no longer lists. */
   get leaving(): readonly string[] {
     return [...this.#leaving.keys()];
   }
@@ -88,11 +89,11 @@ export class WantedNodes {
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
     if (this.#replacedAt !== undefined && isPartial) {
-      // If the answers keep varying, a node that the source knows may simply not have come up yet.
+      // While partial results keep changing, a missing node may still appear in a later one, so restart the wait.
       if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
       this.#last = new Set(answer);
     }
-    if (!isPartial) this.#namedAt.clear();
+    if (!isPartial) this.#listedAt.clear();
     if (isTrusted) this.#addKnown(answer);
     const trusted = { nodes: answer, kept: [], answers: 0 };
     const verdict = isTrusted ? trusted : this.#guard.check(this.#wanted, answer);
@@ -105,7 +106,7 @@ export class WantedNodes {
       });
       return;
     }
-    // A partial answer counts as complete once it has stayed the same for a while.
+    // A partial result counts as complete once it has stayed the same for PARTIAL_MS.
     const sureAt = (this.#replacedAt ?? Number.POSITIVE_INFINITY) + (isPartial ? PARTIAL_MS : 0);
     if ((answer.size > 0 || this.#isFixed) && this.#options.clock.now() >= sureAt) this.#releaseLeaving();
   }
@@ -122,22 +123,19 @@ export class WantedNodes {
     this.#guard.reset();
   }
 
-  /** The connection to a node was lost. */
+  /** Releases a disconnected node that was kept only until its connection closed. */
   lost(node: string): void {
     if (!this.#leaving.has(node) || this.#leaving.get(node) !== undefined) return;
     this.#leaving.delete(node);
     this.#options.connections.release(node, this.#options.owner, false);
   }
 
-  /**
-   * Prepares for answers from a new strategy, under these rules. Grace periods that are already running
-   * continue.
-   */
+  /** Switches to a new strategy and new removal rules. Grace periods that have already started keep running. */
   replace(rules: RemovalRules, isFixed = false): void {
     this.#cancelConfirmation();
     this.#isFixed = isFixed;
     this.#replacedAt = this.#options.clock.now();
-    this.#namedAt.clear();
+    this.#listedAt.clear();
     this.#rules = rules;
     this.#guard = new ShrinkGuard(rules.guard);
   }
@@ -149,7 +147,7 @@ export class WantedNodes {
     this.#releaseLeaving();
   }
 
-  /** Cancels all timers; nothing is disconnected any more. */
+  /** Cancels all timers, so that no more nodes are disconnected. */
   stop(): void {
     this.#cancelConfirmation();
     for (const timer of this.#leaving.values()) timer?.cancel();
@@ -161,14 +159,14 @@ export class WantedNodes {
     this.#confirmation = undefined;
   }
 
-  /** Completes a partial answer with the nodes of earlier answers that are connected or were listed recently. */
+  /** Adds nodes from earlier results to a partial result, if they are still connected or were listed recently. */
   #addKnown(answer: Set<string>): void {
     const { connections, clock } = this.#options;
     const now = clock.now();
-    for (const node of answer) this.#namedAt.set(node, now);
-    for (const [node, at] of this.#namedAt) {
+    for (const node of answer) this.#listedAt.set(node, now);
+    for (const [node, at] of this.#listedAt) {
       if (now - at < PARTIAL_MS || connections.up.has(node)) answer.add(node);
-      else this.#namedAt.delete(node);
+      else this.#listedAt.delete(node);
     }
   }
 
@@ -233,25 +231,25 @@ export interface ShrinkGuardOptions {
   /** An answer that omits more than this fraction of the known nodes is suspicious. @default 1, which turns this check off */
   readonly maximumRemovalFraction?: number | undefined;
   /**
-   * After this many suspicious answers in a row, the answer is trusted. With 1, the first is trusted.
+   * A suspicious answer is trusted after this many in a row. Set it to 1 to trust every answer immediately.
    * @default 3
    */
   readonly confirmations?: number | undefined;
-  /** A suspicious answer is also trusted after so many milliseconds without another one. @default 30000 */
+  /** A suspicious answer is also trusted if no newer answer arrives within this many milliseconds. @default 30000 */
   readonly confirmMs?: number | undefined;
 }
 
-/** The guard's decision about an answer. */
+/** The result of checking a discovery answer with {@link ShrinkGuard}. */
 export interface Verdict {
-  /** The nodes of the answer, and the kept ones. */
+  /** The nodes in the answer, plus the nodes in `kept`. */
   readonly nodes: ReadonlySet<string>;
   /** Nodes that the answer no longer lists. We keep them until later answers confirm that they are gone. */
   readonly kept: readonly string[];
-  /** Suspicious answers in a row, including this one; 0 when it is trusted. */
+  /** The number of suspicious answers in a row, including this one. It is 0 if the answer is trusted. */
   readonly answers: number;
 }
 
-/** Detects answers that look like a broken source rather than a smaller cluster. */
+/** Detects discovery answers that omit so many nodes that the discovery source is probably broken. */
 class ShrinkGuard {
   readonly #minimum: number;
   readonly #fraction: number;

@@ -5,7 +5,7 @@ import { asObject, asText, type JsonObject } from "../json.ts";
 
 /** A Consul agent or server, and the credentials for it. */
 export interface ConsulAccess {
-  /** Its query string is kept in every request. */
+  /** The agent's URL. If it has a query string, that is sent with every request. */
   readonly baseUrl: string;
   readonly token?: string | undefined;
   /** The CA certificates to trust instead of the system's, in PEM format. */
@@ -13,7 +13,7 @@ export interface ConsulAccess {
   readonly rejectUnauthorized?: boolean;
 }
 
-/** One request. `path` starts after `/v1`. */
+/** A request to Consul's HTTP API. `path` is the part after `/v1`. */
 export interface ConsulRequest {
   readonly path: string;
   readonly method?: "GET" | "PUT";
@@ -27,11 +27,11 @@ export interface ConsulRequest {
   readonly signal?: AbortSignal;
 }
 
-/** The answer of Consul. */
+/** A response from Consul's HTTP API. */
 export interface ConsulAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The JSON of the body; undefined when there is none. */
+  /** The parsed JSON body, or undefined if there is none. */
   readonly value: unknown;
 }
 
@@ -54,7 +54,7 @@ export async function askConsul(access: ConsulAccess, request: ConsulRequest): P
   const retryAfter = headers["retry-after"];
   if ((status < 200 || status > 299) && !accept.includes(status))
     throw refused(status, path, text, retryAfter);
-  // Consul answers many writes with an empty body
+  // Consul responds to many writes with an empty body.
   const empty = method === "PUT" && (text === "" || status > 299);
   return { status, headers, value: empty ? undefined : json(status, path, text, retryAfter) };
 }
@@ -63,7 +63,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
   try {
     return JSON.parse(text);
   } catch (cause) {
-    // errors such as "unknown service" come as plain text
+    // Errors such as "unknown service" come as plain text.
     if (status === 404) return undefined;
     if (status > 299) throw refused(status, path, text, retryAfter);
     throw strategiesError(
@@ -75,7 +75,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
 }
 
 function refused(answered: number, path: string, text: string, retryAfter?: string): Error {
-  // A transaction that the token does not allow gets the same status, 409, as one that lost a race.
+  // Consul returns 409 both for a conflicting transaction and for a missing permission. Report the second case as 403.
   const status = answered === 409 && text.includes("Permission denied") ? 403 : answered;
   const todo = status === 401 || status === 403 ? "Check the token and its policies." : "Check Consul's log.";
   return strategiesError("HTTP_STATUS", `Consul answered /v1${path} with status ${status}. ${todo}`, {
@@ -88,9 +88,9 @@ export interface ConsulInstance {
   /** The service's address. Undefined if the service uses its Consul node's address. */
   readonly address: string | undefined;
   readonly port?: unknown;
-  /** Address of the Consul node, if the answer has it. */
+  /** The Consul node's address, if the response includes it. */
   readonly nodeAddress?: string | undefined;
-  /** Name of the Consul node, if the answer has it. */
+  /** The Consul node's name, if the response includes it. */
   readonly nodeName?: string | undefined;
 }
 
@@ -119,9 +119,9 @@ export function catalogInstances(answer: unknown): ConsulInstance[] {
 }
 
 /**
- * Reads `GET /v1/agent/health/service/name/:name`, and `/id/:id`, which answers with one entry instead of a list.
- * @param passing removes instances with a failing check, which the endpoint cannot do
- * @param matching the answer of `GET /v1/agent/services`: other instances are removed
+ * Parses the response to `GET /v1/agent/health/service/name/:name` (a list) or `.../id/:id` (a single entry).
+ * @param passing whether to drop instances with a failing check, since this endpoint has no such filter
+ * @param matching the response to `GET /v1/agent/services`. Instances that it does not contain are dropped.
  */
 export function agentInstances(answer: unknown, passing: boolean, matching?: unknown): ConsulInstance[] {
   const single = "Service" in asObject(answer);
@@ -147,13 +147,13 @@ export function datacenterNames(answer: unknown): string[] {
 }
 
 function list(answer: unknown, path: string): JsonObject[] {
-  // Go writes an empty list as null
+  // Go encodes an empty list as null.
   if (answer === null) return [];
   if (Array.isArray(answer)) return answer.map(asObject);
   throw unexpected(path);
 }
 
 function unexpected(path: string): Error {
-  const message = `The answer to ${path} does not look like Consul's. Check that base_url points to Consul.`;
+  const message = `The answer to ${path} is not in the format that Consul uses. Check that base_url points to Consul.`;
   return strategiesError("HTTP_BODY_INVALID", message, { context: { path } });
 }

@@ -1,5 +1,5 @@
 /**
- * The strategy `consul`: the instances of a service in HashiCorp Consul.
+ * The `consul` strategy, which discovers nodes from the instances of a service in HashiCorp Consul.
  *
  * @example
  * ```ts
@@ -40,7 +40,15 @@ const OPTIONS = {
   ...SOURCE_OPTIONS,
   listUsing: about(
     "Which Consul API to query: `health`, `catalog`, `agent` or `multisite`. Each can override options, as in `health: { dc: eu }` or `multisite: { datacenters: all, endpoints: [health] }`. `datacenters` can also be a list.",
-    v.optional(list(parsed<ListUsing>("a word or an object with one key", listUsing)), ["health"]),
+    v.optional(
+      list(
+        parsed<ListUsing>(
+          "an API name such as health, or an object with that name as its only key",
+          listUsing,
+        ),
+      ),
+      ["health"],
+    ),
   ),
   pollingInterval: pollingInterval(),
   waitTime: about(
@@ -48,7 +56,7 @@ const OPTIONS = {
     v.optional(milliseconds(0, 600_000), 60_000),
   ),
   emptyIsValid: about(
-    "Set to `true` to accept an answer in which the last instance has disappeared, instead of treating it as a failure.",
+    "Set to `true` if the service may drop to zero instances. By default, that is treated as a discovery failure.",
     v.optional(flag, false),
   ),
   usePort,
@@ -87,7 +95,11 @@ function registrationOf(options: OptionsOf<typeof OPTIONS>): Registration | unde
   if (given === false) return undefined;
   const name = typeof service === "object" && "name" in service ? service.name : service;
   if (typeof name !== "string") {
-    throw optionInvalid("consul", "register", "register of consul needs the name of a service. Set service.");
+    throw optionInvalid(
+      "consul",
+      "register",
+      "The consul strategy's register option needs a service name. Set service to that name.",
+    );
   }
   const own = given === true ? {} : given;
   const { ttl, ...rest } = readOptions("consul (register)", REGISTER_OPTIONS, own);

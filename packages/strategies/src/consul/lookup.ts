@@ -31,9 +31,12 @@ interface LookupDetails {
   readonly nodeBasename: string | undefined;
 }
 
-/** Parameters of one round. */
+/** The parameters that can change from one query to the next. */
 export interface LookupRound {
-  /** Waits up to `waitMs` for a change after this `X-Consul-Index`. `agent` cannot wait. */
+  /**
+   * Makes the query block for up to `waitMs` until the data changes after this `X-Consul-Index`. The `agent` API cannot
+   * block.
+   */
   readonly index?: string | undefined;
   readonly waitMs: number;
   /** Our own node's basename. */
@@ -44,19 +47,19 @@ export interface LookupRound {
   readonly usePort: boolean;
 }
 
-/** The result of one round. */
+/** The nodes that one query found. */
 export interface LookupAnswer {
   readonly nodes: readonly string[];
   readonly endpoints?: Endpoints;
-  /** `X-Consul-Index`; undefined when the next round cannot wait for a change. */
+  /** The response's `X-Consul-Index`, or undefined if the next query cannot block. */
   readonly index: string | undefined;
 }
 
 /**
- * Consul adds up to a sixteenth of the wait time to a blocking query as jitter. The rest of the margin is for the
- * network.
+ * Returns the timeout for a blocking query. Consul adds up to 1/16 of the wait time as jitter, and we allow another 10 s for
+ * the network.
  */
-export function longestQueryMs(waitMs: number): number {
+export function queryTimeoutMs(waitMs: number): number {
   return Math.ceil((waitMs * 17) / 16) + 10_000;
 }
 
@@ -94,13 +97,13 @@ async function askServers(
       passing: passing && using === "health" ? "true" : undefined,
       wait: index === undefined ? undefined : `${waitMs}ms`,
     },
-    timeoutMs: index === undefined ? 10_000 : longestQueryMs(waitMs),
+    timeoutMs: index === undefined ? 10_000 : queryTimeoutMs(waitMs),
     signal,
   });
   const next = headers["x-consul-index"];
   return {
     instances: using === "health" ? healthInstances(value) : catalogInstances(value),
-    // ignore an index of 0, because the next query would not block with it
+    // Ignore an index of 0, because the next query would not block with it.
     index: typeof next === "string" && /^[1-9]\d{0,19}$/.test(next) ? next : undefined,
   };
 }

@@ -5,7 +5,7 @@ import { askConsul, type ConsulAccess, datacenterNames } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
 import { type WatchOptions, watchLookup } from "./watch.ts";
 
-/** Lookups in every datacenter of Consul. */
+/** Queries to run in every Consul datacenter. */
 export interface MultisiteLookup {
   readonly access: ConsulAccess;
   readonly endpoints: readonly ConsulLookup[];
@@ -42,7 +42,7 @@ export function watchMultisite(
       const { value } = await askConsul(access, { path: "/catalog/datacenters", signal });
       const names = new Set(datacenterNames(value));
       if (names.size > MAX_DATACENTERS) {
-        const message = `Consul has ${names.size} datacenters, more than ${MAX_DATACENTERS}. List them in datacenters.`;
+        const message = `Consul has ${names.size} datacenters, more than ${MAX_DATACENTERS}. Set the datacenters option to the ones that you need.`;
         throw strategiesError("DISCOVERY_FAILED", message, { context: { count: names.size } });
       }
       for (const [name, watched] of sites) {

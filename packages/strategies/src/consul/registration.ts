@@ -14,7 +14,7 @@ export interface RegistrationOptions {
   readonly ttlMs: number;
 }
 
-/** The shortest time that Consul allows. */
+/** How long a failing instance stays registered. One minute is the minimum that Consul allows. */
 const DEREGISTER_AFTER = "1m";
 
 /** Registers our node with the agent as a service instance, with a TTL check that our node keeps renewing. */

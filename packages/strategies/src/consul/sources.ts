@@ -13,12 +13,12 @@ import type { MultisiteLookup } from "./multisite.ts";
 export type ServiceOption = string | { readonly name: string } | { readonly id: string };
 
 /**
- * The endpoint to query: a word, or the word with options that override those of the strategy:
- * `{ health: { dc: "eu", passing: true } }`.
+ * The Consul API to query. Give its name, or an object that also overrides the strategy's options for that API, such as `{
+ * health: { dc: "eu", passing: true } }`.
  */
 export type ListUsing = string | Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
-/** The options that each source can override. */
+/** The options that each entry of `list_using` can override. */
 export const SOURCE_OPTIONS = {
   service: about(
     "The service name. With `agent`, it can also be `{ id }` for one instance. It must be set here or in `list_using`.",
@@ -30,7 +30,7 @@ export const SOURCE_OPTIONS = {
     v.optional(text),
   ),
   accessToken: about(
-    "Needs `service:read` and `node:read`. Default: `CONSUL_HTTP_TOKEN`.",
+    "The ACL token. It needs the permissions `service:read` and `node:read`. Default: `CONSUL_HTTP_TOKEN`.",
     v.optional(text),
     { secret: true },
   ),
@@ -39,7 +39,7 @@ export const SOURCE_OPTIONS = {
     v.optional(text),
   ),
   filter: about(
-    'An expression: `"live" in Service.Tags` for `health`, `"live" in Tags` for `agent`.',
+    'A Consul filter expression, such as `"live" in Service.Tags` for `health`, or `"live" in Tags` for `agent`.',
     v.optional(text),
   ),
   passing: about(
@@ -62,13 +62,15 @@ export const SOURCE_OPTIONS = {
 const MULTISITE_OPTIONS = {
   ...SOURCE_OPTIONS,
   datacenters: v.optional(list(text), ["all"]),
-  endpoints: list(parsed<ListUsing>("a word or an object", listUsing)),
+  endpoints: list(
+    parsed<ListUsing>("an API name such as health, or an object with that name as its only key", listUsing),
+  ),
 };
 
 /** An undefined option falls back to the environment, or to Consul's default. */
 export type SourceOptions = OptionsOf<typeof SOURCE_OPTIONS>;
 
-/** The lookups of a strategy. */
+/** The queries that `list_using` asks for. */
 export interface ConsulSources {
   readonly lookups: readonly ConsulLookup[];
   readonly multisites: readonly MultisiteLookup[];
@@ -87,7 +89,11 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
     const { datacenters, endpoints, ...own } = readOptions("consul (multisite)", MULTISITE_OPTIONS, given);
     const inner = readSources(endpoints, merge(common, own));
     if (inner.multisites.length > 0) {
-      throw optionInvalid("consul", "endpoints", "endpoints of multisite contain a multisite. Remove it.");
+      throw optionInvalid(
+        "consul",
+        "endpoints",
+        "The consul strategy's multisite entries cannot be nested. Remove multisite from endpoints.",
+      );
     }
     const all = datacenters.length === 1 && /^:?all$/.test(datacenters[0]!);
     if (all) multisites.push({ access: access(merge(common, own)), endpoints: inner.lookups });
@@ -96,14 +102,16 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
   return { lookups, multisites };
 }
 
-/** Address and credentials of Consul. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
+/**
+ * Returns Consul's URL and credentials from the options or the environment. @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
+ */
 export function access({ baseUrl, accessToken, caFile, disableVerifySsl }: SourceOptions): ConsulAccess {
   const ca = caFile ?? (process.env["CONSUL_CACERT"] || undefined);
   if (ca !== undefined) readCa(ca);
   return {
     baseUrl: consulUrl(baseUrl ?? (process.env["CONSUL_HTTP_ADDR"] || "http://localhost:8500")),
     token: accessToken ?? (process.env["CONSUL_HTTP_TOKEN"] || undefined),
-    // read for each request, because certificates are renewed
+    // Read the file for each request, so that a renewed certificate is picked up.
     get ca() {
       return ca === undefined ? undefined : readCa(ca);
     },
@@ -132,14 +140,18 @@ function readCa(path: string): string {
 function lookup(using: ConsulLookup["using"], options: SourceOptions): ConsulLookup {
   const { service, dc, filter, passing = false, expected = "ip", nodeBasename } = options;
   if (service === undefined) {
-    throw optionInvalid("consul", "service", `${using} of consul has no service. Set service.`);
+    throw optionInvalid(
+      "consul",
+      "service",
+      `The consul strategy has no service to look up with the ${using} API. Set service.`,
+    );
   }
   if (nodeBasename !== undefined) nodeName(nodeBasename, "host");
   const wanted = typeof service === "string" ? { name: service } : service;
   const details = { access: access(options), dc, filter, passing, expected, nodeBasename };
   if (using === "agent") return { using, service: wanted, ...details };
   if ("name" in wanted) return { using, service: wanted, ...details };
-  const message = `${using} of consul cannot look up a service by its id. Give the name, or use agent.`;
+  const message = `Consul's ${using} API cannot look up a service by its id. Set service to a name, or set list_using to agent.`;
   throw optionInvalid("consul", "service", message);
 }
 
@@ -150,7 +162,7 @@ function readEntry(entry: ListUsing): [(typeof KINDS)[number], Readonly<Record<s
   const word = name.replace(/^(Elixir\.)?Cluster\.Strategy\.Consul\.|^:/, "").toLowerCase();
   const kind = KINDS.find((one) => one === word);
   if (kind !== undefined) return [kind, given];
-  const message = `list_using has ${JSON.stringify(name.slice(0, 60))}. Use ${KINDS.join(", ")}.`;
+  const message = `list_using contains the unknown API ${JSON.stringify(name.slice(0, 60))}. Use one of ${KINDS.join(", ")}.`;
   throw optionInvalid("consul", "list_using", message);
 }
 

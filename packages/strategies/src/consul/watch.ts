@@ -1,7 +1,7 @@
 import { strategiesError } from "../errors.ts";
 import { type PollAnswer, type Polling, startPolling } from "../polling-strategy.ts";
 import type { StrategyContext } from "../strategy.ts";
-import { type ConsulLookup, type LookupAnswer, longestQueryMs, lookUp } from "./lookup.ts";
+import { type ConsulLookup, type LookupAnswer, lookUp, queryTimeoutMs } from "./lookup.ts";
 
 export interface WatchOptions {
   /** The time between polls when a blocking query is not possible. */
@@ -14,7 +14,7 @@ export interface WatchOptions {
 }
 
 /** The minimum time between two queries, no matter how often the result changes. */
-const REST_MS = 200;
+const MIN_QUERY_GAP_MS = 200;
 
 /** Repeats one lookup, with blocking queries if possible, and reports its nodes to `context`. */
 export function watchLookup(context: StrategyContext, lookup: ConsulLookup, options: WatchOptions): Polling {
@@ -43,7 +43,8 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   const discover = async (signal: AbortSignal): Promise<PollAnswer> => {
     const startedAt = clock.now();
     const from = index;
-    // after a failure the next query does not wait, because an agent that lost its state may never reach the index
+    // Reset the index so that the next query does not block if this one fails. An agent that lost its state may never reach
+    // the old index.
     index = undefined;
     hurry = new AbortController();
     const { index: next, ...found } = await (from === undefined ? ask(from, signal) : wait(from, signal));
@@ -53,10 +54,10 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
     if (nodes.length === 0 && known > 0 && !emptyIsValid && !compat) throw emptied(lookup.using, wanted);
     known = nodes.length;
     const waits = next !== undefined && (from !== next || clock.now() - startedAt >= waitMs / 2);
-    return waitMs > 0 && waits ? { ...found, nextMs: REST_MS } : found;
+    return waitMs > 0 && waits ? { ...found, nextMs: MIN_QUERY_GAP_MS } : found;
   };
 
-  const timeoutMs = longestQueryMs(waitMs) + 15_000;
+  const timeoutMs = queryTimeoutMs(waitMs) + 15_000;
   const polling = startPolling(context, { intervalMs, timeoutMs, wanted, discover });
   return {
     refresh() {
@@ -68,10 +69,13 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   };
 }
 
-/** An empty answer is suspicious, because Consul also gives one when the token lacks a permission or it has lost its state. */
+/**
+ * The error for an empty result. Consul also returns no instances if the token lacks a permission or Consul has lost its
+ * state.
+ */
 function emptied(using: string, which: string): Error {
   const message =
     `Consul (${using}) has no instance of ${which} any more. ` +
-    "Check that the token has service:read and node:read, or set empty_is_valid if there may be none.";
+    "Check that the token has service:read and node:read, or set empty_is_valid if the service may have no instances.";
   return strategiesError("DISCOVERY_FAILED", message, { context: { using, service: which, empty: true } });
 }

@@ -1,11 +1,11 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { strategiesError } from "../errors.ts";
 
-/** A command that prints names. */
+/** A command that prints node names. */
 export interface Command {
   /** The program and its arguments. With `shell`, it is a single command line. */
   readonly argv: readonly string[];
-  /** Whether to run the text with `/bin/sh`. */
+  /** Whether to run the command line with `/bin/sh`. */
   readonly shell: boolean;
   /** The size limit for the output, in bytes. */
   readonly maxBytes: number;
@@ -15,9 +15,10 @@ export interface Command {
 const MAX_STDERR = 500;
 
 /**
- * Runs a command and returns its output. When `signal` is aborted or the output is too long, its process group is killed.
- * @throws IsthmusError `DISCOVERY_FAILED` when it cannot be started, exits with a status other than 0, or prints too
- * much; the signal's reason
+ * Runs a command and returns its output. If `signal` is aborted or the output is too large, the command's process group is
+ * killed.
+ * @throws IsthmusError `DISCOVERY_FAILED` if the command cannot be started, exits with a non-zero status or prints too much.
+ * If `signal` is aborted, its reason is thrown instead.
  */
 export async function runCommand(command: Command, signal: AbortSignal): Promise<string> {
   signal.throwIfAborted();
@@ -66,14 +67,14 @@ function killGroup(child: ChildProcess): void {
   try {
     if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
   } catch {
-    // it has exited already
+    // The process has already exited.
   }
   // A process that has left the group could otherwise keep the pipes open.
   child.stdout?.destroy();
   child.stderr?.destroy();
 }
 
-/** The error shows no arguments, because they can contain a token. */
+/** Builds the error for a failed command. It omits the arguments, because they can contain a token. */
 function failed(program: string, what: string, stderr: string, cause?: unknown): Error {
   const output = stderr.trim();
   const todo = output === "" ? "Run it by hand to see why." : `Its error output: ${output}`;

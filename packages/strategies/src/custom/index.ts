@@ -31,7 +31,7 @@ export type { CustomModuleContext } from "./module.ts";
 /** Returns node names, or hosts if `nodeBasename` is set. An error counts as a failed discovery. */
 export type CustomDiscover = (signal: AbortSignal) => readonly string[] | Promise<readonly string[]>;
 
-/** The limit for all pages of one answer together. */
+/** The size limit for all pages of one response together. */
 const MAX_TOTAL_BYTES = 64 * 1024 * 1024;
 
 const SOURCES = ["discover", "module", "command", "file", "url"] as const;
@@ -68,7 +68,7 @@ const OPTIONS = {
   ),
   options: about("Options to pass to `module`.", v.optional(anyMap, {})),
   discover: about(
-    "A function that returns the node names. Only programs can set it.",
+    "A function that returns the node names. It can be set only from JavaScript, not in a configuration file.",
     v.optional(fn<CustomDiscover>()),
   ),
   path: about(
@@ -81,10 +81,13 @@ const OPTIONS = {
     v.optional(text),
   ),
   portPath: about(
-    "The path to the distribution port within each item. With it, epmd is not needed.",
+    "The path to the distribution port within each item. If it is set, epmd is not needed.",
     v.optional(text),
   ),
-  nodeBasename: about(`${BASENAME} With it, names without \`@\` are hosts.`, v.optional(basenames)),
+  nodeBasename: about(
+    `${BASENAME} If it is set, entries without \`@\` are treated as host names.`,
+    v.optional(basenames),
+  ),
   pollingInterval: pollingInterval(),
   timeout: about(
     "How long one poll may take, in milliseconds. A command that takes longer is killed.",
@@ -102,8 +105,8 @@ type Options = OptionsOf<typeof OPTIONS>;
 export type CustomStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Reads node names from your own source: a function, a module, a command, a file or a URL. Text must be a JSON array or have
- * one name per line. One invalid name fails the whole answer.
+ * Reads node names from your own source, which can be a function, a module, a command, a file or a URL. Text output must be a
+ * JSON array or have one name per line. If any name is invalid, the whole poll fails.
  */
 export const custom = defineStrategy({
   name: "custom",
@@ -112,23 +115,29 @@ export const custom = defineStrategy({
     const sources = SOURCES.filter((source) => given[source] !== undefined);
     if (sources.length !== 1) {
       const found = sources.length === 0 ? "no source" : `several sources: ${sources.join(", ")}`;
-      throw invalid(sources[0] ?? "discover", `custom has ${found}. Set one of ${SOURCES.join(", ")}.`);
+      throw invalid(
+        sources[0] ?? "discover",
+        `The custom strategy has ${found}. Set exactly one of ${SOURCES.join(", ")}.`,
+      );
     }
     const { module, command, shell } = given;
     if (shell && command?.length !== 1) {
       throw invalid(
         "command",
-        "With shell, command must be one string. Write the whole command line as one string.",
+        "When shell is true, command must be one string. Write the whole command line instead of a list.",
       );
     }
     const { path, namePath, addressPath, portPath } = given;
     if ((namePath ?? addressPath ?? portPath) !== undefined && path === undefined)
       throw invalid(
         "path",
-        'custom has name_path, address_path or port_path, but no path to the items. Set path, such as "*".',
+        'The custom strategy sets name_path, address_path or port_path, but no path to the items. Set path, for example to "*".',
       );
     if (portPath !== undefined && (namePath ?? addressPath) === undefined)
-      throw invalid("port_path", "custom has only port_path. Set name_path or address_path, too.");
+      throw invalid(
+        "port_path",
+        "The custom strategy cannot build node names from port_path alone. Set name_path or address_path, too.",
+      );
     if (command?.length === 0)
       throw invalid(
         "command",
@@ -155,7 +164,7 @@ function readerOf(given: Options): ReadNames {
     );
   };
   if (discover !== undefined) {
-    const source = "The result of the function discover";
+    const source = "The result of the discover function";
     return async (signal) => ({ nodes: checkNames(await discover(signal), source, nodeBasename) });
   }
   if (command !== undefined) {
@@ -164,9 +173,10 @@ function readerOf(given: Options): ReadNames {
     return async (signal) => parse([await runCommand(run, signal)], source);
   }
   if (file !== undefined) return async () => parse([await requiredFile(file)], `The file ${file}`);
-  // without the query, which can contain a token
+  // Errors show the URL without its query string, which can contain a token.
   const { origin, pathname } = new URL(url!);
-  return async (signal) => parse(await pagesOf(url!, given, signal), `The answer of ${origin}${pathname}`);
+  return async (signal) =>
+    parse(await pagesOf(url!, given, signal), `The response from ${origin}${pathname}`);
 }
 
 /** Fetches the first page and every page that a `Link` header names as the next (RFC 8288). */

@@ -6,7 +6,7 @@ import type { Strategy, StrategyContext } from "../strategy.ts";
 
 /** The argument of a module's default export when that is a plain function. */
 export interface CustomModuleContext extends Pick<StrategyContext, "self" | "logger" | "clock" | "signal"> {
-  /** The option `options` of the strategy. */
+  /** The value of the `custom` strategy's `options` key. */
   readonly options: Readonly<Record<string, unknown>>;
 }
 
@@ -18,7 +18,7 @@ export type CustomModule =
 /**
  * Loads a module whose default export is a strategy, a result of `defineStrategy`, or a function that returns names.
  * @param path a path relative to the working directory, or a `file:` URL
- * @throws IsthmusError `DISCOVERY_FAILED` without such an export; `STRATEGY_FAILED` when the module throws
+ * @throws IsthmusError `DISCOVERY_FAILED` if there is no such export, or `STRATEGY_FAILED` if the module cannot be loaded
  */
 export async function loadModule(
   path: string,
@@ -39,7 +39,7 @@ export async function loadModule(
   if (typeof exported === "function") {
     return { discover: exported as (context: CustomModuleContext) => unknown };
   }
-  const message = `The default export of ${path} is neither a strategy nor a function. Make one of those its default export.`;
+  const message = `The default export of ${path} is neither a strategy nor a function. Export a strategy, or a function that returns node names.`;
   throw strategiesError("DISCOVERY_FAILED", message, { context });
 }
 

@@ -48,9 +48,9 @@ export function textsAt(text: string, path: string, source: string): unknown[] {
     throw invalid(source, "is not JSON. Check the source, or remove path if it has one name per line", cause);
   }
   const [first = ""] = path.split(".");
-  // Go writes an empty list as null
+  // Only undefined counts as missing, because Go encodes an empty list as null.
   if (first !== "*" && (json as JsonObject | null)?.[first] === undefined)
-    throw invalid(source, `has no ${first}. Correct path`);
+    throw invalid(source, `has no key ${first}. Check the path option`);
   return valuesAt(json, path);
 }
 
@@ -83,13 +83,17 @@ export function nodesIn(items: readonly unknown[], paths: ItemPaths, source: str
   const needed = [namePath, addressPath, portPath].filter((one) => one !== undefined);
   const whole = items.filter((item) => needed.every((one) => valuesAt(item, one).length > 0));
   if (whole.length === 0 && items.length > 0)
-    throw invalid(source, `has no item with ${needed.join(" and ")}. Correct the paths`);
+    throw invalid(
+      source,
+      `has no item with ${needed.join(" and ")}. Check name_path, address_path and port_path`,
+    );
   const endpoints: Record<string, Endpoint> = {};
   for (const item of whole) {
     const at = (path: string | undefined): unknown =>
       path === undefined ? undefined : valuesAt(item, path)[0];
     const endpoint = accepted(ENDPOINT, { host: at(addressPath), port: at(portPath) });
-    if (endpoint === undefined) throw invalid(source, "has an invalid address or port. Correct the paths");
+    if (endpoint === undefined)
+      throw invalid(source, "has an invalid address or port. Check address_path and port_path");
     for (const node of checkNames([at(named)], source, nodeBasename)) endpoints[node] = endpoint;
   }
   return { nodes: checkNames(Object.keys(endpoints), source), endpoints };
@@ -103,8 +107,8 @@ const ENDPOINT = v.object({
 /**
  * Checks a list of node names, and removes duplicates.
  * @param basename if given, a name without `@` is treated as a host and gets this basename
- * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid name. One bad
- * entry casts doubt on the others
+ * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid name. The whole
+ * list is rejected, because one bad entry suggests that the source is broken.
  */
 export function checkNames(value: unknown, source: string, basename?: string): string[] {
   if (!Array.isArray(value))
@@ -124,14 +128,14 @@ export function checkNames(value: unknown, source: string, basename?: string): s
       const expected = isHost
         ? "host. Write a host name or an IP address, without a port"
         : "node name. Write name@host";
-      throw invalid(source, `has ${shown}, which is not a valid ${expected}`);
+      throw invalid(source, `contains ${shown}, which is not a valid ${expected}`);
     }
     names.add(name);
   }
   return [...names];
 }
 
-/** What kubectl, jq, the AWS CLI and Go templates print for a machine that has no address yet. */
+/** The placeholders that kubectl, jq, the AWS CLI and Go templates print for a machine that has no address yet. */
 const NO_ADDRESS = /^(<none>|<nil>|<no value>|<pending>|null|None)$/;
 
 function isHostName(host: string): boolean {

@@ -35,10 +35,10 @@ export async function listDroplets(
   signal: AbortSignal,
 ): Promise<readonly Droplet[]> {
   const { tagName, name } = options;
-  // keyed by ID, because a droplet may move to the next page between requests and be listed twice
+  // Key the droplets by ID, because a droplet may move to the next page between requests and be listed twice.
   const droplets = new Map<number, Droplet>();
   await addDroplets(droplets, options, { tag_name: tagName, name }, signal);
-  // the API does not accept type and tag_name together
+  // The API does not accept `type` and `tag_name` together, so addDroplets filters GPU droplets by tag.
   await addDroplets(droplets, options, { type: "gpus", name }, signal);
   return [...droplets.values()];
 }

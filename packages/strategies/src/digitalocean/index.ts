@@ -21,7 +21,11 @@ import { listDroplets } from "./droplet-api.ts";
 import { type HealthCheck, HealthChecks } from "./health.ts";
 
 const OPTIONS = {
-  token: about("Needs `droplet:read`, and `tag:read` for `tag_name`.", text, { secret: true }),
+  token: about(
+    "The API token. It needs the scope `droplet:read`, and also `tag:read` if you set `tag_name`.",
+    text,
+    { secret: true },
+  ),
   tagName: about("Use only droplets with this tag.", v.optional(text)),
   name: about("Use only droplets with this name.", v.optional(text)),
   network: about(
@@ -36,9 +40,9 @@ const OPTIONS = {
       parsed<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
     ),
   ),
-  // an account may make 5,000 requests per hour and each poll needs two, so this default is enough for 40 nodes
+  // An account may make 5,000 requests per hour and each poll needs two, so the default is enough for 40 nodes.
   pollingInterval: pollingInterval(60_000, 100),
-  baseUrl: about("The API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
+  baseUrl: about("The URL of the DigitalOcean API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
   timeout: about(
     "How long to wait for each page, in milliseconds.",
     v.optional(milliseconds(1, 30_000), 10_000),
@@ -58,7 +62,11 @@ export const digitalocean = defineStrategy({
   create(options) {
     const { tagName, name, nodeBasename, pollingInterval: intervalMs, timeout: timeoutMs } = options;
     if (tagName !== undefined && name !== undefined) {
-      throw optionInvalid("digitalocean", "name", "digitalocean has tag_name and name. Remove one of them.");
+      throw optionInvalid(
+        "digitalocean",
+        "name",
+        "The digitalocean strategy cannot use both tag_name and name. Remove one of them.",
+      );
     }
     if (nodeBasename !== undefined) nodeName(nodeBasename, "127.0.0.1");
     return pollingStrategy(({ compat, logger }) => {
@@ -83,7 +91,7 @@ export const digitalocean = defineStrategy({
   },
 });
 
-/** Also accepts libcluster_droplet's form, a list of `tcp` and the options. */
+/** Parses `health_check`. It also accepts libcluster_droplet's form, which is a list of `tcp` followed by the options. */
 function readHealthCheck(value: unknown): HealthCheck | undefined {
   const isList = Array.isArray(value) && /^:?tcp$/.test(String(value[0]));
   const given: unknown = isList ? Object.assign({}, ...value.slice(1)) : value;

@@ -23,8 +23,11 @@ const search = (byDefault: boolean) =>
 
 const OPTIONS = {
   query: about(
-    "The DNS name to look up. For several names, separate them with commas, or write a list of names and `{ query, basename }` entries. `ignore` finds no nodes.",
-    parsed("a domain name, several with commas, or a list of names or of { query, basename }", readQueries),
+    "The DNS name to look up. For several names, separate them with commas, or write a list of names and `{ query, basename }` entries. The value `ignore` turns discovery off.",
+    parsed(
+      "a domain name, a comma-separated string of names, or a list of names or { query, basename } entries",
+      readQueries,
+    ),
   ),
   nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
@@ -59,11 +62,11 @@ function create(options: OptionsOf<typeof OPTIONS>): Strategy {
     const { query: name, basename = nodeBasename } = typeof one === "string" ? { query: one } : one;
     return { basename, name, types, search, srv };
   });
-  // Answers count as partial, because Route 53 and Cloud Map return at most eight hosts, and different ones each time.
+  // Results count as partial, because Route 53 and Cloud Map return at most eight hosts, chosen anew for each query.
   return dnsStrategy(sources, options, true);
 }
 
-/** Several names can also be written in one string. `ignore` is how dns_cluster is turned off. */
+/** Parses `query`. A string may hold several comma-separated names. As in dns_cluster, `ignore` turns discovery off. */
 function readQueries(value: unknown): DnsPollQuery | readonly DnsPollQuery[] | undefined {
   if (typeof value === "string" && /^\s*:?ignore\s*$/.test(value)) return [];
   const all: unknown[] =

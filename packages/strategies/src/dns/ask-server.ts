@@ -1,3 +1,5 @@
+// Sends one DNS query to one name server, with the fallbacks that real servers need (TCP, and queries without EDNS).
+
 import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { on, once } from "node:events";
@@ -11,22 +13,22 @@ export interface ServerAddress {
   readonly port: number;
 }
 
-/** A name server's reply. The package's types lack `rcode`, so it is added here. */
+/** A name server's reply. The types of `dns-packet` lack `rcode`, so it is added here. */
 export type Reply = DecodedPacket & { readonly rcode: string };
 
-/** The EDNS record. It announces the largest UDP size that usual networks do not fragment (DNS flag day 2020). */
+/** The EDNS record. It advertises the largest UDP payload that typical networks do not fragment (DNS flag day 2020). */
 const EDNS = { type: "OPT", name: ".", udpPayloadSize: 1232 } as Answer;
 const TRUNCATED = 0x0200;
 const RCODE = 0x000f;
-/** NOERROR and NXDOMAIN. */
+/** The response codes NOERROR and NXDOMAIN, which both mean that the server handled the query. */
 const ANSWERED = [0, 3];
 const HEADER_BYTES = 12;
 /**
- * Consul omits records that do not fit without marking the answer as truncated. Any answer above this size is repeated over
- * TCP.
+ * If a UDP reply is larger than this, the query is repeated over TCP. Consul omits records that do not fit without marking
+ * its reply as truncated.
  */
-const SURE_BYTES = 400;
-/** Some firewalls block DNS over TCP. */
+const MAX_TRUSTED_UDP_BYTES = 400;
+/** How long to wait for the optional retry over TCP. It is short, because some firewalls block DNS over TCP. */
 const TCP_MS = 500;
 
 /**
@@ -34,7 +36,7 @@ const TCP_MS = 500;
  * server without EDNS support may refuse the query with any code or not answer at all (RFC 8906), so the query is then
  * repeated without EDNS.
  * @param silenceMs how long to wait before repeating the query without EDNS
- * @throws the error of the socket, or an `AbortError`
+ * @throws the socket's error, or an `AbortError`
  */
 export async function askServer(
   server: ServerAddress,
@@ -52,7 +54,7 @@ export async function askServer(
     silence = setTimeout(() => socket.send(encode(plain)), ms);
   };
   try {
-    // a connected socket accepts packets only from this server, and reports an error if the port is closed
+    // A connected socket accepts packets only from this server, and reports an error if the port is closed.
     socket.connect(server.port, server.host);
     await once(socket, "connect", { signal });
     const messages = on(socket, "message", { signal });
@@ -70,15 +72,15 @@ export async function askServer(
         askPlainIn(0);
         continue;
       }
-      const isCut = (flags & TRUNCATED) !== 0;
-      if (reply === undefined && !isCut) continue;
+      const isTruncated = (flags & TRUNCATED) !== 0;
+      if (reply === undefined && !isTruncated) continue;
       clearTimeout(silence);
-      // the last record of a truncated answer may be incomplete, which makes the answer unreadable
-      if (reply === undefined || (isCut && !reply.answers?.length))
-        return await askAgain(server, query, signal);
-      if (!isCut && bytes.length <= SURE_BYTES) return reply;
-      const limit = isCut ? signal : AbortSignal.any([signal, AbortSignal.timeout(TCP_MS)]);
-      return await askAgain(server, query, limit).catch(() => reply);
+      // The last record of a truncated reply may be incomplete, which makes the whole reply undecodable.
+      if (reply === undefined || (isTruncated && !reply.answers?.length))
+        return await askOverTcp(server, query, signal);
+      if (!isTruncated && bytes.length <= MAX_TRUSTED_UDP_BYTES) return reply;
+      const limit = isTruncated ? signal : AbortSignal.any([signal, AbortSignal.timeout(TCP_MS)]);
+      return await askOverTcp(server, query, limit).catch(() => reply);
     }
     throw new Error("the socket is closed");
   } finally {
@@ -88,12 +90,12 @@ export async function askServer(
 }
 
 /** Repeats the query over TCP (RFC 7766). */
-async function askAgain(server: ServerAddress, query: Packet, signal: AbortSignal): Promise<Reply> {
+async function askOverTcp(server: ServerAddress, query: Packet, signal: AbortSignal): Promise<Reply> {
   const socket = connect({ ...server, signal });
   socket.write(streamEncode(query));
   let received = Buffer.alloc(0);
   for await (const chunk of socket as AsyncIterable<Buffer>) {
-    // a message has at most 65,535 bytes, so this stays small
+    // A DNS message has at most 65,535 bytes, so this buffer stays small.
     received = Buffer.concat([received, chunk]);
     const end = received.length < 2 ? 2 : 2 + received.readUInt16BE(0);
     if (received.length < end || end === 2) continue;

@@ -24,7 +24,7 @@ export interface HostSource {
 
 export interface HostFinderOptions {
   readonly lookup: DnsResolver | HostsFunction;
-  /** Whether a name without records means no hosts instead of a failure. */
+  /** Whether a name without records is a valid, empty result rather than a failure. */
   readonly emptyIsValid: boolean;
   /** Treats every failure as an empty result, as libcluster does. */
   readonly compat: boolean;
@@ -43,7 +43,7 @@ type Result =
   | { readonly outcome: "failed"; readonly error: Error };
 
 interface Lookup {
-  /** Record type and name. */
+  /** The record type and name, used as the cache key. */
   readonly key: string;
   readonly result: Result;
 }
@@ -84,7 +84,7 @@ export class HostFinder {
     return { hosts: found.map(({ hosts }) => hosts), partial };
   }
 
-  /** The hosts of a source, and whether any of them comes from this round. */
+  /** Returns a source's hosts. `known` is false if this poll gave no usable result and the hosts all come from the cache. */
   #evaluate(
     { name, types }: HostSource,
     lookups: readonly Lookup[],
@@ -113,7 +113,7 @@ export class HostFinder {
       const what = `there was no answer within ${SOURCE_TIMEOUT_MS} ms`;
       late.abort(dnsFailure({ name, type: types[0]! }, "timeout", what));
     });
-    // the poll may be aborted before the lookups finish
+    // The poll may be aborted before the lookups finish.
     signal.addEventListener("abort", () => timer.cancel(), { once: true });
     const both = AbortSignal.any([signal, late.signal]);
     try {
@@ -141,12 +141,12 @@ export class HostFinder {
   }
 }
 
-/** Turns a rejection into a result. */
+/** Runs a lookup, and returns a `failed` result if it throws. */
 async function attempt(work: () => Promise<Result>): Promise<Result> {
   try {
     return await work();
   } catch (cause) {
-    const message = "The resolver function failed. Check the cause.";
+    const message = "The resolver function failed. See the error's cause for details.";
     return { outcome: "failed", error: toIsthmusError(cause, "DISCOVERY_FAILED", message) };
   }
 }
@@ -156,7 +156,7 @@ async function callFunction(
   { name, types }: HostSource,
   signal: AbortSignal,
 ): Promise<Result> {
-  // the function may ignore its signal
+  // The user's function may ignore its abort signal, so race against the signal.
   const aborted = new Promise<never>((_, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
   });
@@ -181,7 +181,7 @@ async function lookUpType(
     attempt(() => addresses(resolver, target, signal)),
   );
   const hosts = [...new Set(found.flatMap((one) => (one.outcome === "found" ? one.hosts : [])))];
-  // one target in a broken zone does not hide the others
+  // Keep the targets that did resolve, even if the lookup of another target failed.
   const failure = found.find(({ outcome }) => outcome === "failed");
   if (hosts.length === 0) return failure ?? { outcome: "nodata", hosts };
   return { ...answer, hosts, ...(failure?.error && { error: failure.error }) };

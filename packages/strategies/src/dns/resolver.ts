@@ -11,11 +11,11 @@ import { askServer, type Reply, type ServerAddress } from "./ask-server.ts";
 /** The record types that strategies use. */
 export type DnsRecordType = "A" | "AAAA" | "SRV";
 
-/** What a name server knows about a name. */
+/** The result of a DNS lookup. */
 export interface DnsAnswer {
-  /** `nodata`: the name exists, without records of this type. `nxdomain`: it does not exist. */
+  /** `nodata` means that the name exists but has no records of this type. `nxdomain` means that the name does not exist. */
   readonly outcome: "found" | "nodata" | "nxdomain";
-  /** Addresses, as Erlang prints them, or the targets of SRV records. Empty unless `found`. */
+  /** IP addresses in Erlang's notation, or the targets of SRV records. The list is empty unless the outcome is `found`. */
   readonly hosts: readonly string[];
   /** Whether the answer is known to be missing some records. */
   readonly partial?: boolean;
@@ -29,24 +29,24 @@ export interface DnsQuery {
   /** Whether to use the search list, as `inet_res:getbyname` does and `inet_res:lookup` does not. */
   readonly search: boolean;
   /**
-   * The name of a Kubernetes service's port. Its SRV records are at `_PORT._tcp.NAME`, and CoreDNS also serves them at
-   * the name itself.
+   * The name of a Kubernetes service's port. If it is set, SRV records are looked up at `_PORT._tcp.NAME` first, and then at
+   * the name itself, where CoreDNS also serves them.
    */
   readonly port?: string | undefined;
   readonly signal: AbortSignal;
 }
 
-/** Looks up names. */
+/** Looks up DNS records. */
 export interface DnsResolver {
   /**
-   * @throws IsthmusError `DISCOVERY_FAILED` if there is no answer. `context.reason` is then the response code,
-   * `TIMEOUT` or a system error code. If the signal is aborted, its reason is thrown
+   * @throws IsthmusError `DISCOVERY_FAILED` if no server gives a usable answer. `context.reason` is then the response code,
+   * `TIMEOUT` or a system error code. If the signal is aborted, its reason is thrown instead.
    */
   resolve(query: DnsQuery): Promise<DnsAnswer>;
 }
 
 export interface ResolverOptions {
-  /** The servers to ask, in turn. @default those of `resolv.conf` */
+  /** The name servers to ask, in order. @default the servers in `resolv.conf` */
   readonly servers?: readonly string[] | undefined;
   /** How long to wait for each server's answer, in milliseconds. @default 2000 */
   readonly timeoutMs?: number | undefined;
@@ -56,7 +56,7 @@ export interface ResolverOptions {
   readonly resolvConf?: string | undefined;
 }
 
-/** Reads `10.0.0.10`, `10.0.0.10:53`, `fd00::10` or `[fd00::10]:53`. Undefined for anything else. */
+/** Parses `10.0.0.10`, `10.0.0.10:53`, `fd00::10` or `[fd00::10]:53`. Returns undefined for anything else. */
 export function parseServerAddress(text: string): ServerAddress | undefined {
   const [, six, four, port = "53"] = /^(?:\[(.+)\]|([\d.]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
   const host = six ?? four ?? text;
@@ -64,7 +64,7 @@ export function parseServerAddress(text: string): ServerAddress | undefined {
   return isAddress && Number(port) >= 1 && Number(port) <= 65_535 ? { host, port: Number(port) } : undefined;
 }
 
-/** A resolver without a cache, which uses the search list. */
+/** Creates a resolver that supports the search list and does not cache. */
 export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
   return {
     async resolve(query) {
@@ -77,8 +77,8 @@ export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
 }
 
 /**
- * Returns the first positive answer for `names`. If there is none, the first failure takes precedence, because that
- * name may exist. Otherwise `nodata` is preferred to `nxdomain`.
+ * Tries each name in order, and returns the first answer that has records. If none has records and a lookup failed, its error
+ * is thrown, because that name may exist. Otherwise `nodata` is returned in preference to `nxdomain`.
  */
 async function firstFound(
   names: readonly string[],
@@ -102,9 +102,9 @@ async function firstFound(
 /** Looks up one absolute name. It asks each server in turn, and starts over if none of them has answered. */
 async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<DnsAnswer> {
   const { name, type, signal } = query;
-  // a new Node.js resolver reads the current `resolv.conf`
+  // Create a Resolver for each lookup, because a new one reads the current `resolv.conf`.
   const { servers = new Resolver().getServers(), timeoutMs = 2000, attempts = 3 } = options;
-  let failure = dnsFailure(query, "UNREACHABLE", "no name server is known");
+  let failure = dnsFailure(query, "UNREACHABLE", "no name server is configured");
   for (let attempt = 0; attempt < attempts; attempt++) {
     for (const server of servers) {
       signal.throwIfAborted();
@@ -112,12 +112,16 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
       const limit = AbortSignal.any([signal, late]);
       try {
         const reply = await askServer(parseServerAddress(server)!, { name, type }, limit, timeoutMs / 4);
-        const { answers = [], flag_tc: isCut } = reply;
+        const { answers = [], flag_tc: isTruncated } = reply;
         const rcode = isReferral(reply) ? "REFERRAL" : reply.rcode;
         if (rcode === "NXDOMAIN") return { outcome: "nxdomain", hosts: [] };
         const hosts = [...new Set(answers.flatMap((answer) => hostOf(answer, type)))];
         if (rcode === "NOERROR")
-          return { outcome: hosts.length > 0 ? "found" : "nodata", hosts, ...(isCut && { partial: true }) };
+          return {
+            outcome: hosts.length > 0 ? "found" : "nodata",
+            hosts,
+            ...(isTruncated && { partial: true }),
+          };
         failure = dnsFailure(query, rcode, `${server} answered ${rcode}`);
       } catch (cause) {
         signal.throwIfAborted();
@@ -140,7 +144,7 @@ function isReferral({ rcode, flag_aa, flag_ra, answers = [], authorities = [] }:
 function hostOf(answer: Answer, type: DnsRecordType): string[] {
   if (answer.type !== type) return [];
   if (answer.type === "A" || answer.type === "AAAA") return [canonicalAddress(answer.data)];
-  // the target "." means that the service is not available (RFC 2782)
+  // The target "." means that the service is not available (RFC 2782).
   return answer.type === "SRV" && isDomainName(answer.data.target) ? [answer.data.target] : [];
 }
 

@@ -24,7 +24,7 @@ const serverAddress = parsed<string>("an IP address such as 10.0.0.10:53 or [fd0
   typeof value === "string" && parseServerAddress(value) !== undefined ? value : undefined,
 );
 
-/** A name that can be looked up. */
+/** The schema for a valid DNS name. */
 export const domainName = parsed<string>("a domain name", (value) =>
   typeof value === "string" && isDomainName(value) ? value : undefined,
 );
@@ -46,12 +46,12 @@ export const DNS_OPTIONS = {
     v.optional(flag, false),
   ),
   resolver: about(
-    "A function `(name, { types, signal }) => hosts` that replaces the resolver. Only programs can set it.",
+    "A function `(name, { types, signal }) => hosts` that replaces the resolver. It can be set only from JavaScript, not in a configuration file.",
     v.optional(fn<HostsFunction>()),
   ),
 };
 
-/** The record types to look up, in lower case or as Elixir's atoms. */
+/** Builds the schema for `resource_types`. Each type is written in lower case, or as an Elixir atom such as `:a`. */
 export function recordTypes<const W extends "a" | "aaaa" | "srv">(
   choice: readonly W[],
   fallback: readonly W[],
@@ -76,8 +76,8 @@ export interface NodeSource extends Omit<HostSource, "types"> {
 
 /**
  * A strategy that polls DNS names.
- * @param partial whether the name server may silently omit hosts. Kubernetes DNS must list every ready pod, so a pod
- * that it omits is leaving and gets no new calls. A truncated answer always counts as partial
+ * @param partial whether the name server may silently omit hosts. This is false for Kubernetes, whose DNS lists every ready
+ * pod, so that a missing pod is known to be leaving. A truncated answer always counts as partial.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when a basename is not valid in a node name
  */
 export function dnsStrategy(
@@ -105,9 +105,9 @@ export function dnsStrategy(
     return {
       intervalMs,
       async discover(signal) {
-        const { hosts, partial: isCut } = await finder.find(sources, signal);
+        const { hosts, partial: isTruncated } = await finder.find(sources, signal);
         const nodes = sources.flatMap(({ basename = own }, i) => nodeNames(basename, hosts[i]!, logger));
-        return { nodes: [...new Set(nodes)], ...((partial || isCut) && { partial: true }) };
+        return { nodes: [...new Set(nodes)], ...((partial || isTruncated) && { partial: true }) };
       },
     };
   });

@@ -23,11 +23,11 @@ export interface Ec2Instance {
     | undefined;
 }
 
-/** The EC2 API. */
+/** The EC2 API calls that the strategy needs. */
 export interface Ec2Api {
   /** Every instance that matches all filters. @throws IsthmusError `DISCOVERY_FAILED` */
   instances(filters: readonly Ec2Filter[], signal: AbortSignal): Promise<Ec2Instance[]>;
-  /** One instance; undefined when EC2 does not know it. @throws IsthmusError `DISCOVERY_FAILED` */
+  /** Returns one instance, or undefined if EC2 does not list it. @throws IsthmusError `DISCOVERY_FAILED` */
   instance(id: string, signal: AbortSignal): Promise<Ec2Instance | undefined>;
   /** Closes idle connections. */
   close(): void;
@@ -62,7 +62,7 @@ const PAGE = 1000;
 const MAX_PAGES = 100;
 
 /**
- * The EC2 API through the AWS SDK, with the credentials of its default chain.
+ * Creates an EC2 client with the AWS SDK, using the SDK's default credential chain.
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`
  */
 export async function ec2Api(
@@ -121,7 +121,7 @@ function instancesOf({ Reservations = [] }: DescribedInstances): Ec2Instance[] {
 function failed(error: unknown): Error {
   const { name, message } = error instanceof Error ? error : new Error(String(error));
   const todo = /Unauthorized|AccessDenied/.test(name)
-    ? "Allow ec2:DescribeInstances."
+    ? "Allow ec2:DescribeInstances in the IAM policy."
     : (throttlingAdvice(name) ?? "Check the region, the credentials and the network.");
   const text = `EC2 DescribeInstances failed: ${name}: ${message}. ${todo}`;
   const retryAfter = asObject(asObject(asObject(error)["$response"])["headers"])["retry-after"];

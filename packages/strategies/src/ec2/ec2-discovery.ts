@@ -11,7 +11,7 @@ export type TagValue =
 /** Filters by their names in EC2's API, such as `{ "vpc-id": "vpc-1", "tag:stage": ["live", "canary"] }`. */
 export type Ec2Filters = Readonly<Record<string, string | readonly string[]>>;
 
-/** Which instances to find, and which of their addresses. */
+/** Selects the instances to find, and which address of each to use. */
 export interface Ec2Search {
   readonly tagName: string;
   /** @default the value on our own instance */
@@ -22,7 +22,7 @@ export interface Ec2Search {
   readonly region: string | undefined;
 }
 
-/** Finds addresses of instances. Facts about our own instance are looked up once. */
+/** Finds the addresses of matching EC2 instances. Our own region and tag value are looked up once and cached. */
 export class Ec2Discovery {
   readonly #search: Ec2Search;
   readonly #metadata: InstanceMetadata;
@@ -63,7 +63,7 @@ export class Ec2Discovery {
     if (typeof tagValue === "function") return tagValue(tagName);
     if (tagValue !== undefined) return tagValue;
     this.#ownValue ??= await this.#ownTag(api, signal);
-    // EC2 reads these characters as wildcards
+    // Escape the characters that EC2 would treat as wildcards.
     return this.#ownValue.replace(/[*?\\]/g, "\\$&");
   }
 

@@ -1,5 +1,5 @@
 /**
- * The strategy `ec2`: running EC2 instances with a tag.
+ * The `ec2` strategy, which discovers nodes on running EC2 instances that have a given tag.
  *
  * @example
  * ```ts
@@ -24,13 +24,13 @@ import { instanceMetadata } from "./instance-metadata.ts";
 
 export type { Ec2Filters, TagValue } from "./ec2-discovery.ts";
 
-/** Makes node names from addresses. */
+/** A function that builds node names from instance addresses. */
 export type IpToNodename = (addresses: readonly string[], nodeBasename: string) => readonly string[];
 
 const OPTIONS = {
   tagName: about("The name of the tag that selects the instances.", text, { aliases: ["ec2_tagname"] }),
   tagValue: about(
-    "The tag's value, or a list of values. `*` and `?` are wildcards. Programs can also pass a function. Default: the tag's value on this instance.",
+    "The tag's value, or a list of values. `*` and `?` are wildcards. From JavaScript, you can also pass a function. Default: the tag's value on this instance.",
     v.optional(parsed<TagValue>("a string, a list of strings, or a function", readTagValue)),
     { aliases: ["ec2_tagvalue"] },
   ),
@@ -40,12 +40,12 @@ const OPTIONS = {
     v.optional(oneOf(["private", "public", "ipv6", "ip_name"]), "private"),
   ),
   ipToNodename: about(
-    "A function that builds node names from the addresses and the basename. Only programs can set it.",
+    "A function that builds node names from the addresses and the basename. It can be set only from JavaScript, not in a configuration file.",
     v.optional(fn<IpToNodename>()),
   ),
   filters: about(
-    'More filters: `{ vpc-id: vpc-1, "tag:stage": [live, canary] }`.',
-    v.optional(parsed("filter names, each with a string or a list of strings", readFilters), {}),
+    'Additional `DescribeInstances` filters, such as `{ vpc-id: vpc-1, "tag:stage": [live, canary] }`.',
+    v.optional(parsed("a map from filter names to a string or a list of strings", readFilters), {}),
   ),
   region: about(
     "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, this instance's region, or the region of the AWS profile.",
@@ -53,7 +53,7 @@ const OPTIONS = {
   ),
   endpoint: AWS_OPTIONS.endpoint,
   metadataEndpoint: about(
-    "The instance metadata service to ask for the default region and tag value. For credentials, the SDK ignores this option and reads only the variable. Containers need a hop limit of 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
+    "The instance metadata service to ask for the default region and tag value. The AWS SDK does not use this option to fetch credentials, only the environment variable below. In a container, the instance's metadata hop limit must be at least 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
     v.optional(httpUrl()),
   ),
   pollingInterval: pollingInterval(),
@@ -73,7 +73,8 @@ export const ec2 = defineStrategy({
     const metadata = instanceMetadata(
       options.metadataEndpoint ?? (fromEnvironment || "http://169.254.169.254"),
     );
-    // Outside EC2, the AWS profile may name the region. The SDK cannot be told about `metadata_endpoint`, so it is not asked then.
+    // Outside EC2, fall back to the region in the AWS profile. Skip this if `metadata_endpoint` is set, because the SDK would
+    // ignore that option and query the default metadata address.
     const region = (signal: AbortSignal): Promise<string> =>
       metadata.region(signal).catch(async (error: unknown) => {
         const found = options.metadataEndpoint === undefined && !signal.aborted && (await profileRegion());

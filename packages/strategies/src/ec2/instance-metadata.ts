@@ -15,14 +15,14 @@ export interface InstanceMetadata {
   tag(name: string, signal: AbortSignal): Promise<string | undefined>;
 }
 
-/** The service is on the same machine, so it answers soon or not at all. */
+/** The metadata service is local to the instance, so a short timeout is enough. */
 const TIMEOUT_MS = 2000;
 const MAX_BYTES = 64 * 1024;
 const TOKEN_SECONDS = 300;
 
 /**
  * A client for the instance metadata service. It uses only IMDSv2, in which each request carries a token.
- * @param endpoint "http://169.254.169.254"
+ * @param endpoint the service's base URL, normally "http://169.254.169.254"
  */
 export function instanceMetadata(endpoint: string): InstanceMetadata {
   const ask = async (
@@ -36,7 +36,8 @@ export function instanceMetadata(endpoint: string): InstanceMetadata {
       return await httpRequest({ url, method, headers, timeoutMs: TIMEOUT_MS, maxBytes: MAX_BYTES, signal });
     } catch (cause) {
       if (signal.aborted) throw cause;
-      const todo = "Check that this is an EC2 instance with IMDSv2, and that its hop limit allows containers";
+      const todo =
+        "Check that this is an EC2 instance with IMDSv2, and that the metadata hop limit is at least 2 if this runs in a container";
       throw failed(`does not answer. ${todo}`, cause);
     }
   };

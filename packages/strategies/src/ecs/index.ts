@@ -28,7 +28,11 @@ export const ecs = defineStrategy({
   options: OPTIONS,
   create(options) {
     if (options.service?.length === 0)
-      throw optionInvalid("ecs", "service", "service of ecs is empty. Name a service.");
+      throw optionInvalid(
+        "ecs",
+        "service",
+        "The ecs strategy's service option is an empty list. List at least one ECS service, or remove the option to use this task's own service.",
+      );
     const tasks = runningTasks(options);
     let hasWarned = false;
     return instancesStrategy(
@@ -37,7 +41,8 @@ export const ecs = defineStrategy({
       async (signal, logger) => {
         const all = (await tasks(signal)).map(hostsOf);
         const skipped = all.filter(({ ipv4, ipv6 }) => !ipv4 && !ipv6).length;
-        const hint = "With the network mode bridge or host, use the strategy cloud-map or ec2.";
+        const hint =
+          "These tasks have no IP address of their own. Run them in the awsvpc network mode, or use the cloud-map or ec2 strategy.";
         if (skipped > 0 && !hasWarned) logger.warn({ tasks: skipped, hint }, "tasks without awsvpc skipped");
         hasWarned = skipped > 0;
         return { instances: all.map((hosts) => ({ host: hosts[options.host] })) };
@@ -46,7 +51,7 @@ export const ecs = defineStrategy({
   },
 });
 
-/** Only tasks in the `awsvpc` network mode have addresses. */
+/** Extracts a task's addresses and DNS name. Only tasks in the `awsvpc` network mode have them. */
 function hostsOf({ attachments, containers }: JsonObject) {
   const { details } = asObjects(attachments).find(({ type }) => type === "ElasticNetworkInterface") ?? {};
   const detail = (wanted: string) =>

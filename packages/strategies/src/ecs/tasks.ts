@@ -9,7 +9,7 @@ import { matchesAny } from "../node-names.ts";
 import type { OptionsOf } from "../options.ts";
 import { about, httpUrl, list, text } from "../schemas.ts";
 
-/** Which tasks to find. */
+/** The options that select the ECS tasks. */
 export const TASK_OPTIONS = {
   cluster: about("The cluster's name or ARN. Default: this task's cluster.", v.optional(text), {
     aliases: ["ecs_clustername"],
@@ -29,10 +29,13 @@ type TaskSearch = OptionsOf<typeof TASK_OPTIONS>;
 
 /** How many tasks one request can describe. */
 const BATCH = 100;
-/** An activating task counts, because its containers are running and its health check may be waiting for the cluster to form. */
-const RUNS = ["ACTIVATING", "RUNNING"];
+/**
+ * The task states that count as running. ACTIVATING is included, because such a task's containers are already running and its
+ * health check may be waiting for the cluster to form.
+ */
+const RUNNING_STATES = ["ACTIVATING", "RUNNING"];
 
-/** Returns a function that finds the running tasks that are not being stopped. A task's details are cached once it runs. */
+/** Returns a function that lists the running tasks, except those being stopped. Each running task's details are cached. */
 export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promise<JsonObject[]> {
   let place: Awaited<ReturnType<typeof locate>> | undefined;
   const running = new Map<unknown, JsonObject>();
@@ -55,13 +58,13 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
       // A new task can be reported as MISSING at first. The next poll asks for it again.
       const { tasks } = await call("DescribeTasks", { cluster, tasks: unknown.splice(0, BATCH) }, signal);
       for (const task of asObjects(tasks))
-        if (RUNS.includes(String(task["lastStatus"]))) running.set(task["taskArn"], task);
+        if (RUNNING_STATES.includes(String(task["lastStatus"]))) running.set(task["taskArn"], task);
     }
     return [...running.values()].filter((task) => !hasPattern || matchesAny(serviceOf(task) ?? "", services));
   };
 }
 
-/** Fills in the cluster and service that the options leave out from our own task's metadata. */
+/** Determines the cluster and services to search. If the options omit them, they come from our own task's metadata. */
 async function locate(search: TaskSearch, signal: AbortSignal) {
   const { cluster, service: services, region, endpoint } = search;
   const open = (arn: string) => awsApi(ECS, { region: region ?? arn.split(":")[3], endpoint });
@@ -69,14 +72,14 @@ async function locate(search: TaskSearch, signal: AbortSignal) {
     return { call: await open(cluster), cluster, services };
   const metadata = search.metadataEndpoint ?? process.env["ECS_CONTAINER_METADATA_URI_V4"];
   if (!metadata)
-    throw failed("This process is not in an ECS task: ECS_CONTAINER_METADATA_URI_V4 is not set.");
+    throw failed("ECS_CONTAINER_METADATA_URI_V4 is not set, so this process is probably not in an ECS task.");
   const own = asObject(await httpJson({ url: urlAt(metadata, "/task"), timeoutMs: 2000, signal }));
   const [arn, ownCluster] = [asText(own["TaskARN"]), asText(own["Cluster"])];
   if (arn === undefined || ownCluster === undefined)
     throw notFrom("the ECS task metadata endpoint", "metadata_endpoint");
   const call = await open(arn);
   if (services !== undefined) return { call, cluster: ownCluster, services };
-  // not every platform has the service in the metadata
+  // Ask the API for our own service, because some platforms leave it out of the task metadata.
   const { tasks } = await call("DescribeTasks", { cluster: ownCluster, tasks: [arn] }, signal);
   const service = serviceOf(asObjects(tasks)[0] ?? {});
   if (service === undefined) throw failed(`This task (${arn}) does not belong to an ECS service.`);
@@ -88,5 +91,8 @@ function serviceOf({ group }: JsonObject): string | undefined {
 }
 
 function failed(what: string): Error {
-  return strategiesError("DISCOVERY_FAILED", `${what} Set cluster and service.`);
+  return strategiesError(
+    "DISCOVERY_FAILED",
+    `${what} Set the ecs strategy's cluster and service options to say where the nodes run.`,
+  );
 }

@@ -9,7 +9,7 @@ import { about, list, orInfinity, text, whole } from "../schemas.ts";
 // An empty string is allowed, because the value often comes from an environment variable.
 const hosts = v.union(
   [list(text), v.literal("")],
-  "must be a list of node names, or one string that contains them.",
+  "must be a list of node names, or one string of names separated by commas or spaces.",
 );
 
 const OPTIONS = {

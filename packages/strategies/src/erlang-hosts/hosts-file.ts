@@ -1,3 +1,5 @@
+// Finds and parses Erlang's `.hosts.erlang` file, which lists host names as Erlang terms.
+
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { isNodeName } from "@isthmus/wire";
@@ -7,7 +9,7 @@ import { readTextFile } from "../text-file.ts";
 /** The maximum number of hosts in one file. */
 export const MAX_HOSTS = 1024;
 
-/** The letters of escape sequences, and the characters that they mean. */
+/** The letters that can follow a backslash. ESCAPED has the character for each letter at the same index. */
 const ESCAPE_LETTERS = "bdefnrstv";
 const ESCAPED = "\b\x7f\x1b\f\n\r \t\v";
 
@@ -23,11 +25,11 @@ const RESERVED = new Set(
 const SPACE = /[\0- \x80-\xa0]/;
 
 /**
- * Parses a `.hosts.erlang` (`file:consult/1`): Erlang atoms or strings, each followed by a dot and white space; `%` starts
- * a comment. Other terms, and hosts that are not valid in a node name, are errors.
- * @param path for errors
+ * Parses a `.hosts.erlang` file as `file:consult/1` would. Each host is an atom or a string, followed by a dot and white
+ * space, and `%` starts a comment. Any other term is an error, as is a host that is not valid in a node name.
+ * @param path the file's path, for error messages
  * @returns the hosts, without duplicates
- * @throws IsthmusError `DISCOVERY_FAILED`; `context.line` counts from 1
+ * @throws IsthmusError `DISCOVERY_FAILED`, with the line number (starting at 1) in `context.line`
  */
 export function parseHostsFile(text: string, path: string): string[] {
   const scanner = new Scanner(text, path);
@@ -49,7 +51,7 @@ class Scanner {
     this.#path = path;
   }
 
-  /** The next host; undefined at the end of the text. */
+  /** Returns the next host, or undefined at the end of the file. */
   next(): string | undefined {
     this.#skip();
     if (this.#at === this.#text.length) return undefined;
@@ -62,7 +64,7 @@ class Scanner {
     return host;
   }
 
-  /** @param at its position, by default the current one */
+  /** Builds a syntax error. @param at the error's offset in the text, by default the current position */
   error(problem: string, at: number = this.#at): Error {
     const line = this.#text.slice(0, at).split("\n").length;
     return strategiesError("DISCOVERY_FAILED", `${this.#path}, line ${line}: ${problem}.`, {
@@ -91,7 +93,7 @@ class Scanner {
     if (atom === undefined || /[^\0-\xff]/.test(atom)) {
       throw this.error("this is not a host. Write an atom such as 'db.example', or a string");
     }
-    if (RESERVED.has(atom)) throw this.error(`${atom} is a keyword of Erlang. Write it as '${atom}'`);
+    if (RESERVED.has(atom)) throw this.error(`${atom} is an Erlang keyword. Write it as '${atom}'`);
     this.#at += atom.length;
     return atom;
   }
@@ -131,7 +133,7 @@ class Scanner {
     if (control !== undefined) return String.fromCharCode(control.charCodeAt(0) & 31);
     const code = octal === undefined ? Number.parseInt((long ?? short)!, 16) : Number.parseInt(octal, 8);
     if (code > 0x10_ffff || (code >= 0xd800 && code < 0xe000)) {
-      throw this.error("there is no such character. Correct the escape sequence", start);
+      throw this.error("this is not a valid Unicode character. Correct the escape sequence", start);
     }
     return String.fromCodePoint(code);
   }
@@ -143,7 +145,7 @@ class Scanner {
       return;
     }
     const todo = `End it with a dot, and write hosts with dots or dashes in quotes: '${host}.example'`;
-    throw this.error(`the host ${show(host)} has no dot and white space after it. ${todo}`);
+    throw this.error(`the host ${show(host)} is not followed by a dot and white space. ${todo}`);
   }
 }
 
@@ -173,6 +175,6 @@ export async function readFirst(
     const text = await readTextFile(path);
     if (text !== undefined) return { path, text };
   }
-  const message = `There is no ${NAME} at ${paths.join(", ")}. Create it, or set the option file.`;
+  const message = `There is no ${NAME} at ${paths.join(", ")}. Create it, or set the file option to its path.`;
   throw strategiesError("DISCOVERY_FAILED", message, { context: { paths } });
 }

@@ -5,10 +5,10 @@ import { inParallel } from "../in-parallel.ts";
 /** The maximum number of hosts that are queried concurrently. */
 export const PARALLEL_HOSTS = 64;
 
-/** Asks one host. @returns full node names */
+/** Asks one host for its nodes. @returns full node names */
 export type AskHost = (host: string, signal: AbortSignal) => Promise<readonly string[]>;
 
-/** Asks hosts for their nodes, and remembers the last answer of each. */
+/** Asks a list of hosts for their nodes, and caches each host's last answer. */
 export class HostsRound {
   readonly #logger: Logger;
   readonly #ask: AskHost;
@@ -22,7 +22,8 @@ export class HostsRound {
   }
 
   /**
-   * Asks these hosts, and forgets all others. A host that does not answer keeps its last answer.
+   * Asks these hosts for their nodes, and drops all other hosts from the cache. If a host does not answer, its cached nodes
+   * are used.
    * @throws IsthmusError `DISCOVERY_FAILED` when no host answers
    */
   async run(hosts: readonly string[], signal: AbortSignal): Promise<string[]> {
@@ -44,7 +45,7 @@ export class HostsRound {
     });
     if (hosts.length > 0 && errors.length === hosts.length) {
       const first = asError(errors[0]);
-      const message = `None of ${hosts.length} hosts answers. The first error: ${first.message}`;
+      const message = `None of the ${hosts.length} hosts answered. The first error was: ${first.message}`;
       throw strategiesError("DISCOVERY_FAILED", message, { cause: first, context: { hosts: hosts.length } });
     }
     return hosts.flatMap((host) => this.#known.get(host) ?? []);
@@ -60,5 +61,9 @@ export class HostsRound {
 }
 
 function asError(cause: unknown): Error & { readonly code: string } {
-  return toIsthmusError(cause, "DISCOVERY_FAILED", "The host does not answer. Check that its epmd runs.");
+  return toIsthmusError(
+    cause,
+    "DISCOVERY_FAILED",
+    "The host did not answer. Check that epmd is running on it.",
+  );
 }

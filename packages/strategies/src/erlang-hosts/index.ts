@@ -45,7 +45,7 @@ export const erlangHosts = defineStrategy({
       return {
         intervalMs,
         wanted: names?.join(", "),
-        // longer than the deadlines of all hosts together
+        // Allow enough time for every batch of hosts to time out.
         timeoutMs: hostTimeout * Math.ceil(MAX_HOSTS / PARALLEL_HOSTS) + 15_000,
         async discover(signal) {
           const { path, text } = await readFirst(file === undefined ? hostsFilePaths() : [file]);

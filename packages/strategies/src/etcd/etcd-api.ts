@@ -11,19 +11,19 @@ import { about, accepted, httpUrl, list, milliseconds, text } from "../schemas.t
 /** The members of an etcd cluster, and the credentials for them. */
 export const ETCD_OPTIONS = {
   endpoints: about(
-    "The URLs of the members. When one fails, the next is asked. Default: `ETCDCTL_ENDPOINTS`, together with etcdctl's variables for the user and the certificates, or `http://127.0.0.1:2379`.",
+    "The URLs of the etcd members. If one fails, the next is tried. Default: `ETCDCTL_ENDPOINTS`, or `http://127.0.0.1:2379`. With `ETCDCTL_ENDPOINTS`, etcdctl's variables for the user and certificates also apply.",
     v.optional(list(httpUrl())),
     { aliases: ["etcd_nodes"] },
   ),
-  username: about("A user who may read and write the keys.", v.optional(text)),
-  password: about("That user's password.", v.optional(text), { secret: true }),
+  username: about("An etcd user that may read and write the keys under `prefix`.", v.optional(text)),
+  password: about("The password for `username`.", v.optional(text), { secret: true }),
   ...TLS_OPTIONS,
   timeout: about("How long to wait for one member, in milliseconds.", v.optional(milliseconds(), 3000)),
 };
 
 type Options = OptionsOf<typeof ETCD_OPTIONS>;
 
-/** Sends a request; `path` starts after `/v3`. @throws IsthmusError as `httpJson` */
+/** Sends a request to etcd. `path` is the part after `/v3`. @throws IsthmusError the same errors as `httpJson` */
 type EtcdCall = (path: string, body: object, signal: AbortSignal) => Promise<JsonObject>;
 
 /**
@@ -34,9 +34,17 @@ export function etcdApi(given: Options): EtcdCall {
   const options = given.endpoints === undefined ? withEnvironment(given) : given;
   const { endpoints = ["http://127.0.0.1:2379"], username: name, password, timeout: timeoutMs } = options;
   if (endpoints.length === 0)
-    throw optionInvalid("etcd", "endpoints", "endpoints of etcd is empty. Name at least one member.");
+    throw optionInvalid(
+      "etcd",
+      "endpoints",
+      "The etcd strategy's endpoints option is empty. List the URL of at least one etcd member.",
+    );
   if ((name === undefined) !== (password === undefined))
-    throw optionInvalid("etcd", "username", "etcd has only one of username and password. Set both.");
+    throw optionInvalid(
+      "etcd",
+      "username",
+      "The etcd strategy has only one of username and password. Set both, or neither.",
+    );
   let current = 0;
   let token: string | undefined;
   return async (path, body, signal) => {
@@ -49,7 +57,8 @@ export function etcdApi(given: Options): EtcdCall {
     const logIn = (member: string): Promise<string | undefined> =>
       post(member, "/auth/authenticate", { name, password }).then(
         (answer) => asText(answer["token"]),
-        // Like etcd's own client, carry on without a token. Clients get their users before authentication is turned on.
+        // If authentication is off, continue without a token, as etcd's own client does. This lets you configure the clients
+        // before you turn authentication on.
         (error: unknown) => (isAuthenticationOff(error) ? undefined : Promise.reject(error)),
       );
     for (let index = current, left = endpoints.length, expired = 0; ; ) {
@@ -59,7 +68,8 @@ export function etcdApi(given: Options): EtcdCall {
         return await post(member, path, body, token);
       } catch (error) {
         token = undefined;
-        // The token may have expired. The status for that differs between etcd releases.
+        // The token may have expired, so log in again once. The HTTP status for an expired token differs between etcd
+        // releases.
         if (isRefusal(error) && hadToken && expired++ === 0) continue;
         if (signal.aborted || isRefusal(error) || --left === 0) throw error;
         current = index = (index + 1) % endpoints.length;
@@ -68,7 +78,7 @@ export function etcdApi(given: Options): EtcdCall {
   };
 }
 
-/** Renewing a lease is a streaming call: its result is wrapped, and an error arrives with status 200. */
+/** Unwraps a response. Streaming calls such as lease renewal nest their result, and report errors with status 200. */
 function resultOf(answer: JsonObject): JsonObject {
   const problem = asText(asObject(answer["error"])["message"]);
   if (problem !== undefined) {
@@ -85,8 +95,8 @@ function isAuthenticationOff(error: unknown): boolean {
 }
 
 /**
- * etcdctl's environment variables describe one cluster, so their credentials are never sent to `endpoints` that are set
- * in the options.
+ * Fills in the options from etcdctl's environment variables. It is used only if `endpoints` is not set, so that the
+ * credentials in those variables are never sent to a different cluster.
  */
 function withEnvironment(given: Options): Options {
   const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;

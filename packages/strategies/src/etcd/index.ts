@@ -60,7 +60,7 @@ export const etcd = defineStrategy({
       await call("/kv/put", { key: base64(`${folder}/${self}`), value: base64(self), lease }, signal);
       names.push(self);
     };
-    // This call has two paths. We use the older one, which every etcd release supports.
+    // etcd has two URL paths for revoking a lease. We use the older one, which every etcd release supports.
     const withdraw = async (_: string, signal: AbortSignal) =>
       lease && call("/kv/lease/revoke", { ID: lease }, signal);
     return registryStrategy(

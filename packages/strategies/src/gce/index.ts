@@ -32,7 +32,10 @@ const OPTIONS = {
     "A file with an access token, which is read before every poll. Default: the token of this instance's service account.",
     v.optional(filePath),
   ),
-  endpoint: about("The API.", v.optional(httpUrl(), "https://compute.googleapis.com")),
+  endpoint: about(
+    "The URL of the Compute Engine API.",
+    v.optional(httpUrl(), "https://compute.googleapis.com"),
+  ),
   metadataEndpoint: about(
     "The metadata server to ask for the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
     v.optional(httpUrl()),
@@ -41,7 +44,9 @@ const OPTIONS = {
   pollingInterval: pollingInterval(10_000),
 };
 
-/** A whole instance includes its startup script and SSH keys, up to 512 KiB, so we ask only for the fields that we read. */
+/**
+ * A full instance record includes its startup script and SSH keys (up to 512 KiB), so we request only the fields that we use.
+ */
 const INSTANCE_FIELDS = "name,zone,hostname,status,networkInterfaces(networkIP,ipv6Address)";
 const ONE_ZONE_FIELDS = `kind,nextPageToken,warning/code,items(${INSTANCE_FIELDS})`;
 const ALL_ZONES_FIELDS = `kind,nextPageToken,warning/code,unreachables,items/*/warning/code,items/*/instances(${INSTANCE_FIELDS})`;
@@ -62,7 +67,7 @@ export const gce = defineStrategy({
       throw optionInvalid(
         "gce",
         "labels",
-        "gce would find every instance of the project. Set labels or filter.",
+        "The gce strategy needs to know which instances run the nodes. Set labels or filter, for example labels: { app: shop }.",
       );
     const filter = terms.map((term) => `(${term})`).join(" ");
     let { project } = options;
@@ -76,7 +81,7 @@ export const gce = defineStrategy({
       const instances: Instance[] = [];
       let partial = false;
       await eachPage("Compute Engine", async (pageToken) => {
-        // without returnPartialSuccess one zone that is down fails the whole list
+        // Without returnPartialSuccess, the whole request fails if one zone is down.
         const url = urlAt(endpoint, path, { filter, fields, returnPartialSuccess: "true", pageToken });
         const page = asObject(await httpJson({ url, headers, signal, explains: true }));
         if (!String(page["kind"]).startsWith("compute#instance")) throw notFrom("Compute Engine", "endpoint");
@@ -86,7 +91,7 @@ export const gce = defineStrategy({
         for (const one of listed)
           if (one["status"] === "RUNNING")
             instances.push({ host: hostsOf(one, project as string)[options.host] });
-        partial ||= asObjects(page["unreachables"]).length > 0 || [page, ...zones].some(lacksSome);
+        partial ||= asObjects(page["unreachables"]).length > 0 || [page, ...zones].some(isIncomplete);
         return asText(page["nextPageToken"]);
       });
       return { instances, partial };
@@ -94,7 +99,7 @@ export const gce = defineStrategy({
   },
 });
 
-function lacksSome({ warning }: JsonObject): boolean {
+function isIncomplete({ warning }: JsonObject): boolean {
   return ["UNREACHABLE", "PARTIAL_SUCCESS"].includes(String(asObject(warning)["code"]));
 }
 
@@ -118,7 +123,10 @@ function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSign
   return { url: urlAt(base, `/computeMetadata/v1/${path}`), headers, timeoutMs: 5000, signal };
 }
 
-/** The metadata server caches the token and renews it before it expires. */
+/**
+ * Reads the access token from `token_file` or the metadata server. We need no cache, because that server caches and renews
+ * it.
+ */
 async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
   if (options.tokenFile !== undefined) {
     const written = (await requiredFile(options.tokenFile)).trim();

@@ -17,7 +17,7 @@ export interface GossipRunOptions {
   /** A node is removed after this many milliseconds without a heartbeat. Undefined means never. */
   readonly expiryMs: number | undefined;
   readonly maxNodes: number;
-  /** Undefined allows all nodes. */
+  /** Patterns for the node names to accept. If undefined, all nodes are accepted. */
   readonly allowedNodes: readonly NamePattern[] | undefined;
   readonly limits: PacketLimits;
 }
@@ -25,14 +25,14 @@ export interface GossipRunOptions {
 /** The backoff for reopening the socket after it fails. */
 const REOPEN = { firstMs: 1000, maxMs: 30_000 };
 
-/** Sends heartbeats and receives those of others, until `stop`. */
+/** Sends our node's heartbeats and receives other nodes' heartbeats until `stop` is called. */
 export class GossipRun {
   readonly #context: StrategyContext;
   readonly #options: GossipRunOptions;
   readonly #key: Buffer | undefined;
   readonly #heartbeats: Heartbeats;
   readonly #rateLimit: RateLimit;
-  /** Kinds of warnings that were logged. */
+  /** The kinds of problems that have already been logged as a warning. */
   readonly #warned = new Set<string>();
   readonly #onAbort = (): void => void this.stop();
   #socket: GossipSocket | undefined;
@@ -41,13 +41,13 @@ export class GossipRun {
   #announce: boolean;
   /** Failed attempts in a row to open the socket. */
   #failures = 0;
-  /** Time of the last heartbeat of any node. */
+  /** When we last received a heartbeat from any node. */
   #lastHeartbeatAt = 0;
   /** Whether the last report was a failure. */
   #failing = false;
   /** When we last joined the multicast group. */
   #joinedAt = 0;
-  /** The error code, for as long as sending keeps failing. */
+  /** The error code of the last send, or undefined if it succeeded. */
   #sendError: string | undefined;
   #stopped = false;
 
@@ -64,7 +64,7 @@ export class GossipRun {
     this.#opening = this.#open();
   }
 
-  /** Sends a heartbeat now, and joins the group again. */
+  /** Sends a heartbeat now, and rejoins the multicast group. */
   refresh(): void {
     if (this.#stopped) return;
     if (this.#socket !== undefined) {
@@ -80,7 +80,7 @@ export class GossipRun {
     this.#announce = false;
   }
 
-  /** It is safe to call this more than once. */
+  /** Stops gossiping and closes the socket. It is safe to call more than once. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#context.signal.removeEventListener("abort", this.#onAbort);
@@ -148,7 +148,7 @@ export class GossipRun {
       if (this.#sendError !== undefined) logger.info({}, "heartbeats sent again");
       this.#sendError = undefined;
     } catch (error) {
-      // the socket was closed meanwhile
+      // Ignore the error if the socket was closed in the meantime.
       if (this.#stopped || socket !== this.#socket) return;
       const code = (error as NodeJS.ErrnoException).code ?? "unknown";
       const level = this.#sendError === code ? "debug" : "warn";
@@ -158,8 +158,8 @@ export class GossipRun {
   }
 
   /**
-   * Removes silent nodes, but only while other nodes are still heard. If all are silent, the network is more likely to be
-   * broken than the whole cluster to be gone.
+   * Removes nodes whose heartbeats have stopped, but only while heartbeats from other nodes still arrive. If all nodes go
+   * silent at once, the likely cause is a network problem.
    */
   #expire(): void {
     const { clock, logger } = this.#context;
@@ -175,7 +175,7 @@ export class GossipRun {
     const isSilent = silence > expiryMs && this.#heartbeats.nodes.length > 0;
     if (!isSilent || now - this.#joinedAt < expiryMs) return;
     this.#rejoin();
-    const message = `No heartbeat arrived for ${expiryMs} ms. Check that the nodes run, and that the network carries multicast.`;
+    const message = `No heartbeat arrived for ${expiryMs} ms. Check that the nodes are running, and that the network carries multicast.`;
     this.#fail(strategiesError("DISCOVERY_FAILED", message, { context: { expiryMs } }));
   }
 
@@ -220,7 +220,7 @@ export class GossipRun {
     } else if (this.#failing) this.#report();
   }
 
-  /** Only the first problem of each kind is a warning, because anyone on the network can cause any number of them. */
+  /** Logs only the first problem of each kind as a warning, because anyone on the network could otherwise flood the log. */
   #levelOf(kind: string): "debug" | "warn" {
     if (this.#warned.has(kind)) return "debug";
     this.#warned.add(kind);

@@ -13,7 +13,10 @@ const GROUP = "233.252.1.32";
 const BROADCAST = "255.255.255.255";
 const DEFAULT_EXPIRY_MS = 60_000;
 
-/** Also accepts the four numbers of an Erlang address tuple. */
+/**
+ * The schema for an IP address. It also accepts a list of four numbers, which is how an Erlang address tuple is written in
+ * YAML.
+ */
 const ipAddress = parsed<string>("an IP address", (value) => {
   const text = Array.isArray(value) ? value.join(".") : value;
   return typeof text === "string" && isIP(text) !== 0 ? text : undefined;
@@ -21,7 +24,7 @@ const ipAddress = parsed<string>("an IP address", (value) => {
 
 const OPTIONS = {
   secret: about(
-    "Encrypts heartbeats with AES-256-CBC. Heartbeats without this secret are ignored.",
+    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with it are ignored.",
     v.optional(text),
     {
       secret: true,
@@ -41,7 +44,7 @@ const OPTIONS = {
     v.optional(flag, false),
   ),
   ifAddr: about(
-    "The address to bind to. On Linux, only the default receives multicast. Default: all addresses.",
+    "The address to bind to. On Linux, a socket that is bound to one interface's address receives no multicast. Default: all addresses.",
     v.optional(ipAddress),
   ),
   multicastIf: about(
@@ -53,20 +56,26 @@ const OPTIONS = {
     v.optional(whole(0, 255), 1),
   ),
   multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
-  announce: about("`false`: only listens.", v.optional(flag, true)),
+  announce: about(
+    "Set to `false` to listen for other nodes without announcing this one.",
+    v.optional(flag, true),
+  ),
   heartbeatInterval: about(
     "The maximum time between heartbeats, in milliseconds.",
     v.optional(milliseconds(10), 5000),
   ),
   expiry: about(
-    "How long a silent node stays listed, in milliseconds, or `never`. Default: `60000`, or `never` with `compat`.",
+    "How long a node stays listed after its last heartbeat, in milliseconds, or `never`. Default: `60000`, or `never` with `compat`.",
     v.optional(
-      parsed<number | "never">("milliseconds, or never", (value) =>
+      parsed<number | "never">("a number of milliseconds, or never", (value) =>
         value === "never" || value === "infinity" ? "never" : accepted(milliseconds(), value),
       ),
     ),
   ),
-  maxNodes: about("Most nodes.", v.optional(whole(1, 100_000), 1000)),
+  maxNodes: about(
+    "The maximum number of nodes to track. Heartbeats from further nodes are ignored.",
+    v.optional(whole(1, 100_000), 1000),
+  ),
   maxPackets: about(
     "The limit on packets per second from all senders together. Further packets are dropped.",
     v.optional(whole(1, 1_000_000), 2000),
@@ -131,7 +140,7 @@ function socketOptions(given: OptionsOf<typeof OPTIONS>): GossipSocketOptions {
   const multicastAddr = given.multicastAddr ?? (broadcastOnly ? BROADCAST : GROUP);
   const multicast = isMulticast(multicastAddr);
   if (!broadcastOnly && !multicast) {
-    const message = `multicast_addr must be a multicast group such as ${GROUP}, not ${multicastAddr}. For broadcast set broadcast_only.`;
+    const message = `multicast_addr must be a multicast group such as ${GROUP}, not ${multicastAddr}. To use broadcast instead, set broadcast_only.`;
     throw optionInvalid("gossip", "multicastAddr", message);
   }
   if (broadcastOnly && (multicast || isIPv6(multicastAddr))) {
@@ -148,7 +157,7 @@ function socketOptions(given: OptionsOf<typeof OPTIONS>): GossipSocketOptions {
   return { port, ifAddr, multicastAddr, multicastIf, multicastTtl, multicastLoopback, broadcastOnly };
 }
 
-/** 224.0.0.0/4, ff00::/8. */
+/** Whether the address is in a multicast range (224.0.0.0/4 or ff00::/8). */
 function isMulticast(address: string): boolean {
   if (isIPv6(address)) return /^ff/i.test(address);
   const first = Number(address.split(".")[0]);

@@ -8,22 +8,22 @@ export type GossipPacket =
   /** Our own heartbeat, which multicast loops back to us. */
   | { readonly kind: "own" }
   /**
-   * Not meant for us. It comes from another program, or is unencrypted although we have a secret, or is encrypted
-   * although we have none.
+   * A packet that is not meant for us. It comes from unrelated software, or it is encrypted when we expect plain text, or the
+   * other way around.
    */
   | { readonly kind: "foreign" }
-  /** It starts with the heartbeat prefix, but the rest is invalid. */
+  /** The packet starts with the heartbeat prefix, but the rest is invalid. */
   | { readonly kind: "malformed" }
-  /** Encrypted with another secret, or damaged. */
+  /** The packet is encrypted with a different secret, or is corrupt. */
   | { readonly kind: "undecryptable" };
 
 const PREFIX = Buffer.from("heartbeat::");
 const CIPHER = "aes-256-cbc";
 const IV_BYTES = 16;
-/** A heartbeat is a map with one entry. The limits leave room for entries that later versions may add. */
+/** Decoding limits. A heartbeat is a map with one entry, but later libcluster versions may add more. */
 const LIMITS = { maxDepth: 8, maxElements: 64, maxBignumBytes: 64, maxInflatedBytes: 4096 } as const;
 
-/** libcluster's key for a `secret`: the SHA-256 of its bytes. */
+/** Derives the encryption key from `secret` as libcluster does, by hashing it with SHA-256. */
 export function gossipKey(secret: string): Buffer {
   return createHash("sha256").update(secret, "utf8").digest();
 }
@@ -33,7 +33,7 @@ export function encodeHeartbeat(node: string): Buffer {
   return Buffer.concat([PREFIX, encode(new TermMap([[atom("node"), atom(node)]]))]);
 }
 
-/** Encrypts a heartbeat: initialization vector, then AES-256-CBC with PKCS#7 padding. */
+/** Encrypts a heartbeat with AES-256-CBC and PKCS#7 padding. The result starts with the initialization vector. */
 export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = randomBytes(IV_BYTES)): Buffer {
   const cipher = createCipheriv(CIPHER, key, iv);
   return Buffer.concat([iv, cipher.update(heartbeat), cipher.final()]);
@@ -47,7 +47,7 @@ export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = ra
 export function decodeGossipPacket(packet: Buffer, self: string, key?: Buffer): GossipPacket {
   const isPlain = hasPrefix(packet);
   if (key === undefined) return isPlain ? readHeartbeat(packet, self) : { kind: "foreign" };
-  // an encrypted packet starts with random bytes, so it has no prefix
+  // An encrypted packet starts with random bytes, so a packet with the prefix is unencrypted.
   if (isPlain) return { kind: "foreign" };
   const plain = decrypt(packet, key);
   return plain !== undefined && hasPrefix(plain) ? readHeartbeat(plain, self) : { kind: "undecryptable" };
@@ -63,7 +63,7 @@ function decrypt(packet: Buffer, key: Buffer): Buffer | undefined {
   try {
     return Buffer.concat([decipher.update(packet.subarray(IV_BYTES)), decipher.final()]);
   } catch {
-    // bad padding means that the key is wrong, or that this is not ciphertext
+    // Bad padding means that the key is wrong, or that this is not ciphertext.
     return undefined;
   }
 }

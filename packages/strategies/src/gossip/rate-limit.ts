@@ -2,17 +2,15 @@ import type { Clock } from "@isthmus/wire";
 
 /** Limits in packets per second. */
 export interface PacketLimits {
-  /** From all senders together. */
+  /** The limit for all senders together. */
   readonly total: number;
-  /** From one address. */
+  /** The limit for each source address. */
   readonly perSender: number;
 }
 
 const WINDOW_MS = 1000;
 
-/**
- * Rate-limits packets, so that a flood costs no more than counting them. Senders are remembered for only one second.
- */
+/** Limits packets per second, so that a flood is dropped before it is decoded. The counts are reset every second. */
 export class RateLimit {
   readonly #limits: PacketLimits;
   readonly #clock: Clock;
@@ -26,7 +24,7 @@ export class RateLimit {
     this.#start = clock.now();
   }
 
-  /** Whether another packet of `sender` is allowed now. */
+  /** Counts a packet from `sender`, and returns whether it is within the limits. */
   accepts(sender: string): boolean {
     const now = this.#clock.now();
     if (now - this.#start >= WINDOW_MS) {

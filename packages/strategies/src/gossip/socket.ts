@@ -8,7 +8,7 @@ export interface GossipSocketOptions {
   readonly ifAddr: string;
   /** Destination: a multicast group, or a broadcast address with `broadcastOnly`. */
   readonly multicastAddr: string;
-  /** Our address on the interface to use (IPv6: `::%eth0`); undefined lets the system choose. */
+  /** The local address of the interface to use, such as `::%eth0` for IPv6. If undefined, the system chooses. */
   readonly multicastIf: string | undefined;
   readonly multicastTtl: number;
   /** Whether programs on this host receive our packets. */
@@ -17,20 +17,20 @@ export interface GossipSocketOptions {
   readonly broadcastOnly: boolean;
 }
 
-/** Events of a {@link GossipSocket}. */
+/** Callbacks through which a {@link GossipSocket} reports packets and errors. */
 export interface GossipSocketEvents {
   packet(packet: Buffer, sender: string): void;
   /** The socket is broken. Not called after `close`. */
   failed(error: Error): void;
 }
 
-/** A UDP socket for heartbeats. Programs on one host can share its port. */
+/** A UDP socket for heartbeats. Several processes on one host can bind to the same port. */
 export class GossipSocket {
   readonly #options: GossipSocketOptions;
   readonly #socket: Socket;
   #closed: Promise<unknown> | undefined;
 
-  /** Binds, and joins the group. @throws the system's error */
+  /** Binds the socket and joins the multicast group. @throws the system's error */
   static async open(options: GossipSocketOptions, events: GossipSocketEvents): Promise<GossipSocket> {
     const socket = createSocket({ type: isIPv6(options.multicastAddr) ? "udp6" : "udp4", reuseAddr: true });
     try {
@@ -42,7 +42,7 @@ export class GossipSocket {
       socket.on("error", (error) => {
         if (opened.#closed === undefined) events.failed(error);
       });
-      // discovery alone must not keep the process alive
+      // Discovery alone must not keep the process alive.
       socket.unref();
       return opened;
     } catch (error) {
@@ -56,7 +56,7 @@ export class GossipSocket {
     this.#options = options;
   }
 
-  /** Rejects with the system's error; the socket stays usable. */
+  /** Sends a packet to the group. If that fails, the promise rejects but the socket stays usable. */
   send(packet: Buffer): Promise<void> {
     const { port, multicastAddr } = this.#options;
     return new Promise((resolve, reject) => {
@@ -71,12 +71,12 @@ export class GossipSocket {
     try {
       this.#socket.dropMembership(multicastAddr, multicastIf);
     } catch {
-      // the interface has already lost its membership
+      // The interface has already lost its membership.
     }
     this.#socket.addMembership(multicastAddr, multicastIf);
   }
 
-  /** It is safe to call this more than once. */
+  /** Closes the socket. It is safe to call more than once. */
   async close(): Promise<void> {
     if (this.#closed === undefined) {
       this.#closed = once(this.#socket, "close");

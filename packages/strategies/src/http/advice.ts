@@ -1,6 +1,9 @@
 // What to tell the user when an HTTP request to a discovery service fails.
 
-/** Advice if `reason` is how AWS or Google say that we send too many requests. They use status 400, 403 or 503 for that. */
+/**
+ * Returns advice if `reason` is a rate limit error from AWS or Google. They report those with status 400, 403 or 503, not
+ * only 429.
+ */
 export function throttlingAdvice(reason: string): string | undefined {
   const isThrottled = /Throttl|RequestLimitExceeded|RateLimitExceeded|RATE_LIMIT_EXCEEDED|TooManyRequests/i;
   return isThrottled.test(reason) ? THROTTLED : undefined;
@@ -11,7 +14,7 @@ const THROTTLED = "The service is limiting the request rate. If this happens oft
 /** Advice for a response whose status is not 2xx. */
 export function statusAdvice(status: number, body: string): string {
   if (status === 429 || throttlingAdvice(body) !== undefined) return THROTTLED;
-  // AWS answers with status 400 here.
+  // AWS reports these credential errors with status 400, so check the body.
   if (/AccessDenied|UnrecognizedClient|ExpiredToken|InvalidSignature/.test(body))
     return "Check the credentials and their permissions.";
   if (status === 401 || status === 403) return "Check the token and its permissions.";
@@ -21,11 +24,11 @@ export function statusAdvice(status: number, body: string): string {
 /** Advice for a Node.js error code, if the code is about TLS certificates. */
 export function certificateAdvice(code: string): string | undefined {
   if (/SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY)/.test(code))
-    return "Its certificate is not signed by a trusted CA. Set ca_file if the strategy has that option, or else NODE_EXTRA_CA_CERTS.";
+    return "The server's certificate is not signed by a trusted CA. Set ca_file if the strategy has that option, or else NODE_EXTRA_CA_CERTS.";
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return "Its certificate is for another name. Use that name in the URL, or set tls_server_name if the strategy has that option.";
+    return "The server's certificate is for another name. Use that name in the URL, or set tls_server_name if the strategy has that option.";
   if (/CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA/.test(code))
-    return "It requires a client certificate that it trusts. Check cert_file and key_file.";
+    return "The server requires a client certificate that it trusts. Check cert_file and key_file.";
   if (/^ERR_OSSL_/.test(code))
     return "Check that the certificate and key files are PEM files that belong together.";
   return undefined;

@@ -10,16 +10,18 @@ import { strategiesError } from "../errors.ts";
 import { asObject, asText } from "../json.ts";
 import { certificateAdvice, statusAdvice } from "./advice.ts";
 
-/** A request to a discovery service. Redirects are not followed: a token must not travel to another host. */
+/** A request to a discovery service. Redirects are not followed, so that a token is never sent to another host. */
 export interface HttpRequest {
-  /** `http:` or `https:`. User and password belong in `headers`. */
+  /** An `http:` or `https:` URL. Put credentials in `headers`, not in the URL. */
   readonly url: string | URL;
   /** @default "GET" */
   readonly method?: string;
-  /** Never shown in errors, because they can hold secrets. */
+  /** The request headers. Errors never show them, because they can contain secrets. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** The deadline for the whole response, in milliseconds. For {@link httpLines} it limits silence instead. @default 15000 */
+  /**
+   * The timeout for the whole response, in milliseconds. For {@link httpLines} it is an idle timeout instead. @default 15000
+   */
   readonly timeoutMs?: number;
   /** The size limit for the response, in bytes. For {@link httpLines} it applies to each line. @default 16 MiB */
   readonly maxBytes?: number;
@@ -28,7 +30,7 @@ export interface HttpRequest {
   /** The client certificate and its key, in PEM format. */
   readonly cert?: string | Buffer | undefined;
   readonly key?: string | Buffer | undefined;
-  /** `false` accepts any certificate. @default true */
+  /** Set to `false` to accept any server certificate. @default true */
   readonly rejectUnauthorized?: boolean;
   /** The name that the certificate must have, if not the URL's host. */
   readonly servername?: string | undefined;
@@ -39,7 +41,7 @@ export interface HttpRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** An answer with any status. */
+/** A complete HTTP response, which may have any status. */
 export interface HttpAnswer {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -61,8 +63,8 @@ export function httpRequest(request: HttpRequest): Promise<HttpAnswer> {
 }
 
 /**
- * The body of a successful answer.
- * @throws IsthmusError as {@link httpRequest}; `HTTP_STATUS` for a status other than 2xx, which is `context.status`
+ * Sends a request, and returns the body of a 2xx response.
+ * @throws IsthmusError the same errors as {@link httpRequest}, and `HTTP_STATUS` (with `context.status`) for any other status
  */
 export async function httpText(request: HttpRequest): Promise<string> {
   const answer = await httpRequest(request);
@@ -71,8 +73,8 @@ export async function httpText(request: HttpRequest): Promise<string> {
 }
 
 /**
- * The JSON of a successful answer.
- * @throws IsthmusError as {@link httpText}; `HTTP_BODY_INVALID` when it is not JSON
+ * Sends a request, and parses the body of a 2xx response as JSON.
+ * @throws IsthmusError the same errors as {@link httpText}, and `HTTP_BODY_INVALID` if the body is not JSON
  */
 export async function httpJson(request: HttpRequest): Promise<unknown> {
   const text = await httpText({ ...request, headers: { accept: "application/json", ...request.headers } });
@@ -87,7 +89,7 @@ export async function httpJson(request: HttpRequest): Promise<unknown> {
 /**
  * Calls `onLine` for each line of a response as it arrives. The last line needs no newline. Receiving nothing for
  * `timeoutMs` is an error, so that a dead connection is not mistaken for an idle one.
- * @throws IsthmusError as {@link httpText}; errors of `onLine`
+ * @throws IsthmusError the same errors as {@link httpText}. Errors from `onLine` are passed on.
  */
 export function httpLines(request: HttpRequest, onLine: (line: string) => void): Promise<void> {
   const { maxBytes = DEFAULT_MAX_BYTES } = request;
@@ -97,7 +99,7 @@ export function httpLines(request: HttpRequest, onLine: (line: string) => void):
       requireSuccess(request, await readAll(answer, { ...request, maxBytes: ERROR_BODY_BYTES }));
     }
     const decoder = new StringDecoder("utf8");
-    // chunks of an unfinished line, joined once at its end
+    // The chunks of the current, incomplete line. They are joined only when the line ends.
     let pieces: string[] = [];
     let length = 0;
     for await (const chunk of answer) {
@@ -107,7 +109,7 @@ export function httpLines(request: HttpRequest, onLine: (line: string) => void):
       if (complete) pieces = [eachLine(pieces.join("") + text, onLine)];
       else pieces.push(text);
       length = complete ? (pieces[0] as string).length : length + text.length;
-      if (length > maxBytes) throw tooLong(request, maxBytes);
+      if (length > maxBytes) throw tooLarge(request, maxBytes);
     }
     const last = pieces.join("") + decoder.end();
     if (last !== "") onLine(last);
@@ -135,7 +137,7 @@ async function exchange<T>(
   } catch (cause) {
     if (signal?.aborted === true) throw signal.reason;
     if (deadline.signal.aborted) throw failed(request, `did not answer within ${timeoutMs} ms`, cause);
-    // transport errors have either a system error code or the code from our host lookup
+    // Wrap only transport errors, which have a system error code or HOST_LOOKUP_FAILED. Rethrow all others.
     const isOurs = isIsthmusError(cause) && cause.code !== "HOST_LOOKUP_FAILED";
     if (!(cause instanceof Error && "code" in cause) || isOurs) throw cause;
     throw failed(request, `cannot be reached (${cause.code})`, cause, certificateAdvice(String(cause.code)));
@@ -149,7 +151,7 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
   const { method = "GET", body, ca, cert, key, rejectUnauthorized = true, servername, socketPath } = request;
   const headers = { ...request.headers, connection: "close" };
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername === undefined ? {} : { servername }) };
-  // no agent, because requests are rare and a keep-alive connection would outlive the strategy
+  // Use no agent, because requests are rare and a keep-alive connection would outlive the strategy.
   const options = {
     method,
     headers,
@@ -171,7 +173,7 @@ async function readAll(answer: IncomingMessage, request: HttpRequest): Promise<H
   let length = 0;
   for await (const chunk of answer) {
     length += (chunk as Buffer).length;
-    if (length > maxBytes) throw tooLong(request, maxBytes);
+    if (length > maxBytes) throw tooLarge(request, maxBytes);
     chunks.push(chunk as Buffer);
   }
   const { statusCode: status = 0, headers } = answer;
@@ -182,7 +184,7 @@ async function readAll(answer: IncomingMessage, request: HttpRequest): Promise<H
 export function requireSuccess(request: HttpRequest, { status, headers, body }: HttpAnswer): void {
   if (status >= 200 && status <= 299) return;
   const retryAfter = headers["retry-after"];
-  // some services echo the credentials in their error text
+  // Mask the credentials, because some services echo them in their error text.
   const masked = Object.entries(request.headers ?? {})
     .filter(([name, value]) => /authorization|token|key/i.test(name) && value.trim() !== "")
     .reduce((text, [, value]) => text.replaceAll(value.trim().split(" ").at(-1) as string, "***"), body);
@@ -208,12 +210,12 @@ function reasonIn(body: string): string {
     const { __type: type, message, Message, error } = asObject(JSON.parse(body));
     text = [type, message ?? Message ?? asObject(error)["message"]].filter(asText).join(" ");
   } catch {
-    // plain text
+    // The body is not JSON, so use it as plain text.
   }
   return (text.trim().split("\n")[0] as string).slice(0, 300).replace(/\.$/, "");
 }
 
-/** The URL of a path below `base`, with the parameters that are defined. */
+/** Appends `path` to the `base` URL, and adds the query parameters that are not undefined. */
 export function urlAt(
   base: string,
   path: string,
@@ -231,18 +233,21 @@ export function isRefusal(error: unknown): boolean {
   return isIsthmusError(error) && [400, 401, 403].includes(Number(error.context["status"]));
 }
 
-const LONGEST_RETRY_AFTER_MS = 3_600_000;
+const MAX_RETRY_AFTER_MS = 3_600_000;
 
-/** How many milliseconds the `Retry-After` header behind `error` asks us to wait. The header has seconds or a date. */
+/**
+ * Returns the delay in milliseconds that a failed response's `Retry-After` header asked for, or 0. The header holds seconds
+ * or a date.
+ */
 export function retryAfterMs(error: unknown): number {
   const given = isIsthmusError(error) ? String(error.context["retryAfter"] ?? "") : "";
   // HTTP dates are always in GMT, even in the obsolete format that has no time zone.
   const until = Date.parse(given.replace(/(?<=:\d\d \d{4})$/, " GMT"));
   const ms = /^\d+(\.\d+)?$/.test(given) ? Number(given) * 1000 : until - Date.now();
-  return Number.isNaN(ms) ? 0 : Math.min(Math.max(0, ms), LONGEST_RETRY_AFTER_MS);
+  return Number.isNaN(ms) ? 0 : Math.min(Math.max(0, ms), MAX_RETRY_AFTER_MS);
 }
 
-function tooLong(request: HttpRequest, maxBytes: number): Error {
+function tooLarge(request: HttpRequest, maxBytes: number): Error {
   return failed(request, `answered with more than ${maxBytes} bytes`);
 }
 
@@ -257,7 +262,7 @@ function failed(
   return strategiesError("HTTP_FAILED", message, { cause, context: { url } });
 }
 
-/** The URL without the parts that can be secret: user, password, query. */
+/** Returns the request's URL for error messages, without the user, password and query, which can be secret. */
 function where(request: HttpRequest): string {
   const { protocol, host, pathname } = new URL(request.url);
   return `${protocol}//${host}${pathname}`;

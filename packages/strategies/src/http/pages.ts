@@ -1,11 +1,11 @@
 import { strategiesError } from "../errors.ts";
 
-/** The maximum number of pages in one poll. It also stops links that go in a circle. */
+/** The maximum number of pages in one poll. The limit also protects against pages that link to each other in a loop. */
 const MAX_PAGES = 100;
 
 /**
  * Reads all pages of a list.
- * @param read reads the page with this token, or the first page. @returns the next page's token
+ * @param read fetches the page for a token (undefined for the first page), and returns the next page's token
  * @throws IsthmusError `HTTP_BODY_INVALID` if there are too many pages
  */
 export async function eachPage(
@@ -17,7 +17,7 @@ export async function eachPage(
     token = await read(token);
     if (token === undefined) return;
   }
-  const message = `The answer from ${service} has more than ${MAX_PAGES} pages. Ask for fewer instances.`;
+  const message = `The answer from ${service} has more than ${MAX_PAGES} pages. Narrow the query so that it matches fewer instances.`;
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
@@ -26,12 +26,12 @@ export function nextPage(url: string, link: string | undefined): string | undefi
   if (link === undefined) return undefined;
   const { origin } = new URL(url);
   if (URL.canParse(link, url) && new URL(link, url).origin === origin) return new URL(link, url).href;
-  const message = `${origin} links to a next page on another server, which is not followed because it would receive the credentials. Correct the URL.`;
+  const message = `${origin} links to a next page on another server. The link was not followed, because that server would receive the credentials. Check the URL.`;
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
 /** The error for a response that does not have the documented shape. @param option the option that holds the service's URL */
 export function notFrom(service: string, option: string): Error {
-  const message = `The answer does not look like it comes from ${service}. Check that ${option} points to the right service.`;
+  const message = `The response does not look like it comes from ${service}. Check that ${option} points to the right service.`;
   return strategiesError("HTTP_BODY_INVALID", message);
 }

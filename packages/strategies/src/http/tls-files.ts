@@ -19,7 +19,7 @@ export const TLS_OPTIONS = {
 };
 
 /**
- * Reads the files. Call it for every request, because certificates are renewed while we run.
+ * Reads the certificate and key files. Call this for every request, so that renewed certificates are picked up.
  * @throws IsthmusError `DISCOVERY_FAILED`
  */
 export async function readTls(

@@ -8,7 +8,7 @@ export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
   service: about(
-    "The name of a headless service: `shop-nodes`, `shop-nodes.orders` for another namespace, or the fully qualified name. A trailing dot avoids the lookups for the search list.",
+    "The name of a headless service, such as `shop-nodes`, or `shop-nodes.orders` for one in another namespace. A fully qualified name with a trailing dot skips the DNS search list.",
     domainName,
   ),
   applicationName: about(BASENAME, basenames),

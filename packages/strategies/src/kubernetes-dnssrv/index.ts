@@ -11,10 +11,13 @@ export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
   service: about("The short name of a headless service.", domainName),
-  namespace: about("Its namespace.", domainName),
+  namespace: about("The service's namespace.", domainName),
   portName: about("The name of a TCP port of the service.", v.optional(text, "epmd")),
   applicationName: about(BASENAME, basenames),
-  clusterDomain: about("Default: `CLUSTER_DOMAIN`, or `cluster.local`.", v.optional(domainName)),
+  clusterDomain: about(
+    "The cluster's DNS domain. Default: `CLUSTER_DOMAIN`, or `cluster.local`.",
+    v.optional(domainName),
+  ),
   ...DNS_OPTIONS,
 };
 

@@ -8,15 +8,15 @@ import { asLabel } from "./lookup.ts";
 
 /** How {@link kubernetesApi} reaches the API. The defaults work inside any Kubernetes container. */
 export interface KubernetesApiOptions {
-  /** Host, `host:port` or URL. */
+  /** The API server, as a host, `host:port` or URL. */
   readonly url?: string | undefined;
-  /** Replaces the token of the service account. */
+  /** A token to use instead of the service account's. */
   readonly token?: string | undefined;
   /** A file with the token, read for every request. */
   readonly tokenFile?: string | undefined;
   /** The CA certificates to trust, in PEM format. */
   readonly ca?: string | Buffer | undefined;
-  /** @default our own */
+  /** @default the namespace of our own pod */
   readonly namespace?: string | undefined;
   /** The folder of the service account. @default "/var/run/secrets/kubernetes.io/serviceaccount" */
   readonly serviceAccountPath?: string | undefined;
@@ -29,32 +29,35 @@ export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
   readonly serviceAccountPath: string;
   /** Replaces the service account's CA file. */
   readonly caFile?: string | undefined;
-  /** Client certificate and its key. */
+  /** The files with the client certificate and its key. */
   readonly certFile?: string | undefined;
   readonly keyFile?: string | undefined;
   readonly insecureSkipTlsVerify: boolean;
   readonly timeoutMs: number;
 }
 
-/** Parameters of a request. */
+/** The query parameters of a request. */
 export type Query = Readonly<Record<string, string>>;
 
-/** An object to create or to replace. */
+/** The method and body of a request that creates or replaces an object. */
 export interface Writing {
   readonly method: "POST" | "PUT";
   /** Sent as JSON. */
   readonly body: unknown;
 }
 
-/** The folder that Kubernetes mounts into every container. */
+/** The service account folder that Kubernetes mounts into every container. */
 export const SERVICE_ACCOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /** A page of 500 pods is about 5 MB, but a list from the cache is not paged and can be much larger. */
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
-/** etcd stores objects of up to 1.5 MB, and they are larger as JSON. */
+/** The size limit for one watch event. etcd stores objects of up to 1.5 MB, and they are larger as JSON. */
 const MAX_EVENT_BYTES = 4 * 1024 * 1024;
 
-/** Authorized requests to a Kubernetes API. Files are read for every request, because Kubernetes replaces them. */
+/**
+ * Sends authenticated requests to a Kubernetes API. The credential files are read for every request, because Kubernetes
+ * rotates them.
+ */
 export class ApiAccess {
   readonly #options: AccessOptions;
 
@@ -62,19 +65,21 @@ export class ApiAccess {
     this.#options = options;
   }
 
-  /** The given namespace, or our own. @throws IsthmusError `DISCOVERY_FAILED` */
+  /** Returns the configured namespace, or else our own pod's namespace. @throws IsthmusError `DISCOVERY_FAILED` */
   async namespace(): Promise<string> {
     const { namespace, serviceAccountPath } = this.#options;
     if (namespace !== undefined) return namespace;
     const file = join(serviceAccountPath, "namespace");
     const own = asLabel((await readTextFile(file))?.trim());
     if (own !== undefined) return own;
-    throw failed(`${file} has no namespace. Set the option namespace.`, { file });
+    throw failed(`${file} is missing or does not contain a valid namespace. Set the namespace option.`, {
+      file,
+    });
   }
 
   /**
    * Fetches the JSON at a path. With `writing`, it sends that change and returns the updated object.
-   * @throws IsthmusError as `httpJson`; `DISCOVERY_FAILED` for missing or unreadable files
+   * @throws IsthmusError the same errors as `httpJson`, and `DISCOVERY_FAILED` for missing or unreadable files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
     const { timeoutMs } = this.#options;
@@ -88,8 +93,8 @@ export class ApiAccess {
 
   /**
    * Streams the response at a path, and calls `onLine` for each line.
-   * @param silenceMs receiving nothing for this long is an error
-   * @throws IsthmusError as `httpLines` and {@link ApiAccess.json}; errors of `onLine`
+   * @param silenceMs the idle timeout, in milliseconds
+   * @throws IsthmusError the same errors as `httpLines` and {@link ApiAccess.json}. Errors from `onLine` are passed on.
    */
   lines(
     path: string,
@@ -103,7 +108,7 @@ export class ApiAccess {
     );
   }
 
-  /** Retries a refused token once, because Kubernetes may have replaced it after it was read. */
+  /** Sends a request and retries it once after a 401, because Kubernetes may have rotated the token since we read it. */
   async #authorized<T>(path: string, query: Query, send: (request: HttpRequest) => Promise<T>): Promise<T> {
     try {
       return await send(await this.#request(path, query));
@@ -117,7 +122,7 @@ export class ApiAccess {
     const { url: base, serviceAccountPath, caFile, certFile, keyFile, insecureSkipTlsVerify } = this.#options;
     const url = new URL(path, base);
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);
-    // Never send the token over plain HTTP. That is only useful with `kubectl proxy`, which adds its own credentials.
+    // Never send the token over plain HTTP. Plain HTTP is only useful with `kubectl proxy`, which adds its own credentials.
     if (url.protocol === "http:") return { url };
     const [token, ca, cert, key] = await Promise.all([
       this.#token(),
@@ -135,12 +140,12 @@ export class ApiAccess {
       key,
       rejectUnauthorized: !insecureSkipTlsVerify,
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
-      // the names in certificates have no trailing dot
+      // Remove a trailing dot, because the names in certificates have none.
       servername: url.hostname.endsWith(".") ? url.hostname.slice(0, -1) : undefined,
     };
   }
 
-  /** With a client certificate the token is optional. */
+  /** Returns the bearer token. It may be undefined if a client certificate is configured. */
   async #token(): Promise<string | undefined> {
     const { token: given, tokenFile, certFile, serviceAccountPath } = this.#options;
     if (given !== undefined) return given;
@@ -152,7 +157,7 @@ export class ApiAccess {
   }
 }
 
-/** The HTTP status of an error. */
+/** Returns the HTTP status that caused an error, if there is one. */
 export function statusOf(error: unknown): number | undefined {
   const status = isIsthmusError(error) ? error.context["status"] : undefined;
   return typeof status === "number" ? status : undefined;
@@ -169,7 +174,7 @@ function failed(message: string, context: Readonly<Record<string, unknown>>): Er
 }
 
 export interface ApiPlace {
-  /** Host, `host:port` or URL; undefined for the API of our own cluster. */
+  /** The API server as a host, `host:port` or URL. If undefined, our own cluster's API server is used. */
   readonly master: string | undefined;
   /** The domain of the cluster, appended to incomplete host names. */
   readonly domain: string;
@@ -208,7 +213,7 @@ function bracketed(host: string): string {
 function parse(text: string, given = text): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url !== undefined && url.pathname === "/" && url.username === "" && url.search === "") return url;
-  // text with an "@" can contain a password
+  // Do not show a value with an "@", because it can contain a password.
   const shown = given.includes("@") ? "" : ` ${JSON.stringify(given.slice(0, 300))}`;
   const message = `master${shown} is not the address of a Kubernetes API. Write host, host:port or https://host:port.`;
   throw optionInvalid("kubernetes", "master", message);

@@ -1,3 +1,5 @@
+// Keeps the list of pod addresses up to date with the Kubernetes list-then-watch pattern.
+
 import { type BackoffOptions, backoffDelay, pause, type Timer } from "@isthmus/wire";
 import { strategiesError, toIsthmusError } from "../errors.ts";
 import { retryAfterMs } from "../http/http-client.ts";
@@ -17,27 +19,27 @@ export interface FollowOptions {
   /** Whether lists may come from the cache of the API server. */
   readonly cached: boolean;
   readonly watch: boolean;
-  /** The time between lists when not watching, which is also the first delay after a failure, in milliseconds. */
+  /** The polling interval when not watching, in milliseconds. It is also the first retry delay after a failure. */
   readonly intervalMs: number;
   /** The time between lists while watching, in milliseconds. */
   readonly resyncMs: number;
-  /** The addresses of one object. */
+  /** Extracts the pod addresses from one API object. */
   read(object: JsonObject, lookup: Lookup): readonly PodAddress[];
-  /** The node names of all addresses. */
+  /** Builds the node names for the addresses. */
   names(addresses: readonly PodAddress[]): readonly string[];
   /** A number in [0, 1). @default Math.random */
   readonly random?: () => number;
 }
 
 /** Changes within this time are reported together, because a rollout causes many of them. */
-const TOGETHER_MS = 100;
+const BATCH_MS = 100;
 /** The backoff after a watch fails. */
 const WATCH_BACKOFF: BackoffOptions = { firstMs: 1000, maxMs: 30_000 };
 /** A watch that lasts longer than this counts as working, even if it delivered no event. */
 const STEADY_MS = 10_000;
-/** How long to wait after a watch was forbidden before trying again, in case the Role has changed. */
-const FORBIDDEN_MS = 300_000;
-const LONGEST_BACKOFF_MS = 30_000;
+/** How long to wait before trying to watch again after a 403. The Role may have been fixed by then. */
+const FORBIDDEN_RETRY_MS = 300_000;
+const MAX_BACKOFF_MS = 30_000;
 
 /**
  * Tracks the selected objects by listing them and then watching for changes. It lists again when the watch cannot continue,
@@ -56,10 +58,10 @@ export class Follower {
   /** Aborts the wait or watch that follows a list request, so that the objects are listed again. */
   #phase = new AbortController();
   #report: Timer | undefined;
-  /** Failed lists in a row. */
+  /** The number of consecutive failed list requests. */
   #failures = 0;
-  /** Broken watches in a row. */
-  #setbacks = 0;
+  /** The number of consecutive failed watches. */
+  #watchFailures = 0;
   /** When we may try to watch again after a watch was forbidden. */
   #watchFrom = Number.NEGATIVE_INFINITY;
 
@@ -74,7 +76,7 @@ export class Follower {
     this.#done = this.#run();
   }
 
-  /** Lists now, or as soon as the current list is complete. */
+  /** Lists the objects again now, or as soon as the current list request finishes. */
   refresh(): void {
     this.#phase.abort();
   }
@@ -122,7 +124,10 @@ export class Follower {
     return [{ ...selection, lookup: this.#lookup }, version];
   }
 
-  /** Switches between EndpointSlices and Endpoints. Older Roles and API servers allow only Endpoints, and a Role can change. */
+  /**
+   * Retries a list request with Endpoints instead of EndpointSlices, or the reverse. Older Roles and API servers allow only
+   * Endpoints, and a Role can change while we run.
+   */
   async #listOther(selection: Selection, error: unknown, signal: AbortSignal): Promise<Listed> {
     const { api, cached, lookup: given } = this.#options;
     if (given !== undefined || ![403, 404].includes(statusOf(error) ?? 0)) throw error;
@@ -148,25 +153,25 @@ export class Follower {
     this.#warnedEmpty = isEmpty;
   }
 
-  /** Resolves when it is time for a new list. */
+  /** Watches for changes, or waits for the polling interval. Resolves when it is time to list the objects again. */
   async #follow(selection: Selection, from: string | undefined, phase: AbortSignal): Promise<void> {
     const { resyncMs, intervalMs } = this.#options;
-    // add jitter, so that clients that started together do not all list at the same time
+    // Add jitter, so that clients that started together do not all list at the same time.
     const resyncIn = resyncMs * (0.9 + 0.2 * this.#random());
     const resync = this.#mayWatch() ? this.#context.clock.after(resyncIn, () => this.refresh()) : undefined;
     try {
-      // a watch needs the version of the list
+      // A watch starts from the list's resourceVersion, so without one we can only poll.
       for (let version = from; version !== undefined && this.#mayWatch(); ) {
         const end = await this.#watch(selection, version, phase);
         if (end === undefined) return;
         version = end.version;
         if (end.how === "forbidden") this.#forbidden(selection, end);
-        else if (end.how !== "closed" || this.#setbacks > 0) {
-          const backoffMs = backoffDelay(this.#setbacks - 1, WATCH_BACKOFF, this.#random());
+        else if (end.how !== "closed" || this.#watchFailures > 0) {
+          const backoffMs = backoffDelay(this.#watchFailures - 1, WATCH_BACKOFF, this.#random());
           const retryMs = Math.max(backoffMs, retryAfterMs(end.error));
-          this.#logSetback(end, retryMs);
+          this.#logWatchFailure(end, retryMs);
           await this.#pause(retryMs, end.error, phase);
-          if (end.how === "expired" || this.#setbacks > 1) return;
+          if (end.how === "expired" || this.#watchFailures > 1) return;
         }
       }
       await pause(this.#context.clock, intervalMs * (0.9 + 0.2 * this.#random()), phase);
@@ -181,14 +186,14 @@ export class Follower {
     const { clock } = this.#context;
     const onChange = (object: JsonObject, isGone: boolean): void => {
       this.#inventory.change(object, isGone);
-      this.#report ??= clock.after(TOGETHER_MS, () => this.#flush());
+      this.#report ??= clock.after(BATCH_MS, () => this.#flush());
     };
     const startedAt = clock.now();
     try {
       const end = await watch(this.#options.api, selection, { from, signal: phase }, onChange);
       const worked = end.useful || clock.now() - startedAt >= STEADY_MS;
-      if (worked) this.#setbacks = 0;
-      if (!worked || end.how !== "closed") this.#setbacks += 1;
+      if (worked) this.#watchFailures = 0;
+      if (!worked || end.how !== "closed") this.#watchFailures += 1;
       return end;
     } catch (error) {
       if (phase.aborted) return undefined;
@@ -203,18 +208,23 @@ export class Follower {
   #forbidden({ lookup, namespace }: Selection, { error }: WatchEnd): void {
     const { logger, clock } = this.#context;
     const level = this.#watchFrom === Number.NEGATIVE_INFINITY ? "warn" : "debug";
-    this.#watchFrom = clock.now() + FORBIDDEN_MS;
+    this.#watchFrom = clock.now() + FORBIDDEN_RETRY_MS;
     const { intervalMs } = this.#options;
-    const hint = "Add the verb watch to the Role.";
+    const hint = "Add the verb watch to the service account's Role.";
     logger[level](
       { resource: resourceOf(lookup), namespace, intervalMs, err: error, hint },
       "watch forbidden",
     );
   }
 
-  #logSetback({ how, error }: WatchEnd, retryMs: number): void {
-    const level = this.#setbacks === 3 ? "warn" : "debug";
-    const fields = { how, retryMs, setbacks: this.#setbacks, ...(error === undefined ? {} : { err: error }) };
+  #logWatchFailure({ how, error }: WatchEnd, retryMs: number): void {
+    const level = this.#watchFailures === 3 ? "warn" : "debug";
+    const fields = {
+      how,
+      retryMs,
+      setbacks: this.#watchFailures,
+      ...(error === undefined ? {} : { err: error }),
+    };
     this.#context.logger[level](fields, "watch interrupted");
   }
 
@@ -222,11 +232,11 @@ export class Follower {
   #failed(cause: unknown): number {
     const context = this.#context;
     const { intervalMs } = this.#options;
-    const bounds = { firstMs: intervalMs, maxMs: Math.max(LONGEST_BACKOFF_MS, intervalMs) };
+    const bounds = { firstMs: intervalMs, maxMs: Math.max(MAX_BACKOFF_MS, intervalMs) };
     const message = "The Kubernetes API does not answer. Check its address and the network.";
     const error = toIsthmusError(cause, "DISCOVERY_FAILED", message);
     if (context.compat && statusOf(error) === 403) {
-      // libcluster's message and behaviour
+      // Treat a 403 as an empty list, and log the same message as libcluster.
       const fields = { code: error.code, reason: error.message };
       context.logger.warn(fields, "cannot query kubernetes (unauthorized)");
       this.#inventory = new Inventory(this.#read);

@@ -32,7 +32,7 @@ export {
   type Writing,
 } from "./access.ts";
 
-const label = (expected: string) => parsed<string>(`${expected}: a DNS label`, asLabel);
+const label = (expected: string) => parsed<string>(`${expected} name that is a valid DNS label`, asLabel);
 
 const OPTIONS = {
   selector: about(
@@ -53,7 +53,10 @@ const OPTIONS = {
     v.optional(oneOf(LOOKUPS)),
     { aliases: ["kubernetes_ip_lookup_mode"] },
   ),
-  mode: about("The host to use in node names: `ip`, `dns` or `hostname`.", v.optional(oneOf(MODES), "ip")),
+  mode: about(
+    "The host to use in node names: `ip` for the pod's address, `dns` for the pod's DNS name, or `hostname` for its host name within a service.",
+    v.optional(oneOf(MODES), "ip"),
+  ),
   serviceName: about(
     "The service name to use in node names with `mode: hostname`. Default: the service that the pod belongs to.",
     v.optional(label("a service")),
@@ -71,7 +74,7 @@ const OPTIONS = {
     v.optional(oneOf(CONDITIONS)),
   ),
   ipFamily: about(
-    "The address to use for pods that have both: `ipv4` or `ipv6`. Default: the family of the address in this node's name, or else the cluster's primary family.",
+    "The address to use for dual-stack pods: `ipv4` or `ipv6`. Default: the family of the address in this node's name, or else the cluster's primary family.",
     v.optional(oneOf(["ipv4", "ipv6"])),
   ),
   watch: about(
@@ -134,12 +137,12 @@ export const kubernetes = defineStrategy({
   options: OPTIONS,
   create(given: Options): Strategy {
     const { nodeBasename, master, certFile, keyFile } = given;
-    // reports invalid options now instead of at the first answer
+    // Validate the options now, so that a mistake is reported at startup instead of after the first API response.
     nodeName(nodeBasename, "host");
     apiUrl({ master, domain: domainOf(given) }, process.env);
     if ((certFile === undefined) !== (keyFile === undefined)) {
       const missing = certFile === undefined ? "cert_file" : "key_file";
-      const message = `kubernetes has a certificate without its key, or a key without certificate. Set ${missing}.`;
+      const message = `The kubernetes strategy needs both cert_file and key_file for a client certificate. Set ${missing}.`;
       throw optionInvalid("kubernetes", missing, message);
     }
     let follower: Follower | undefined;
@@ -161,7 +164,7 @@ function follow(context: StrategyContext, given: Options): Follower {
   const preferred =
     family ?? likelyFamily(parseNodeName(context.self).host, process.env["KUBERNETES_SERVICE_HOST"]);
   const domain = domainOf(given);
-  // libcluster uses the service's name, and no CLUSTER_DOMAIN in node names
+  // Like libcluster, `compat` reaches the API through its service name and ignores CLUSTER_DOMAIN in node names.
   const master = given.master ?? (compat ? "kubernetes.default.svc" : undefined);
   const naming = { ...given, domain: compat ? `${given.clusterName}.local` : domain };
   const warnIfTruncated = truncationWarner(logger);
@@ -187,7 +190,10 @@ function domainOf({ clusterDomain, clusterName }: Options): string {
   return clusterDomain ?? (process.env["CLUSTER_DOMAIN"] || `${clusterName}.local`);
 }
 
-/** Applications look up pods when their readiness depends on the cluster, so that lookup must not wait for readiness. */
+/**
+ * By default, a pod lookup includes pods that are not ready, because a pod may only become ready once it has joined the
+ * cluster.
+ */
 function defaultCondition(lookup: Lookup | undefined, compat: boolean): (typeof CONDITIONS)[number] {
   if (lookup !== "pods") return "ready";
   return compat ? "any" : "running";

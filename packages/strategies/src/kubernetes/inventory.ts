@@ -3,11 +3,14 @@ import type { PodAddress } from "./lookup.ts";
 
 type Addresses = readonly PodAddress[];
 
-/** Tracks the API objects and their addresses. Only changed objects are read, and only in their latest state. */
+/**
+ * Tracks the pod addresses in a set of API objects. Changes are queued, and `settle` reads only the latest version of each
+ * object.
+ */
 export class Inventory {
   readonly #read: (object: JsonObject) => Addresses;
   readonly #known = new Map<string, Addresses>();
-  /** Changed objects; undefined for deleted ones. */
+  /** The objects that changed since the last `settle`. The value is undefined for a deleted object. */
   readonly #pending = new Map<string, JsonObject | undefined>();
 
   /** @param read returns the addresses of one object */
@@ -23,7 +26,7 @@ export class Inventory {
   /** Records that an object was added or changed. With `isGone`, it was deleted or no longer matches the selector. */
   change(object: JsonObject, isGone = false): void {
     const { name, namespace } = asObject(object["metadata"]);
-    // namespace and name identify an object
+    // An object is identified by its namespace and name.
     if (asText(name) !== undefined)
       this.#pending.set(`${asText(namespace) ?? ""}/${name}`, isGone ? undefined : object);
   }

@@ -17,7 +17,7 @@ export interface Selection {
 const PAGE_SIZE = 500;
 const MAX_PAGES = 1000;
 
-/** The path of the collection of a selection. */
+/** Returns the API path that lists the selected kind of object. */
 export function pathOf({ lookup, namespace }: Selection): string {
   const group = lookup === "endpoint_slices" ? "/apis/discovery.k8s.io/v1" : "/api/v1";
   return `${group}/namespaces/${encodeURIComponent(namespace)}/${resourceOf(lookup)}`;
@@ -28,19 +28,19 @@ export function resourceOf(lookup: Lookup): string {
   return lookup.replace("_", "");
 }
 
-/** A complete list. */
+/** The result of listing all pages. */
 export interface Listed {
   readonly inventory: Inventory;
-  /** The version from which a watch continues. */
+  /** The resourceVersion to start a watch from. */
   readonly version: string | undefined;
 }
 
 /**
- * Lists a selection, page by page.
+ * Lists the selected objects, page by page.
  * @param options `cached` allows an older list from the API server's cache (`resourceVersion=0`)
  * @param read returns the addresses of one object
- * @throws IsthmusError as {@link ApiAccess.json}; `DISCOVERY_FAILED` with `context.status` if the request is forbidden,
- * or if the response is not a list
+ * @throws IsthmusError the same errors as {@link ApiAccess.json}, and `DISCOVERY_FAILED` if the request is forbidden (with
+ * `context.status`) or the response is not a list
  */
 export async function list(
   api: Pick<ApiAccess, "json">,
@@ -76,12 +76,12 @@ async function pages(
   let query = first;
   for (let count = 0; count < MAX_PAGES; count++) {
     const { items, metadata } = asObject(await api.json(path, query, signal));
-    // Go writes null for an empty list
+    // Go encodes an empty list as null.
     if (!Array.isArray(items) && items !== null) {
       throw failed(`${path} did not answer with a list. Check that master points to a Kubernetes API.`);
     }
     for (const object of asObjects(items)) inventory.change(object);
-    // after each page, keep only the addresses instead of the whole objects
+    // To save memory, reduce each page's objects to their addresses right away.
     inventory.settle();
     const { continue: next, resourceVersion } = asObject(metadata);
     if (asText(next) === undefined) return { inventory, version: asText(resourceVersion) };
@@ -97,14 +97,18 @@ function explained(error: unknown, { lookup, namespace }: Selection): unknown {
   const why = reasonOf(error);
   const context = { status, resource, namespace };
   if (status === 401) {
-    return failed(`The API refuses the token${why}. Check the service account.`, context, error);
+    return failed(`The Kubernetes API rejected the token${why}. Check the service account.`, context, error);
   }
   if (status === 403) {
     const todo = `Give the service account a Role with get, list and watch on ${resource} in ${namespace}.`;
-    return failed(`The API forbids listing ${resource}${why}. ${todo}`, context, error);
+    return failed(`The Kubernetes API forbids listing ${resource}${why}. ${todo}`, context, error);
   }
   if (status === 404) {
-    return failed(`The API has no ${resource}${why}. Choose another ip_lookup_mode.`, context, error);
+    return failed(
+      `The Kubernetes API has no ${resource}${why}. Choose another ip_lookup_mode.`,
+      context,
+      error,
+    );
   }
   return error;
 }

@@ -1,14 +1,17 @@
+// Extracts pod addresses from Pods, Endpoints and EndpointSlices, and turns them into the host part of node names.
+
 import { isIP } from "node:net";
 import { asObject, asObjects, asText, type JsonObject } from "../json.ts";
 
-/** Kinds of API objects with addresses. */
+/** The kinds of API objects that can provide pod addresses. */
 export const LOOKUPS = ["endpoints", "pods", "endpoint_slices"] as const;
 
 /** One of {@link LOOKUPS}. */
 export type Lookup = (typeof LOOKUPS)[number];
 
 /**
- * Which pods have a node.
+ * The values of the `condition` option, which selects the pods to use. The table shows what each means for each kind of
+ * object.
  *
  * | | pods | endpoints | endpoint_slices |
  * |---|---|---|---|
@@ -28,21 +31,21 @@ export interface PodAddress {
   readonly namespace: string;
   /** The pod's host name in the service, which a StatefulSet sets. */
   readonly hostname?: string | undefined;
-  /** The service that resolves the host name. */
+  /** The service under which the host name resolves in DNS. */
   readonly service?: string | undefined;
-  /** The pod's name. A pod can have both an IPv4 and an IPv6 address. */
+  /** The pod's name, used to recognize a pod that has both an IPv4 and an IPv6 address. */
   readonly pod?: string | undefined;
 }
 
 const LABEL = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
-/** `value` if it is a DNS label (RFC 1123): the name of a namespace, a service or a host. */
+/** Returns `value` if it is a DNS label (RFC 1123), as the names of namespaces, services and hosts must be. */
 export function asLabel(value: unknown): string | undefined {
   return typeof value === "string" && LABEL.test(value) ? value : undefined;
 }
 
 /**
- * The addresses in one object of the API. Invalid parts are left out.
+ * Extracts the pod addresses from one API object, and skips invalid entries.
  * @param family which address to use for a dual-stack pod
  */
 export function addressesOf(
@@ -82,9 +85,10 @@ export function onePerPod(
 }
 
 /**
- * The address family that node names most likely use, for pods that have both. Names are usually made from `status.podIP`, which
- * has the cluster's primary family, but EndpointSlices do not say which family that is. Our own node name shows it if it has a pod
- * address. Otherwise the address of the `kubernetes` service does, which is always in the primary family.
+ * Guesses which address family the node names of dual-stack pods use. Names are usually built from `status.podIP`, which has
+ * the cluster's primary family, but EndpointSlices do not say which family that is. So we use the family of the address in
+ * our own node name. If that is not a pod address, we use the `kubernetes` service's address, which is always in the primary
+ * family.
  */
 export function likelyFamily(ownHost: string, apiHost = ""): 4 | 6 {
   const isPodAddress = isIP(ownHost) !== 0 && !/^(127\.|::1$)/.test(ownHost);
@@ -124,7 +128,7 @@ function ofEndpoints(endpoints: JsonObject, condition: Condition): readonly PodA
     lists.flatMap((key) => asObjects(subset[key])),
   );
   return entries.flatMap((entry) => {
-    // a manually added address has no target
+    // A manually added address has no targetRef.
     const target = asObject(entry["targetRef"]);
     return address(entry["ip"], target["namespace"] ?? metadata["namespace"], {
       hostname: asLabel(entry["hostname"]),
@@ -141,7 +145,7 @@ function ofSlice(slice: JsonObject, condition: Condition): readonly PodAddress[]
     if (!endpointMatches(asObject(endpoint["conditions"]), condition)) return [];
     const target = asObject(endpoint["targetRef"]);
     const { addresses } = endpoint;
-    // the API treats an endpoint's addresses as interchangeable, and a node has only one name, so one address is enough
+    // Use only the first address. The API treats an endpoint's addresses as interchangeable, and a node has only one name.
     return address(
       Array.isArray(addresses) ? addresses[0] : undefined,
       target["namespace"] ?? metadata["namespace"],
@@ -184,15 +188,15 @@ export const MODES = ["ip", "dns", "hostname"] as const;
 /** How addresses become the host part of node names. */
 export interface Naming {
   readonly mode: (typeof MODES)[number];
-  /** For `hostname`. @default the service of the object */
+  /** The service name for `mode: hostname`. @default the service that the pod belongs to */
   readonly serviceName?: string | undefined;
-  /** The domain of the cluster: `cluster.local`. */
+  /** The cluster's DNS domain, such as `cluster.local`. */
   readonly domain: string;
 }
 
 /**
- * The host in the name of the node at an address: `10.0.0.5`, `10-0-0-5.shop.pod.cluster.local` or
- * `web-0.web.shop.svc.cluster.local` (Kubernetes DNS specification, 2.3 and 2.5).
+ * Returns the host part of a pod's node name. Depending on the mode, it looks like `10.0.0.5`,
+ * `10-0-0-5.shop.pod.cluster.local` or `web-0.web.shop.svc.cluster.local` (Kubernetes DNS specification, 2.3 and 2.5).
  * @returns undefined for `hostname` when the pod has no host name or no service
  */
 export function hostOf({ ip, namespace, hostname, service }: PodAddress, naming: Naming): string | undefined {

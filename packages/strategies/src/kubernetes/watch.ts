@@ -3,29 +3,30 @@ import { asObject, asText, type JsonObject } from "../json.ts";
 import { type ApiAccess, statusOf } from "./access.ts";
 import { pathOf, type Selection } from "./list.ts";
 
-/** The end of a watch. */
+/** Describes how a watch request ended. */
 export interface WatchEnd {
   /**
-   * - `closed`: as expected; another watch continues from `version`
-   * - `expired`: the API has no events since `version` any more; a new list is needed
-   * - `forbidden`: we have no right to watch
-   * - `failed`: with `error`; another watch may continue from `version`
+   * - `closed`: the watch ended normally, and the next one continues from `version`
+   * - `expired`: `version` is too old to resume from, so the objects must be listed again
+   * - `forbidden`: the service account is not allowed to watch
+   * - `failed`: the watch failed with `error`, and the next one may continue from `version`
    */
   readonly how: "closed" | "expired" | "forbidden" | "failed";
-  /** The version of the last event. */
+  /** The resourceVersion of the last event. */
   readonly version: string;
-  /** Whether there was an event. */
+  /** Whether the watch delivered at least one event. */
   readonly useful: boolean;
   readonly error?: unknown;
 }
 
-/** The API ends a watch after this time, so that a dead connection is noticed. */
+/** We ask the API to end each watch after this time, so that a longer silence reveals a dead connection. */
 const WATCH_SECONDS = 120;
 /** The extra time that a slow API server gets to end the watch. */
 const GRACE_MS = 15_000;
 
 /**
- * Watches a selection from a version on. Rejects only with the reason of `signal`.
+ * Watches the selected objects, starting at the resourceVersion `from`. Errors are returned, so the promise rejects only if
+ * `signal` is aborted.
  * @param onChange see {@link Inventory.change}
  */
 export async function watch(
@@ -68,14 +69,15 @@ function parse(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch (cause) {
-    const message = "An event of the Kubernetes API is not JSON. Check proxies between here and the API.";
+    const message =
+      "A watch event from the Kubernetes API is not JSON. Check any proxy between this process and the API server.";
     throw strategiesError("HTTP_BODY_INVALID", message, { cause });
   }
 }
 
-/** Converts the Status object of an ERROR event. */
+/** Converts the Status object of an ERROR event into an error. */
 function failure({ code, message, details }: JsonObject): Error {
-  const why = asText(message)?.slice(0, 500) ?? "without a reason";
+  const why = asText(message)?.slice(0, 500) ?? "no reason was given";
   return strategiesError("DISCOVERY_FAILED", `The Kubernetes API ended the watch: ${why}.`, {
     context: {
       status: typeof code === "number" ? code : 500,

@@ -31,7 +31,7 @@ export const localEpmd = defineStrategy({
       return {
         intervalMs,
         wanted: names?.join(", "),
-        // let the epmd client time out first, because its error is more informative
+        // Let the epmd client time out first, because its error is more informative.
         timeoutMs: timeoutMs + 1000,
         discover: async (signal) => ({
           nodes: await registeredNodes({ ...epmd, signal, clock }, nodesHost, names),

@@ -5,8 +5,7 @@ import { matchesAny, type NamePattern, namePatterns } from "../node-names.ts";
 import { about, port } from "../schemas.ts";
 
 /**
- * The full names of the nodes that an epmd lists, with `host` after the `@`. Names that match none of `patterns`, or are
- * invalid, are left out.
+ * Returns the nodes that an epmd lists, as `name@host`. Names that are invalid or match none of `patterns` are skipped.
  * @throws IsthmusError as `listNames`
  */
 export async function registeredNodes(

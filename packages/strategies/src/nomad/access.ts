@@ -1,4 +1,4 @@
-// How to reach a Nomad agent. Whatever the options leave open comes from the environment variables of Nomad's own CLI.
+// Connects to a Nomad agent. Options that are not set default to the environment variables that Nomad's own CLI uses.
 
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ export const ACCESS_OPTIONS = {
     v.optional(text),
     { aliases: ["nomad_server_url"] },
   ),
-  // An empty string is allowed because it is the default of the libcluster strategy.
+  // An empty string is allowed, because that is the default in libcluster's Nomad strategy.
   token: about(
     "An ACL token with the `read-job` capability. Default: `NOMAD_TOKEN`.",
     v.optional(parsed("a string", (value) => (typeof value === "string" ? value : undefined))),
@@ -32,7 +32,7 @@ type Get = (path: string, filter: string | undefined, signal: AbortSignal) => Pr
 
 const variable = (name: string): string | undefined => process.env[`NOMAD_${name}`] || undefined;
 
-/** Returns a function that reads a path of the API. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
+/** Returns a function that sends GET requests to Nomad's API. @throws IsthmusError `STRATEGY_OPTIONS_INVALID` */
 export function nomadApi(options: Options): Get {
   const { namespace = variable("NAMESPACE"), region = variable("REGION") } = options;
   const address = options.baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
@@ -50,7 +50,10 @@ export function nomadApi(options: Options): Get {
   };
 }
 
-/** @param login `user:password` for a proxy in front of Nomad, which then occupies the `authorization` header */
+/**
+ * Builds the authentication headers. @param login `user:password` for a proxy in front of Nomad. It takes the `authorization`
+ * header, so the token moves to `x-nomad-token`.
+ */
 function credentials(token: string | undefined, login: string | undefined): Record<string, string> {
   if (login === undefined) return token ? { authorization: `Bearer ${token}` } : {};
   const basic = Buffer.from(login.includes(":") ? login : `${login}:`).toString("base64");
@@ -65,7 +68,7 @@ async function tlsOf(options: Options) {
     tlsServerName: options.tlsServerName ?? variable("TLS_SERVER_NAME"),
   });
   const folder = variable("CAPATH");
-  // A CA in the options means that the user wants verification, and the environment must not override that.
+  // If `ca_file` is set, the user wants verification, so NOMAD_SKIP_VERIFY must not turn it off.
   const skipsVerification =
     options.caFile === undefined && /^(1|t|true)$/i.test(variable("SKIP_VERIFY") ?? "");
   return {
@@ -80,7 +83,7 @@ async function certificatesIn(folder: string): Promise<string> {
     const message = `The folder ${folder} cannot be read (${cause.code}). Correct NOMAD_CAPATH.`;
     throw strategiesError("DISCOVERY_FAILED", message, { cause });
   });
-  // A folder mounted by Kubernetes also has links to hidden folders.
+  // Skip hidden entries, because a folder that Kubernetes mounts contains links such as `..data`.
   const files = entries.filter((entry) => !entry.isDirectory() && !entry.name.startsWith("."));
   return (await Promise.all(files.map(({ name }) => requiredFile(join(folder, name))))).join("\n");
 }

@@ -17,7 +17,7 @@ interface PostgresResult {
   readonly rows: readonly unknown[];
 }
 
-/** Events of a {@link PostgresConnection}. */
+/** Callbacks through which a {@link PostgresConnection} reports notifications and failures. */
 export interface ConnectionEvents {
   /** A notification arrived on the channel. */
   notified(payload: string): void;
@@ -56,7 +56,7 @@ export interface PostgresConnectionOptions {
   readonly timeoutMs?: number;
   /** The feature that needs `pg`, which the error names if the package is missing. @default "The strategy postgres" */
   readonly user?: string;
-  /** @default loads the npm package `pg` */
+  /** Loads the `pg` package. @default `import("pg")` */
   readonly load?: (() => Promise<Pg>) | undefined;
 }
 
@@ -69,7 +69,7 @@ export async function connectPostgres(options: PostgresConnectionOptions): Promi
   const { user = "The strategy postgres", load = () => import("pg") } = options;
   const { Client } = await loadOptional(user, "pg", load);
   signal?.throwIfAborted();
-  // we supply the socket ourselves, so that we can destroy it
+  // We supply the socket ourselves, so that we can destroy it.
   const socket = new Socket();
   const destroy = (): void => void socket.destroy();
   const client = new Client({
@@ -108,7 +108,7 @@ export async function connectPostgres(options: PostgresConnectionOptions): Promi
     try {
       return await client.query(text, values);
     } catch (error) {
-      // only a pending query learns why the server closes the connection
+      // If the server closes the connection during a query, only the query's error has the reason, so report that error.
       if ((error as { readonly severity?: unknown }).severity === "FATAL") fail(error);
       throw error;
     }

@@ -3,14 +3,14 @@ import { readTextFileSync } from "../text-file.ts";
 
 /** Where a PostgreSQL server is, and how to log in. Missing values come from `PGHOST` and similar variables. */
 export interface DatabaseOptions {
-  /** `postgres://user:password@host:port/database`, or another address that the npm package `pg` knows. */
+  /** A URL such as `postgres://user:password@host:port/database`, or any other connection string that `pg` accepts. */
   readonly url?: string | undefined;
   readonly host?: string | undefined;
   readonly port?: number | undefined;
   readonly user?: string | undefined;
   readonly password?: string | undefined;
   readonly database?: string | undefined;
-  /** Whether to encrypt, or TLS options of Node.js. */
+  /** `true` to use TLS, or an object with Node.js TLS options. */
   readonly ssl?: boolean | object | undefined;
 }
 
@@ -28,11 +28,11 @@ export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) =
     Part,
     string | number,
   ][];
-  // an undefined key would hide PGSSLMODE
+  // Omit `ssl` if it is not set, because even an undefined value would override PGSSLMODE.
   const tls = ssl === undefined ? {} : { ssl };
   if (url === undefined) return { ...Object.fromEntries(given), ...tls };
   const text = url.replace(/^ecto:/, "postgresql:");
-  // the form "/socket/folder database" cannot carry any other settings
+  // A connection string of the form "/socket/folder database" cannot hold any other settings.
   if (text.startsWith("/")) return { ...Object.fromEntries(given), connectionString: text, ...tls };
   const address = parseAddress(text);
   for (const [part, value] of given) {
@@ -49,10 +49,12 @@ export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) =
 
 function parseAddress(text: string): URL {
   const invalid = (): Error =>
-    optionError("url of postgres is not the URL of a database. Write postgres://user@host:5432/database.");
+    optionError(
+      "The postgres url is not a valid database URL. Write it as postgres://user@host:5432/database.",
+    );
   if (!/^(postgres(ql)?|socket):/.test(text)) throw invalid();
   if (URL.canParse(text)) return new URL(text);
-  // a user without a host: "postgres://user@/database?host=/run/postgresql"
+  // `URL` rejects a user without a host, as in "postgres://user@/database?host=/run/postgresql", so add a placeholder host.
   const withHost = text.replace("@/", "@_/");
   if (withHost === text || !URL.canParse(withHost)) throw invalid();
   const address = new URL(withHost);
@@ -96,7 +98,7 @@ function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object
   const isOn = !isOff && TLS_PARAMETERS.some((name) => searchParams.has(name));
   if (given === false ? isOn : isOff)
     throw optionError(
-      `url of postgres turns encryption ${isOn ? "on" : "off"}, the other options turn it ${isOn ? "off" : "on"}. Remove one of them.`,
+      `The postgres url turns encryption ${isOn ? "on" : "off"}, but the other options turn it ${isOn ? "off" : "on"}. Remove one of them.`,
     );
   if (given === false) return false;
   const files = Object.entries(TLS_FILES).flatMap(([option, name]) => {
@@ -117,7 +119,7 @@ function readPem(name: string, path: string): string {
     return readTextFileSync(path);
   } catch (cause) {
     throw optionError(
-      `The file ${path}, which ${name} in the url of postgres names, cannot be read: ${(cause as Error).message}.`,
+      `The file ${path} (${name} in the postgres url) cannot be read: ${(cause as Error).message}.`,
       cause,
     );
   }

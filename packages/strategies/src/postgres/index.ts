@@ -1,5 +1,5 @@
 /**
- * The strategy `postgres`: nodes that announce themselves with LISTEN and NOTIFY.
+ * The `postgres` strategy, which discovers nodes that announce themselves with LISTEN and NOTIFY.
  *
  * @example
  * ```ts
@@ -39,12 +39,12 @@ const OPTIONS = {
       aliases: ["host", "socket_dir"],
     },
   ),
-  port: about("Default: `PGPORT`, or `5432`.", v.optional(port)),
-  username: about("Default: `PGUSER`.", v.optional(text), { aliases: ["user"] }),
+  port: about("The database server's port. Default: `PGPORT`, or `5432`.", v.optional(port)),
+  username: about("The database user. Default: `PGUSER`.", v.optional(text), { aliases: ["user"] }),
   password: about("The user's password. Default: the password in `url`, or `PGPASSWORD`.", v.optional(text), {
     secret: true,
   }),
-  database: about("Default: `PGDATABASE`.", v.optional(text)),
+  database: about("The database name. Default: `PGDATABASE`.", v.optional(text)),
   ssl: about(
     "Set to `true` to use TLS, or give Node.js TLS options. Default: the setting in `url` or `PGSSLMODE`.",
     v.optional(parsed<boolean | object>("true, false, or TLS options", readSsl)),
@@ -61,9 +61,12 @@ const OPTIONS = {
     "How many heartbeats a node may miss before it is no longer listed. `0` keeps it forever. Default: `3`.",
     v.optional(whole(0, 1000)),
   ),
-  announce: about("`false`: only listens.", v.optional(flag, true)),
+  announce: about(
+    "Set to `false` to listen for other nodes without announcing this one.",
+    v.optional(flag, true),
+  ),
   payload: about(
-    "The format in which this node announces itself: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, or `heartbeat` for firezone's strategy. Only the last also announces a shutdown. All three are understood when received.",
+    "The format in which this node announces itself: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, or `heartbeat` for firezone's strategy. Only `heartbeat` also announces a shutdown. Notifications from other nodes are understood in all three formats.",
     v.optional(oneOf(PAYLOAD_FORMATS), "name"),
   ),
 };
@@ -86,17 +89,24 @@ export const postgres = defineStrategy({
   },
 });
 
-/** Builds the configuration for `pg`. A URL excludes the separate options, except for the password. */
+/**
+ * Builds the configuration for `pg`. Of the separate connection options, only `password` and `ssl` can be combined with
+ * `url`.
+ */
 function databaseOf(options: OptionsOf<typeof OPTIONS>): object {
   const { url, hostname: host, port, username: user, password, database, ssl } = options;
   const parts = { host, port, user, database };
   const other = Object.entries(parts).find(([, value]) => value !== undefined)?.[0];
   if (url !== undefined && other !== undefined)
-    throw optionInvalid("postgres", other, `postgres has url and ${other}. Remove one of them.`);
+    throw optionInvalid(
+      "postgres",
+      other,
+      `The postgres strategy cannot use both url and ${other}. Remove one of them.`,
+    );
   return databaseConfig({ url, ...parts, password, ssl }, () => {});
 }
 
-/** PostgreSQL truncates longer names in LISTEN, and refuses them in pg_notify. */
+/** Accepts a channel name of up to 63 bytes. PostgreSQL truncates longer names in LISTEN, and rejects them in pg_notify. */
 function readChannel(value: unknown): string | undefined {
   const fits = typeof value === "string" && value !== "" && Buffer.byteLength(value) <= 63;
   return fits && !value.includes("\0") ? value : undefined;

@@ -21,7 +21,7 @@ export interface PostgresStrategyOptions {
 
 type Connection = Pick<PostgresConnection, "send" | "close" | "destroy">;
 
-/** Connects to the channel. */
+/** Opens a database connection that listens on the channel. */
 export type Connect = (events: ConnectionEvents, clock: Clock, signal: AbortSignal) => Promise<Connection>;
 
 const RECONNECT = { firstMs: 500, maxMs: 30_000 };
@@ -48,12 +48,15 @@ export class PostgresStrategy implements Strategy {
   #opening: Promise<void> = Promise.resolve();
   #timer: Timer | undefined;
   #failures = 0;
-  /** Heartbeats since the last answer of the server. */
+  /** The number of heartbeats that we have sent since the server last responded. */
   #unanswered = 0;
   #sending = false;
   #full = false;
   #announcing: boolean;
-  /** Whether nodes were reported. An empty list at the start only means that no node has announced itself yet. */
+  /**
+   * Whether we have reported a list yet. The first empty list is delayed, because other nodes need time to announce
+   * themselves.
+   */
   #reported = false;
   #stopped: Promise<void> | undefined;
 
@@ -68,7 +71,7 @@ export class PostgresStrategy implements Strategy {
     const { missedHeartbeats, format } = this.#options;
     this.#context = context;
     if (context.passive === true) this.#announcing = false;
-    // The Elixir strategies that have no goodbye message never remove a node.
+    // With `compat`, nodes never expire unless the format has a goodbye message. The Elixir strategies behave the same way.
     const unlimited = context.compat && format !== "heartbeat";
     this.#missed = missedHeartbeats ?? (unlimited ? 0 : DEFAULT_MISSED_HEARTBEATS);
     context.signal.addEventListener("abort", () => void this.stop(), { once: true });
@@ -137,7 +140,7 @@ export class PostgresStrategy implements Strategy {
     try {
       connection = await this.#connect(events, clock, signal);
     } catch (error) {
-      this.#failed(failure("PostgreSQL is not usable", error));
+      this.#failed(failure("Cannot connect to PostgreSQL and listen on the channel", error));
       return;
     }
     if (signal.aborted) {
@@ -156,7 +159,7 @@ export class PostgresStrategy implements Strategy {
     if (this.#connection !== connection) return;
     this.#connection = undefined;
     this.#timer?.cancel();
-    this.#failed(failure("The connection to PostgreSQL is lost", error));
+    this.#failed(failure("The connection to PostgreSQL was lost", error));
   }
 
   #failed(error: IsthmusError): void {
@@ -174,7 +177,7 @@ export class PostgresStrategy implements Strategy {
       return;
     }
     this.#timer = clock.after(this.#options.heartbeatMs, () => {
-      // every running node has announced itself by now
+      // After one heartbeat interval, every running node has announced itself, so even an empty list can be reported.
       if (!this.#reported) this.#report();
       this.#beat(connection);
     });
@@ -190,10 +193,11 @@ export class PostgresStrategy implements Strategy {
     this.#sending = true;
     try {
       await connection.send(message);
-      // an announcement is confirmed when it comes back as a notification, so only a plain check is confirmed here
+      // A heartbeat counts as answered when it comes back as a notification. A plain `SELECT 1` is answered as soon as it
+      // returns.
       if (message === undefined) this.#answered();
     } catch (err) {
-      // a lost connection is reported by its event
+      // If the connection is broken, its `lost` event reports that.
       this.#context.logger.debug({ err }, "heartbeat not sent");
     } finally {
       if (this.#connection === connection) this.#sending = false;
@@ -245,8 +249,8 @@ export class PostgresStrategy implements Strategy {
 }
 
 const NO_ECHO =
-  "our own announcements do not return. PgBouncer in transaction mode cannot LISTEN; connect to the server itself";
-const NO_ANSWER = "the server does not answer. Check the network to it";
+  "this node does not receive its own heartbeats. If you use PgBouncer in transaction mode, which does not support LISTEN, connect directly to the server";
+const NO_ANSWER = "the server does not answer. Check the network connection to the server";
 
 function failure(what: string, cause: unknown): IsthmusError {
   if (isIsthmusError(cause)) return cause;
@@ -291,7 +295,7 @@ export function heartbeat(format: PayloadFormat, node: string): string {
   return format === "heartbeat" ? `heartbeat:${node}` : `heartbeat::${node}`;
 }
 
-/** @returns undefined for formats without a goodbye: supabase's nodes would read it as a node name */
+/** @returns undefined for formats without a goodbye message, because supabase's nodes would mistake one for a node name */
 export function goodbye(format: PayloadFormat, node: string): string | undefined {
   return format === "heartbeat" ? `goodbye:${node}` : undefined;
 }

@@ -53,7 +53,7 @@ export const rancher = defineStrategy({
   },
 });
 
-/** The first address of each container. Containers that are still starting or use the host's network have none. */
+/** Returns the first address of each container. Containers that are still starting or use the host's network have none. */
 function containerHosts(body: unknown, url: string): readonly string[] {
   const { containers } = asObject(body);
   if (!Array.isArray(containers)) {

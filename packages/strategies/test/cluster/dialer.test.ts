@@ -91,7 +91,7 @@ describe("a dialer", () => {
     expect(b!.retryMs).toBe(500);
   });
 
-  it("frees its place when the connection exists before the attempt settles", async () => {
+  it("frees its slot when the connection exists before the attempt settles", async () => {
     const quick: Dialer = make("quick", async () => quick.observe(true));
     quick.observe(false);
     await settled();

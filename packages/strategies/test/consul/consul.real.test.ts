@@ -92,7 +92,7 @@ it.each(["health", "agent"])("with passing, %s leaves out instances with a faili
   expect(healthy.reports.every(({ ok }) => ok)).toBe(true);
 });
 
-it("a token without rights gets an empty answer of health and catalog, and a refusal of agent", async () => {
+it("a token without permissions gets an empty answer of health and catalog, and a refusal of agent", async () => {
   await enter(2);
   const accessToken = await agent.tokenWith('service "other" { policy = "read" }');
   for (const using of ["health", "catalog"]) {
@@ -105,7 +105,7 @@ it("a token without rights gets an empty answer of health and catalog, and a ref
     .toMatchObject({ error: { code: "HTTP_STATUS", context: { status: 403 } } });
 });
 
-it("a token that loses its rights removes no node", async () => {
+it("a token that loses its permissions removes no node", async () => {
   await enter(2);
   const policy = (await agent.request("PUT", "/acl/policy", { Name: "fading", Rules: READ })) as {
     ID: string;
@@ -143,7 +143,7 @@ it.each(["health", "catalog"])("%s returns the names of Consul's nodes, and filt
 
 it("a change ends the blocking query", async () => {
   await enter(2);
-  // an interval and a wait that no test lasts
+  // The interval and the wait time are both longer than any test.
   const { nodes } = start({ pollingInterval: 3_600_000, waitTime: 600_000 });
   await expect.poll(nodes, patiently).toEqual(["shop@127.0.0.2"]);
   await enter(3);
@@ -194,7 +194,7 @@ it("continues after a restart of the agent without its state", async () => {
   await expect.poll(again.nodes, patiently).toEqual([]);
   await enter(3);
   await expect.poll(again.nodes, patiently).toEqual(["shop@127.0.0.3"]);
-  // its token is gone with the agent's state
+  // The restart also deleted the token.
   expect(last()).toMatchObject({ ok: false });
 });
 
@@ -254,7 +254,7 @@ it("multisite queries every datacenter", async () => {
     listUsing: [{ multisite: { datacenters: ["dc2"], endpoints: ["catalog"] } }],
   });
   await expect.poll(named.nodes, patiently).toEqual(["shop@127.0.0.8"]);
-  // a datacenter that fails keeps its nodes, and the other continues
+  // A failing datacenter keeps its nodes, and the other datacenter is still followed.
   await other.stop();
   await expect.poll(() => named.last()?.ok, { ...patiently, timeout: 40_000 }).toBe(false);
   await enter(3);

@@ -37,7 +37,7 @@ function start(options: Partial<ConsulOptions> = {}, compat = false) {
     signal: new AbortController().signal,
     compat,
   });
-  /** Moves the clock when `count` requests have come in and nothing more happens. */
+  /** Advances the clock once `count` requests have arrived and everything is idle. */
   const asked = (count: number) => expect.poll(() => fake.seen.length, { interval: 2 }).toBe(count);
   const reported = (count: number) => expect.poll(() => reports.length, { interval: 2 }).toBe(count);
   return { clock, reports, logger, strategy, asked, reported };
@@ -315,7 +315,7 @@ describe("several sources", () => {
 
   it.each([
     [false, ["b@10.0.0.3", "shop@10.0.0.2"]],
-    // the original
+    // Like libcluster, compat drops the nodes of the failed lookup.
     [true, ["shop@10.0.0.2"]],
   ])("with one failure, compat %j, have the nodes %j", async (compat, left) => {
     const { clock, reports, reported } = start(two, compat);

@@ -8,7 +8,7 @@ export interface SeenRequest {
   readonly query: Readonly<Record<string, string>>;
   readonly token: string | undefined;
   readonly body: unknown;
-  /** When the client has gone away before the answer. */
+  /** Whether the client closed the connection before the response was sent. */
   readonly aborted: boolean;
 }
 
@@ -20,11 +20,11 @@ export interface FakeAnswer {
   readonly body?: unknown;
 }
 
-/** A server whose answers the test decides about, one by one; queries wait until it does. */
+/** A fake Consul server. Each request waits until the test answers it. */
 export interface FakeConsul {
   url: string;
   readonly seen: readonly SeenRequest[];
-  /** Returns the answer to a request; without one the request waits for `answer`. */
+  /** Returns the response to a request. If it returns none, the request waits for `answer`. */
   respond: (request: SeenRequest) => FakeAnswer | undefined;
   /** Answers the oldest request that waits. */
   answer(answer: FakeAnswer): void;

@@ -56,7 +56,7 @@ describe("a function", () => {
     await expect.poll(nodes).toEqual(["b@h"]);
     names = ["nonsense"];
     clock.advance(5500);
-    await expect.poll(failed).toMatchObject(failure(/^The result of the function discover has/));
+    await expect.poll(failed).toMatchObject(failure(/^The result of the discover function contains/));
     expect(nodes()).toEqual(["b@h"]);
   });
 
@@ -167,7 +167,7 @@ describe("a command", () => {
       const states = (await started()).map((pid) =>
         readFile(`/proc/${pid}/stat`, "utf8").catch(() => "gone Z"),
       );
-      // who is killed may wait for its parent to notice
+      // A killed process may still exist until its parent has reaped it.
       return (await Promise.all(states)).filter((stat) => !/ Z/.test(stat)).length;
     };
     await expect.poll(alive).toBe(0);
@@ -207,7 +207,7 @@ describe("a URL", () => {
     [
       "a web page",
       (_, response) => void response.end("<html>"),
-      failure(/^The answer of http.*not a valid node name/),
+      failure(/^The response from http.*not a valid node name/),
     ],
     [
       "too much",

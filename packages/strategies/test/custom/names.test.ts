@@ -4,7 +4,7 @@ import { checkNames, MAX_NAMES, parseNames, textsAt } from "../../src/custom/nam
 
 const parse = (text: string, basename?: string) => parseNames(text, "The file x", basename);
 
-/** Parts of the answers that the services document, and where the addresses are. */
+/** Excerpts from the services' documented responses, each with the path to its addresses. */
 describe("names in JSON are found by a path", () => {
   it.each<[string, unknown, string, unknown[]]>([
     [
@@ -45,7 +45,7 @@ describe("names in JSON are found by a path", () => {
 
   it("but not in something else", () => {
     expect(() => textsAt("<html>", "a", "The answer")).toThrow(/The answer is not JSON/);
-    expect(() => textsAt('{"error":"busy"}', "devices.*.name", "The answer")).toThrow(/has no devices/);
+    expect(() => textsAt('{"error":"busy"}', "devices.*.name", "The answer")).toThrow(/has no key devices/);
   });
 });
 

@@ -251,7 +251,7 @@ describe("the health check", () => {
 
   it("skips droplets with a closed port, and those that never answer", async () => {
     const { port } = await open("127.0.0.2");
-    // a documentation address
+    // This address is reserved for documentation, so it never answers.
     const droplets = [...local, droplet(3, "shop-c", "192.0.2.1")];
     const { poll } = await running(json(list(droplets)), { health_check: [":tcp", { port }] });
     expect(poll.last).toEqual(["shop-a@127.0.0.2"]);

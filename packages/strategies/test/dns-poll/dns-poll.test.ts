@@ -25,7 +25,7 @@ function running(strategy: Strategy, options: Parameters<typeof run>[1] = {}): R
 
 const servers = (...started: NameServer[]) => started.map(({ address }) => `${address.host}:${address.port}`);
 
-/** Addresses by type; NODATA for the other type, NXDOMAIN for other names. */
+/** Answers with the addresses of the requested type, NODATA if there are none, and NXDOMAIN for other names. */
 const zone =
   (names: Record<string, { A?: string[]; AAAA?: string[] }>): Script =>
   (query) => {
@@ -103,7 +103,7 @@ describe("dns-poll", () => {
     ]);
   });
 
-  it("says that others may exist: Route 53 names eight at most", async () => {
+  it("reports a partial result, because Route 53 returns at most eight hosts", async () => {
     const started = await server(zone(nodes));
     const poll = running(dnsPoll({ query: "app.test", nodeBasename: "app", servers: servers(started) }));
     expect(await poll.next()).toMatchObject({ ok: true, partial: true });

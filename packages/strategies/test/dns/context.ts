@@ -6,9 +6,9 @@ import { type LogLine, recordingLogger } from "../support/fake-cluster.ts";
 export interface Running {
   readonly reports: readonly Discovery[];
   readonly lines: readonly LogLine[];
-  /** The nodes of the last report; its error's message when it is one. */
+  /** The nodes of the last report, or the error message if that report was a failure. */
   readonly last: readonly string[] | string | undefined;
-  /** Waits, bounded, until a report that `accept` takes has come after the call. */
+  /** Waits, with a timeout, for a new report that satisfies `accept`. */
   next(accept?: (report: Discovery) => boolean): Promise<Discovery>;
   stop(): Promise<void>;
 }

@@ -4,7 +4,7 @@ import { HostFinder, type HostFinderOptions, type HostSource } from "../../src/d
 import { type DnsAnswer, type DnsQuery, dnsFailure } from "../../src/dns/resolver.ts";
 import { recordingLogger, settled } from "../support/fake-cluster.ts";
 
-/** The answers of the resolver, by `TYPE name`; "fail" for a failure, "wait" for no answer. */
+/** The resolver's answers, keyed by `TYPE name`. "fail" causes a failure, and "wait" never answers. */
 let zone: Record<string, readonly string[] | "nodata" | "fail" | "wait"> = {};
 const asked: string[] = [];
 afterEach(() => {

@@ -9,14 +9,14 @@ export interface ReceivedQuery {
   readonly name: string;
   readonly type: string;
   readonly over: "udp" | "tcp";
-  /** Port that it came from. */
+  /** The query's source port. */
   readonly port: number;
 }
 
-/** What to send back, one message after the other; nothing for silence. */
+/** Returns the messages to send back, in order. Return none to stay silent. */
 export type Script = (query: ReceivedQuery) => readonly Buffer[];
 
-/** A name server on loopback whose answers, also wrong ones, the test sets. */
+/** A name server on loopback whose answers the test controls, including invalid ones. */
 export class NameServer {
   readonly queries: ReceivedQuery[] = [];
   script: Script;
@@ -28,7 +28,7 @@ export class NameServer {
 
   static async start(script: Script): Promise<NameServer> {
     const udp = createSocket("udp4");
-    // the same port for both: another one is tried when someone has it already
+    // UDP and TCP need the same port, so try another port if one of them is taken.
     for (let attempt = 0; ; attempt++) {
       const tcp = createServer().listen(0, "127.0.0.1");
       await once(tcp, "listening");

@@ -3,7 +3,7 @@ import { freePort } from "../../../../test/support/epmd.ts";
 import { type Knot, startKnot } from "../../../../test/support/knot.ts";
 import { type DnsRecordType, dnsResolver } from "../../src/dns/resolver.ts";
 
-// records, changes, aliases, negative and large answers of a real name server
+// Tests records, changes, aliases, and negative and large answers against a real name server.
 let knot: Knot;
 beforeAll(async () => {
   knot = await startKnot({

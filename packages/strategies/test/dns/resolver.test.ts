@@ -33,7 +33,9 @@ const resolve = (
     servers: servers.map(({ address }) => `${address.host}:${address.port}`),
     ...options,
   }).resolve({
-    ...{ name: "nodes.beam.test", type: "A", search: false },
+    name: "nodes.beam.test",
+    type: "A",
+    search: false,
     signal: new AbortController().signal,
     ...query,
   });
@@ -77,7 +79,7 @@ describe("the name servers", () => {
     },
   );
 
-  it("answer over TCP when the answer is long", async () => {
+  it("answer over TCP when the answer is large", async () => {
     const large = await server((query) =>
       query.over === "udp"
         ? [answerTo(query, { flags: TRUNCATED })]
@@ -95,7 +97,7 @@ describe("the name servers", () => {
     expect(await resolve([old])).toEqual(found("10.0.0.1"));
   });
 
-  it("may cut a long answer without a word, which TCP does not", async () => {
+  it("may truncate a large answer without saying so, but not over TCP", async () => {
     const all = Array.from({ length: 100 }, (_, i) => `10.0.0.${i}`);
     const consul = await server((query) => [
       addressesTo(query, query.over === "udp" ? all.slice(0, 74) : all),
@@ -202,7 +204,7 @@ describe("a name server", () => {
     );
   });
 
-  it("that truncates, and fails over TCP, gives a part", async () => {
+  it("that truncates, and fails over TCP, gives a partial answer", async () => {
     const answers = [{ type: "A" as const, name: "nodes.beam.test", data: "10.0.0.1" }];
     const small = await server((query) => [
       answerTo(query, query.over === "udp" ? { flags: TRUNCATED, answers } : { flags: REFUSED }),
@@ -210,7 +212,7 @@ describe("a name server", () => {
     expect(await resolve([small])).toEqual({ ...found("10.0.0.1"), partial: true });
   });
 
-  it("that truncates, and has no TCP, gives a part", async () => {
+  it("that truncates, and has no TCP, gives a partial answer", async () => {
     const answers = [{ type: "A" as const, name: "nodes.beam.test", data: "10.0.0.1" }];
     const small = await server((query) => [answerTo(query, { flags: TRUNCATED, answers })]);
     small.tcpWrite = (socket) => void socket.destroy();

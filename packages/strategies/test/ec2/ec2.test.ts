@@ -15,7 +15,7 @@ const home = mkdtempSync(join(tmpdir(), "isthmus-aws-"));
 let aws: FakeAws;
 let ends: (() => Promise<unknown>)[] = [];
 
-/** Nothing of this machine's own settings for AWS. */
+/** Hides this machine's own AWS settings from the SDK. */
 function cleanEnvironment(): void {
   for (const name of Object.keys(process.env)) if (name.startsWith("AWS_")) vi.stubEnv(name, undefined);
   vi.stubEnv("AWS_CONFIG_FILE", join(home, "config"));
@@ -130,7 +130,7 @@ describe("requests", () => {
       "/meta-data/iam/security-credentials/": "shop-role",
       "/meta-data/iam/security-credentials/shop-role": JSON.stringify(role),
     };
-    // the endpoint of the environment serves both
+    // The endpoint in the environment variable provides both the region and the credentials.
     const { reports, reported } = start({ region: undefined, metadataEndpoint: undefined });
     await reported(1);
     expect(reports).toEqual([{ ok: true, nodes: [] }]);

@@ -21,9 +21,9 @@ export interface FakeAws {
   pages: readonly (readonly FakeInstance[])[];
   /** The answer of DescribeInstances for one instance id. */
   own: FakeInstance | undefined;
-  /** What DescribeInstances answers instead: an error code. */
+  /** If set, DescribeInstances fails with this error code. */
   error: string | undefined;
-  /** What the metadata service knows, by path after `/latest`; undefined: there is no such service. */
+  /** The metadata, keyed by the path after `/latest`. If undefined, the metadata service is unavailable. */
   metadata: Readonly<Record<string, string>> | undefined;
   close(): Promise<void>;
 }
@@ -69,7 +69,7 @@ async function read(request: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-/** Gives a token for a PUT with a time to live, and all else only for that token. */
+/** Implements IMDSv2. A PUT with a TTL returns a token, which every other request must send. */
 function tellMetadata(
   request: IncomingMessage,
   response: ServerResponse,

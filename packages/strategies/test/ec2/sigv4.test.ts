@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { parseAuthorization, type SignedRequest, sigv4 } from "./sigv4.ts";
 
-// AWS's published suite: every request is signed with these
+// The credentials that every request in AWS's published test suite is signed with.
 const SECRET = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY";
 const SCOPE = { accessKeyId: "AKIDEXAMPLE", date: "20150830", region: "us-east-1", service: "service" };
 const HEADERS = { host: "example.amazonaws.com", "x-amz-date": "20150830T123600Z" };

@@ -11,7 +11,7 @@ import { parseHostsFile } from "../../src/erlang-hosts/hosts-file.ts";
 
 const FILES = 3000;
 
-/** Texts near the syntax, so that many of them are right. */
+/** Generates file contents that are close to valid syntax, so that many of them parse. */
 const word = fc.oneof(
   fc.stringMatching(/^[a-z][a-zA-Z0-9_]{0,5}$/),
   fc.stringMatching(/^'[a-z0-9.:-]{1,8}'$/),
@@ -24,10 +24,10 @@ const end = fc.constantFrom(". ", ".\n", ".", ".%c\n", "\n.\n", ".\u00a0", "..",
 const text = fc
   .array(fc.tuple(gap, word, gap, end), { maxLength: 4 })
   .map((parts) => parts.map((part) => part.join("")).join(""))
-  // OTP 27 wants a space between two strings, older ones do not
+  // OTP 27 requires a space between adjacent strings, but older releases do not.
   .filter((written) => !written.includes('""'));
 
-/** What we make of it, as the script below prints it. */
+/** Our parser's result, in the format that the Erlang script below prints. */
 function ours(written: string): string {
   try {
     return parseHostsFile(written, "f").join("@");
@@ -36,7 +36,7 @@ function ours(written: string): string {
   }
 }
 
-// a host must be usable in a node name, and each counts once: that is all that we ask beyond file:consult/1
+// Beyond what file:consult/1 checks, we only require that a host is valid in a node name, and we remove duplicates.
 const CONSULT = `
   [Folder, Count] = init:get_plain_arguments(),
   Usable = fun(H) -> H =/= [] andalso length(H) =< 250 andalso
@@ -82,7 +82,7 @@ eachOtp("a .hosts.erlang is read as file:consult/1 reads it", ({ erl }) => {
       const theirs = stdout.split("\n").slice(0, FILES);
       const differing = texts
         .map((written, i) => ({ written, ours: ours(written), theirs: theirs[i] }))
-        // no node can have a name with quotes or invisible characters, which OTP reads all the same
+        // OTP also reads hosts with quotes or invisible characters, but no node can have such a name.
         .filter((one) => {
           const isUsable = one.theirs!.split("@").every((host) => host === "" || isNodeName(`node@${host}`));
           return one.ours !== (isUsable ? one.theirs : "wrong");

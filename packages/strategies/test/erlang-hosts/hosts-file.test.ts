@@ -33,8 +33,8 @@ describe("a .hosts.erlang", () => {
     ["a host with dots but without quotes", "db1.\ndb.example.\n", 2, /in quotes/],
     ["a host with a dash but without quotes", "db-1.\n", 1, /in quotes/],
     ["quotes in the host", String.raw`'it\'s'.`, 1, /"it's" is not a valid host/],
-    ["no dot at the end", "db1.\n\ndb2", 3, /no dot/],
-    ["no dot between", "db1\ndb2.\n", 2, /no dot/],
+    ["no dot at the end", "db1.\n\ndb2", 3, /not followed by a dot/],
+    ["no dot between", "db1\ndb2.\n", 2, /not followed by a dot/],
     ["an atom that is not ended", "db1.\n'db2.\n\n", 2, /Add '/],
     ["a string that is not ended", '"db1.\n', 1, /Add "/],
     ["a word with a meaning", "db1.\nend.\n", 2, /Write it as 'end'/],
@@ -47,8 +47,8 @@ describe("a .hosts.erlang", () => {
     ["a host with a control character", String.raw`'db\n1'.`, 1, /not a valid host name/],
     ["a host that is too long", `'${"a".repeat(251)}'.`, 1, /not a valid host name/],
     ["an invalid escape", String.raw`'\x{}'.`, 1, /escape/],
-    ["a character that does not exist", String.raw`'\x{110000}'.`, 1, /no such character/],
-    ["half a character", String.raw`'\x{d800}'.`, 1, /no such character/],
+    ["a character that does not exist", String.raw`'\x{110000}'.`, 1, /not a valid Unicode character/],
+    ["half a character", String.raw`'\x{d800}'.`, 1, /not a valid Unicode character/],
     ["a backslash at the end", "'a\\", 1, /escape/],
   ])("must not have %s", (_, text, line, message) => {
     expect(() => parse(text)).toThrow(

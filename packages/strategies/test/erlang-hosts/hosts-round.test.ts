@@ -56,7 +56,7 @@ it("fails when no host answers", async () => {
   answers.set("h1", unreachable).set("h2", unreachable);
   await expect(run("h1", "h2")).rejects.toMatchObject({
     code: "DISCOVERY_FAILED",
-    message: "None of 2 hosts answers. The first error: Nothing listens there.",
+    message: "None of the 2 hosts answered. The first error was: Nothing listens there.",
     cause: unreachable,
   });
 });

@@ -16,7 +16,7 @@ async function join(to?: string): Promise<LoopbackPeer> {
   return peer;
 }
 
-/** A strategy and a peer of it, on a clock that stands. */
+/** Starts a strategy and a peer in the same group, with a clock that only the test advances. */
 async function group(
   options: GossipStrategyOptions = {},
   { compat = false, to }: { compat?: boolean; to?: string } = {},
@@ -24,7 +24,7 @@ async function group(
   const peer = await join(to);
   const clock = new FakeClock();
   const run = runStrategy(gossip({ ...peer.options, ...options }), { clock, self: SELF, compat });
-  // after the first heartbeat, or its absence, it listens
+  // The strategy is listening once it has sent its first heartbeat or, without `announce`, has set its timer.
   const listening = async (): Promise<void> => {
     if (options.announce === false) await expect.poll(() => clock.pending).toBe(1);
     else await expect.poll(() => peer.received.length).toBeGreaterThan(0);
@@ -34,7 +34,7 @@ async function group(
     for (const name of names) await peer.send(encodeHeartbeat(name));
     await expect.poll(run.nodes).toEqual(expect.arrayContaining(names));
   };
-  /** Waits until everything sent before has arrived: one host's packets keep their order. */
+  /** Waits until all earlier packets have arrived. This works because packets within one host keep their order. */
   const delivered = async (): Promise<void> => {
     const before = peer.received.length;
     await peer.send(Buffer.from("the end"));

@@ -7,7 +7,7 @@ const GROUP = "233.252.1.32";
 
 /** Another member of the group on loopback, which sends the packets of the test. */
 export class LoopbackPeer {
-  /** What came from others and itself, the oldest first. */
+  /** The packets received from other members and from this peer itself, oldest first. */
   readonly received: Buffer[] = [];
   readonly port: number;
   readonly #socket: Socket;

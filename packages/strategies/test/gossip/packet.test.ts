@@ -18,7 +18,7 @@ const packet = (term: Parameters<typeof encode>[0], options?: Parameters<typeof 
   Buffer.concat([PREFIX, encode(term, options)]);
 const node = (name: string) => new Map([[atom("node"), atom(name)]]);
 
-// written by libcluster 3.x on Erlang/OTP 25 and by OTP 26 and later, for the node a@127.0.0.1
+// Heartbeats for the node a@127.0.0.1, recorded from libcluster 3.x on OTP 25 and on OTP 26 and later.
 const PLAIN_26 = hex("6865617274626561743a3a 83 74 00000001 77 04 6e6f6465 77 0b 61403132372e302e302e31");
 const PLAIN_25 = hex("6865617274626561743a3a 83 74 00000001 64 0004 6e6f6465 64 000b 61403132372e302e302e31");
 const SECRET = "somepassword";

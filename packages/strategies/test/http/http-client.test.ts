@@ -47,7 +47,7 @@ describe("httpRequest", () => {
     expect(JSON.stringify([error.message, error.context])).not.toContain("hunter2");
   });
 
-  it("fails when the answer is late, cut or too long", async () => {
+  it("fails when the answer is late, cut off or too large", async () => {
     const url = await serve((request, response) => {
       if (request.url === "/late") return;
       response.write("x".repeat(100));

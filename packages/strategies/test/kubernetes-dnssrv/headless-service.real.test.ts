@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { type Knot, startKnot } from "../../../../test/support/knot.ts";
 import { type Running, run } from "../dns/context.ts";
 
-// a zone as a cluster's name server has it: a headless service `shop` of a stateful set in the namespace `orders`
+// A zone like the one in a cluster's DNS, with a StatefulSet's headless service `shop` in the namespace `orders`.
 let knot: Knot;
 beforeAll(async () => {
   knot = await startKnot({
@@ -75,7 +75,7 @@ describe("a headless service at a real name server", () => {
     await knot.change({ unset: ["shop.orders.svc SRV 0 50 4369 shop-0.shop.orders.svc"] });
     await poll.next(has(2));
     expect(poll.last).toEqual([pod(1), pod(2)]);
-    // no pod is ready: the name goes away
+    // When no pod is ready, the name disappears.
     await knot.change({ unset: ["shop.orders.svc SRV"] });
     expect(await poll.next(({ ok }) => !ok)).toMatchObject({ error: { context: { reason: "nodata" } } });
   });

@@ -9,7 +9,7 @@ import type { ApiServer } from "./api-server.ts";
 import { endpoints } from "./objects.ts";
 import { passing, type Run, until, workbench } from "./workbench.ts";
 
-// many connections with TLS, perhaps on a busy machine
+// These tests open many TLS connections, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 20_000 });
 const bench = workbench();
 
@@ -24,7 +24,7 @@ async function shop(identity?: Parameters<typeof ApiServer.start>[0]): Promise<A
   return api;
 }
 
-/** Everything that someone may read later. */
+/** All reports and log lines as text, to check them for leaked secrets. */
 function said(run: Run): string {
   const details = (error: unknown): unknown =>
     error instanceof Error ? { ...error, message: error.message, cause: details(error.cause) } : error;
@@ -115,14 +115,14 @@ describe("the token", () => {
 });
 
 describe("the API's certificate", () => {
-  it("of another authority is refused, and the token is not sent", async () => {
+  it("from another CA is refused, and the token is not sent", async () => {
     const api = await shop();
     const account = bench().serviceAccount();
     account.write("ca.crt", bench().certificates.authority("someone-else").cert);
     const run = bench().start(api, { account });
     expect(await answered(run)).toBe("HTTP_FAILED");
     expect(api.seen).toEqual([]);
-    // the authority has been replaced
+    // The CA has been replaced.
     account.write("ca.crt", bench().authority.cert);
     await passing(run.clock, 1000, () => run.last?.[0] === "shop@10.0.0.1");
   });

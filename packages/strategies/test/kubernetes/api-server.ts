@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ApiObject } from "./objects.ts";
 
-/** One request that came. */
+/** A request that the server received. */
 export interface Seen {
   readonly path: string;
   readonly query: Readonly<Record<string, string>>;
@@ -33,14 +33,14 @@ const COLLECTIONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * As much of a Kubernetes API as discovery needs, as its documentation ("API concepts") has it: lists in pages, label
- * selectors, watches from a version on, bookmarks, Status objects. Faults are made with {@link ApiServer.intercept}.
+ * A fake Kubernetes API with the parts that discovery needs, following "API concepts" in the Kubernetes documentation. It has
+ * paged lists, label selectors, watches, bookmarks and Status objects. Use {@link ApiServer.intercept} to inject faults.
  */
 export class ApiServer {
   readonly seen: Seen[] = [];
   /** Tokens that are accepted. */
   readonly tokens = new Set(["first-token"]);
-  /** Answers a request itself by giving true. */
+  /** Can take over a request. Return true if you have answered it. */
   intercept: ((request: Seen) => boolean) | undefined;
   readonly #server: Server;
   readonly #objects = new Map<string, ApiObject>();
@@ -49,7 +49,7 @@ export class ApiServer {
   #version = 1000;
   #oldest = 1000;
 
-  /** @param identity with `ca`, clients may show a certificate of that authority in place of a token */
+  /** @param identity if it has `ca`, clients may present a certificate from that CA instead of a token */
   static async start(identity: {
     readonly cert: string;
     readonly key: string;
@@ -58,7 +58,8 @@ export class ApiServer {
   }): Promise<ApiServer> {
     const { cert, key, ca, host = "127.0.0.1" } = identity;
     const server = createServer({
-      ...{ cert, key },
+      cert,
+      key,
       ...(ca === undefined ? {} : { ca, requestCert: true, rejectUnauthorized: false }),
     });
     server.listen(0, host);
@@ -123,7 +124,7 @@ export class ApiServer {
     for (const { answer } of this.#watchers) answer.write(text);
   }
 
-  /** Ends every watch: as at its `timeoutSeconds`, or as when a connection breaks. */
+  /** Ends every watch, either cleanly as after `timeoutSeconds`, or by breaking the connection. */
   endWatches(how: "end" | "cut" = "end"): void {
     for (const { answer } of this.#watchers) {
       if (how === "end") answer.end();
@@ -138,7 +139,7 @@ export class ApiServer {
     this.#oldest = this.#version;
   }
 
-  /** May be called again. */
+  /** Stops the server. It is safe to call more than once. */
   async stop(): Promise<void> {
     if (!this.#server.listening) return;
     this.#server.close();
@@ -188,7 +189,7 @@ export class ApiServer {
     const all = [...this.#objects.values()]
       .filter((object) => collectionOf(object) === path && matches(object, query["labelSelector"] ?? ""))
       .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1));
-    // a list from the cache is complete, whatever limit says
+    // A list from the cache is never paged, regardless of `limit`.
     const limit = query["resourceVersion"] === "0" ? all.length : Number(query["limit"] ?? all.length);
     const end = page.from + limit;
     const rest = Math.max(0, all.length - end);

@@ -7,7 +7,7 @@ import { workbench } from "./workbench.ts";
 const bench = workbench();
 const signal = (): AbortSignal => AbortSignal.timeout(10_000);
 
-/** Answers every request with what came. */
+/** A server that echoes every request. */
 function echo(api: ApiServer): void {
   api.intercept = ({ path, authorization, answer }) => {
     const { method, headers } = answer.req;
@@ -18,7 +18,7 @@ function echo(api: ApiServer): void {
   };
 }
 
-it("writes objects with a given token and authority", async () => {
+it("writes objects with a given token and CA", async () => {
   const server = await bench().api();
   echo(server);
   const api = kubernetesApi({
@@ -29,8 +29,11 @@ it("writes objects with a given token and authority", async () => {
   });
   expect(await api.namespace()).toBe("shop");
   expect(await api.json("/a", {}, signal(), { method: "PUT", body: { b: 1 } })).toEqual({
-    ...{ method: "PUT", path: "/a", authorization: "Bearer given" },
-    ...{ type: "application/json", body: '{"b":1}' },
+    method: "PUT",
+    path: "/a",
+    authorization: "Bearer given",
+    type: "application/json",
+    body: '{"b":1}',
   });
   expect(await api.json("/a", {}, signal())).toMatchObject({ method: "GET", body: "" });
 });

@@ -37,8 +37,12 @@ describe("many changes at once", () => {
             return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
           },
         },
-        ...{ lookup: "endpoint_slices", selector: "app=shop", cached: false, watch: true },
-        ...{ intervalMs: 5000, resyncMs: 600_000 },
+        lookup: "endpoint_slices",
+        selector: "app=shop",
+        cached: false,
+        watch: true,
+        intervalMs: 5000,
+        resyncMs: 600_000,
         read: (object) => {
           reads += 1;
           return addressesOf("endpoint_slices", object, "ready", undefined);

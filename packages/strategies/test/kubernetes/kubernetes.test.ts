@@ -4,7 +4,7 @@ import { refuse, status } from "./api-server.ts";
 import { type ApiObject, endpoints, pod, slice } from "./objects.ts";
 import { passing, until, workbench } from "./workbench.ts";
 
-// many connections with TLS, perhaps on a busy machine
+// These tests open many TLS connections, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 20_000 });
 const bench = workbench();
 
@@ -59,7 +59,7 @@ describe("without a lookup mode", () => {
   });
 
   it.each([403, 404])(
-    "Endpoints are listed where the API answers the other question with %i",
+    "Endpoints are listed where the API answers the request for EndpointSlices with %i",
     async (code) => {
       const api = await bench().api();
       api.put(endpoints("shop", [{ ip: "10.244.1.17" }]));
@@ -472,7 +472,7 @@ describe("a watch", () => {
     expect(api.watches).toHaveLength(1);
   });
 
-  it("is restarted after an event that is too long", async () => {
+  it("is restarted after an event that is too large", async () => {
     const api = await bench().api();
     api.put(shop("10.0.0.1"));
     const run = bench().start(api);
@@ -488,7 +488,7 @@ describe("a watch", () => {
     api.put(shop("10.0.0.1"));
     api.intercept = ({ watch, answer }) => watch && !!answer.writeHead(500).end();
     const run = bench().start(api);
-    // in small steps, so that the real duration of an attempt does not count as a steady watch
+    // Advance in small steps, so that an attempt does not appear to last long enough to count as a working watch.
     await passing(run.clock, 100, () => api.watches.length === 8);
     expect(api.lists.length).toBeGreaterThan(5);
     expect(run.reports.every(({ ok }) => ok)).toBe(true);

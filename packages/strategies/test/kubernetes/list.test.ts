@@ -65,7 +65,7 @@ describe("the inventory", () => {
 });
 
 describe("the work", () => {
-  /** A copy of which every look at a property, however deep, is counted. */
+  /** Returns a copy that counts every property read, at any depth. */
   function counted<T extends object>(value: T, count: () => void): T {
     return new Proxy(value, {
       get(target, key, receiver) {
@@ -76,7 +76,7 @@ describe("the work", () => {
     });
   }
 
-  /** Property reads for a list of `addresses` addresses in slices of 100, and then for `events` changes. */
+  /** Counts the property reads for listing `addresses` addresses in slices of 100, and then for `events` changes. */
   function looks(addresses: number, events: number): { readonly list: number; readonly changes: number } {
     let total = 0;
     const count = (): void => {

@@ -175,7 +175,7 @@ describe("an invalid part", () => {
     [{}],
   ];
 
-  /** Every object in which one value, anywhere, is another. */
+  /** Generates every variant of the object in which one value, at any depth, is replaced. */
   function* spoiled(value: unknown): Generator<unknown> {
     yield* wrong;
     if (typeof value !== "object" || value === null) return;

@@ -163,7 +163,7 @@ export interface Target {
   readonly ready?: boolean;
   readonly serving?: boolean;
   readonly terminating?: boolean;
-  /** `false` for one that was written by hand. */
+  /** `false` for an address that was added manually, and so has no pod. */
   readonly target?: false;
 }
 

@@ -9,15 +9,15 @@ import { type KubernetesOptions, kubernetes } from "../../src/kubernetes/index.t
 import { recordingLogger } from "../support/fake-cluster.ts";
 import { ApiServer } from "./api-server.ts";
 
-/** What one test of the strategy has; all of it ends with the test. */
+/** The fixtures for one test. They are all cleaned up when the test ends. */
 export interface Run {
   readonly strategy: Strategy;
   readonly clock: FakeClock;
   readonly reports: readonly Discovery[];
   readonly logger: ReturnType<typeof recordingLogger>;
-  /** The last report; of a failure its code. */
+  /** The nodes of the last report, or the error code if it was a failure. */
   readonly last: readonly string[] | string | undefined;
-  /** Ends as a topology that is stopped does. */
+  /** Stops the strategy the way a topology does. */
   readonly abort: AbortController;
 }
 
@@ -121,7 +121,7 @@ export function workbench(): () => Workbench {
   return () => bench;
 }
 
-/** Waits until `condition` holds, while the clock stands. */
+/** Waits until `condition` holds, without advancing the clock. */
 export async function until(condition: () => boolean): Promise<void> {
   await eventually(condition, () => undefined);
 }

@@ -39,7 +39,7 @@ it("reports why the server closes the connection, also as the answer to a query;
   expect(lost).toEqual([]);
   answer = Object.assign(new Error("terminating connection"), { severity: "FATAL", code: "57P01" });
   await expect(connection.send("x")).rejects.toBe(answer);
-  // the events of the package afterwards
+  // `pg` emits these events afterwards.
   emitter.emit("error", new Error("Connection terminated unexpectedly"));
   emitter.emit("end");
   expect(lost).toEqual([answer]);

@@ -8,7 +8,7 @@ import { type DatabaseOptions, databaseConfig } from "../../src/postgres/databas
 const folder = mkdtempSync(join(tmpdir(), "isthmus-database-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** What the package `pg` makes of it, and the options that an address replaces. */
+/** Returns the settings that `pg` derives from the options, and the options that the URL overrides. */
 function read(options: DatabaseOptions) {
   const ignored: string[] = [];
   const client = new pg.Client(databaseConfig(options, (part) => ignored.push(part)));
@@ -36,11 +36,17 @@ describe("an address and options beside it", () => {
 
   it("sockets", () => {
     expect(read({ url: "postgres://u@/d?host=/run/pg", password: "p" })).toMatchObject({
-      ...{ host: "/run/pg", user: "u", password: "p", database: "d" },
+      host: "/run/pg",
+      user: "u",
+      password: "p",
+      database: "d",
     });
     expect(read({ url: "postgres://u@%2Frun%2Fpg/d", password: "p" })).toMatchObject({ host: "/run/pg" });
     expect(read({ url: "/run/pg d", user: "u", password: "p" })).toMatchObject({
-      ...{ host: "/run/pg", user: "u", password: "p", database: "d" },
+      host: "/run/pg",
+      user: "u",
+      password: "p",
+      database: "d",
     });
   });
 
@@ -68,7 +74,7 @@ describe("encryption", () => {
     expect(read({ url: url + query, ssl }).ssl).toEqual(expected);
   });
 
-  it("checks the authority, but not the name, where libpq does", () => {
+  it("checks the CA, but not the name, where libpq does", () => {
     const { ssl } = read({ url: `${url}?uselibpqcompat=true&sslmode=verify-ca`, ssl: { ca: "CA" } });
     expect(ssl).toEqual({ ca: "CA", checkServerIdentity: expect.any(Function) });
   });
@@ -86,8 +92,8 @@ describe("encryption", () => {
     [`${url}?sslmode=disable`, { ca: "CA" }, "turns encryption off"],
     [`${url}?sslmode=require`, false, "turns encryption on"],
     [`${url}?sslcert=${folder}/missing`, true, "cannot be read"],
-    ["mysql://u:s3cret@db/d", undefined, "is not the URL of a database"],
-    ["s3cret", undefined, "is not the URL of a database"],
+    ["mysql://u:s3cret@db/d", undefined, "is not a valid database URL"],
+    ["s3cret", undefined, "is not a valid database URL"],
   ])("refuses %s with %j", (address, ssl, message) => {
     expect(() => read({ url: address, ssl })).toThrow(message);
     expect(() => read({ url: address, ssl })).not.toThrow("s3cret");

@@ -5,10 +5,10 @@ import type { ConnectionEvents } from "../../src/postgres/connection.ts";
 import { PostgresStrategy, type PostgresStrategyOptions } from "../../src/postgres/postgres-strategy.ts";
 import { recordingLogger, settled } from "../support/fake-cluster.ts";
 
-/** A server that the test plays. */
+/** A fake database server that the test controls. */
 class FakeServer {
   readonly connections: FakeConnection[] = [];
-  /** What the next attempts to connect reject with. */
+  /** The errors with which the next connection attempts fail. */
   error: Error | undefined;
   attempts = 0;
 
@@ -28,7 +28,7 @@ class FakeServer {
 class FakeConnection {
   readonly events: ConnectionEvents;
   readonly sent: (string | undefined)[] = [];
-  /** Whether what is sent comes back, as from a server. */
+  /** Whether notifications are echoed back, as a real server does. */
   echoes = true;
   answers = true;
   ended: "closed" | "destroyed" | undefined;
@@ -122,7 +122,7 @@ it("removes a node at its goodbye, and adds it at its next heartbeat", async () 
 
 it.each([
   [{ missedHeartbeats: 0 }, false],
-  // supabase's nodes stay for ever
+  // With supabase's format, nodes never expire.
   [{}, true],
 ])("never removes a silent node with %j, compat %j", async (options, compat) => {
   const { server, reports, advance } = await start(options, compat);
@@ -141,7 +141,7 @@ it("a lost connection is a failure, pauses the expiry, and is replaced after gro
     ok: false,
     error: {
       code: "DISCOVERY_FAILED",
-      message: "The connection to PostgreSQL is lost: terminating connection.",
+      message: "The connection to PostgreSQL was lost: terminating connection.",
       context: { reason: "57P01" },
     },
   });
@@ -151,7 +151,9 @@ it("a lost connection is a failure, pauses the expiry, and is replaced after gro
     expect(server.attempts).toBe(before);
     await advance(1);
     expect(server.attempts).toBe(before + 1);
-    expect(reports.at(-1)).toMatchObject({ error: { message: "PostgreSQL is not usable: ECONNREFUSED." } });
+    expect(reports.at(-1)).toMatchObject({
+      error: { message: "Cannot connect to PostgreSQL and listen on the channel: ECONNREFUSED." },
+    });
   }
   server.error = undefined;
   await advance(30_000);

@@ -108,7 +108,7 @@ it.each([
     const { strategy } = start("a'b@127.0.0.1", { payload });
     await expect.poll(() => received.length, patiently).toBeGreaterThan(2);
     await strategy.stop();
-    // the others are notified on connections of their own
+    // The other nodes are notified over their own connections.
     await expect.poll(() => received.filter((text) => text !== sign), patiently).toEqual(last);
     expect(received.slice(received.length - last.length)).toEqual(last);
     await expect.poll(backends, patiently).toBe(0);
@@ -162,12 +162,12 @@ it("reconnects after the server closes the connection, and keeps the nodes", asy
 });
 
 it("keeps the nodes while the server is down, and continues afterwards", async () => {
-  // each of them may be back so much earlier than the other
+  // Either strategy may reconnect this much earlier than the other.
   const a = start("a@127.0.0.1", { heartbeatInterval: 200, missedHeartbeats: 8 });
   const b = start("b@127.0.0.1", { heartbeatInterval: 200, missedHeartbeats: 8 });
   await expect.poll(a.nodes, patiently).toEqual(["b@127.0.0.1"]);
   await server.stop();
-  // so many attempts mean that more time has passed than a node may be silent
+  // After this many attempts, more time has passed than a node may go without a heartbeat.
   const failures = () => a.reports.filter(({ ok }) => !ok).length;
   await expect.poll(failures, patiently).toBeGreaterThan(3);
   expect(a.nodes()).toEqual(["b@127.0.0.1"]);
@@ -189,7 +189,10 @@ it("replaces a connection without notifications", async () => {
   await expect
     .poll(() => a.reports.find(({ ok }) => !ok), patiently)
     .toMatchObject({
-      error: { code: "DISCOVERY_FAILED", message: expect.stringContaining("do not return") },
+      error: {
+        code: "DISCOVERY_FAILED",
+        message: expect.stringContaining("does not receive its own heartbeats"),
+      },
     });
   proxy.thaw();
   await expect.poll(() => a.last()?.ok, patiently).toBe(true);
@@ -257,7 +260,7 @@ strategyCompliance("postgres", {
   },
 });
 
-/** Stands between a client and the server. */
+/** A TCP proxy between a client and the database server. */
 async function startProxy(target: number) {
   const sockets = new Set<Socket>();
   const proxy = createServer((client) => {

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import { strategyCompliance } from "../compliance.ts";
 import { run } from "../dns/context.ts";
 
-// a service as the metadata service of Rancher 1.x describes it, with what matters and some of the rest
+// A service as Rancher 1.x's metadata service describes it, with the fields that we use and a few others.
 const service = (containers: readonly unknown[]) => ({
   name: "shop",
   stack_name: "orders",

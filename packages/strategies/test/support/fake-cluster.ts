@@ -1,11 +1,11 @@
 import type { ClusterHooks, Discovery, Strategy, StrategyContext } from "@isthmus/strategies";
 import type { IsthmusError, Logger } from "@isthmus/wire";
 
-/** One attempt to connect that the test decides about. */
+/** A connection attempt that the test can make succeed or fail. */
 export interface Attempt {
   readonly node: string;
   readonly signal: AbortSignal;
-  /** Connects. */
+  /** Makes the attempt succeed. */
   succeed(): void;
   fail(error: unknown): void;
 }
@@ -112,7 +112,7 @@ export function recordingLogger(): Logger & { readonly lines: LogLine[] } {
   return { lines, debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
 
-/** Waits until all settled promises have continued. */
+/** Waits until the callbacks of all settled promises have run. */
 export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -12,7 +12,7 @@ export interface Asked {
   readonly body: string;
 }
 
-/** An answer that is not just JSON with status 200. */
+/** A response with a custom status or headers. */
 export class Reply {
   readonly parts: readonly [body: unknown, status: number, headers?: Record<string, string>];
   constructor(...parts: Reply["parts"]) {
@@ -20,7 +20,10 @@ export class Reply {
   }
 }
 
-/** An HTTP service on loopback, or on a Unix socket, until the test ends. Text is sent as it is, all else as JSON. */
+/**
+ * An HTTP service on loopback or a Unix socket, which runs until the test ends. Strings are sent unchanged, and other values
+ * as JSON.
+ */
 export async function jsonService(answer: (asked: Asked) => unknown, socket?: string) {
   const requests: Asked[] = [];
   const server = createServer(async (request, response) => {

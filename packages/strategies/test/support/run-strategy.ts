@@ -9,7 +9,7 @@ export interface RunningStrategy {
   readonly reports: Discovery[];
   readonly logger: ReturnType<typeof recordingLogger>;
   readonly abort: AbortController;
-  /** What `start` came to. */
+  /** The result of the strategy's `start`. */
   readonly started: Promise<void>;
   /** The nodes of the last good report, sorted; undefined before the first. */
   nodes(): string[] | undefined;
