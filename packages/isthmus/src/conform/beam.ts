@@ -1,9 +1,11 @@
+// If the tested node is a BEAM, the user does not have to provide an echo process. This file starts one there over rpc.
+
 import { type Term, Tuple } from "@isthmus/etf";
 import { bytesFrom, type Peer, same } from "./peer.ts";
 import { chars, list, type Part, tuple } from "./terms.ts";
 import { Deviation } from "./wire.ts";
 
-/** The facts about a BEAM that the kit reads over rpc. */
+/** The properties of a BEAM node that we read over rpc before the first case. */
 export interface Beam {
   readonly release: string;
   /** The version of erts. */

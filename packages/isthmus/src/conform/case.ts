@@ -1,12 +1,15 @@
 import type { Trial } from "./trial.ts";
 
-/** One test case of the conformance kit. */
+/** One test case of `isthmus conform`. */
 export interface Case {
-  /** `section.case`. Numbers are stable and never reused, because users refer to them in `--skip`. */
+  /**
+   * For example `7.35`, where 7 is the section. Numbers never change and are never reused, because users pass them to
+   * `--skip`.
+   */
   readonly number: string;
-  /** What OTP does. */
+  /** A sentence that describes the expected behaviour, which is OTP's. */
   readonly says: string;
-  /** The first OTP release that behaves this way, or {@link ALWAYS} if every release that the kit supports does. */
+  /** The first OTP release that behaves this way, or {@link ALWAYS} if every supported release does. */
   readonly since: string;
   /**
    * Set if the case runs only on request. A `slow` case waits for one of the node's timers, and a `dangerous`
@@ -14,11 +17,11 @@ export interface Case {
    */
   readonly onRequest?: "slow" | "dangerous";
   readonly fault?: Fault;
-  /** @throws Deviation, NotAsked */
+  /** Runs the case. @throws Deviation if it fails, NotAsked if it does not apply to this node */
   ask(trial: Trial): Promise<unknown>;
 }
 
-/** BEAMs that are known to fail a case. */
+/** A known OTP bug that makes some BEAM versions fail a case. */
 export interface Fault {
   /** Ranges of erts versions. The lower bound is inclusive and the upper bound is exclusive. */
   readonly erts: readonly (readonly [string, string])[];
@@ -28,13 +31,13 @@ export interface Fault {
 
 /** The cases on one topic. */
 export interface Section {
-  /** For `--only` and `--skip`. */
+  /** The name that selects this section in `--only` and `--skip`. */
   readonly name: string;
   readonly title: string;
   readonly cases: readonly Case[];
 }
 
-/** The release whose handshake the kit speaks. */
+/** The oldest supported release. The cases use the handshake that OTP 23 introduced. */
 export const ALWAYS = "23";
 
 export function define(

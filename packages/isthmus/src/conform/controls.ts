@@ -1,3 +1,5 @@
+// The control messages of the distribution protocol, as a table from which the cases build and parse them.
+
 import type { FLAG } from "@isthmus/dist-handshake";
 
 export type FlagName = keyof typeof FLAG;
@@ -45,6 +47,10 @@ export interface Control {
   readonly flag: FlagName | undefined;
 }
 
+/**
+ * Each row has the operation, name, kind, fields and required flag. A `+` means that a payload follows the control
+ * message.
+ */
 const ROWS = [
   [1, "LINK", "link", "from to"],
   [2, "SEND", "send", "unused to +"],

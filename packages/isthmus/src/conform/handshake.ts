@@ -1,4 +1,4 @@
-// The handshake in single steps, so that a case can change or leave out each of them.
+// The distribution handshake, split into single steps so that a case can change or omit any of them.
 import { randomInt } from "node:crypto";
 import { raw, u16, u32, u64 } from "./terms.ts";
 import { Deviation, type Wire } from "./wire.ts";
@@ -41,7 +41,7 @@ export async function readChallenge(wire: Wire): Promise<Identity & { readonly c
   return { ...identityIn(message, 13), challenge: message.readUInt32BE(9) };
 }
 
-/** Runs the initiator's side of the handshake after the status. @param ours our challenge for the node */
+/** Runs the rest of the initiator's handshake after the status has been read. @param ours our challenge for the node */
 export async function prove(wire: Wire, local: Local, ours = randomInt(2 ** 32)): Promise<Identity> {
   const { challenge, ...node } = await readChallenge(wire);
   wire.frame(raw("r", u32(ours), local.digest(challenge)));
@@ -68,18 +68,18 @@ export async function initiate(wire: Wire, local: Local): Promise<Identity> {
 export function proceed(wire: Wire, local: Local, status: string, ours?: number): Promise<Identity> {
   if (status === "alive") wire.frame(raw("strue"));
   else if (status !== "ok" && status !== "ok_simultaneous")
-    throw new Deviation(`The node denied the connection with the status "${status}".`);
+    throw new Deviation(`The node refused the connection with the status "${status}".`);
   return prove(wire, local, ours);
 }
 
-/** Runs the acceptor's side of the handshake after the status. */
+/** Runs the rest of the acceptor's handshake after the status has been sent. */
 export async function admit(wire: Wire, local: Local, challenge = randomInt(2 ** 32)): Promise<void> {
   wire.frame(challengeMessage(local, challenge));
   wire.frame(raw("a", local.digest(await readReply(wire, local, challenge))));
   wire.isHandshake = false;
 }
 
-/** @returns the challenge of the node */
+/** Checks the node's reply to our challenge. @returns the node's own challenge */
 export async function readReply(wire: Wire, local: Local, ours: number): Promise<number> {
   const message = await read(wire, "r", "the reply to the challenge", 21);
   if (!message.subarray(5).equals(local.digest(ours)))
@@ -91,12 +91,12 @@ async function read(wire: Wire, tag: string, what: string, leastBytes: number): 
   const message = await wire.next(what);
   if (message.toString("latin1", 0, 1) !== tag || message.length < leastBytes)
     throw new Deviation(
-      `The node sent something other than ${what}: tag "${tag}", ${leastBytes} bytes or more.`,
+      `The node did not send ${what}. Expected a message of at least ${leastBytes} bytes with the tag "${tag}".`,
     );
   return message;
 }
 
-/** @param at where the creation is; the name follows it */
+/** @param at the offset of the creation, which is followed by the name */
 function identityIn(message: Buffer, at: number): Identity {
   const end = at + 6 + message.readUInt16BE(at + 4);
   if (end > message.length)

@@ -13,7 +13,7 @@ export class NotAsked extends Error {}
 
 /** A distribution header without atoms. */
 export const HEADER = raw(131, 68, 0);
-/** The limit on unread signals. No case causes this many. */
+/** The limit on received signals that no case has consumed yet. Only a faulty node reaches it. */
 const MAX_WAITING = 10_000;
 
 export function termOf(part: Part): Term {
@@ -25,7 +25,7 @@ export function same(term: Term | undefined, part: Part): boolean {
   return term !== undefined && equals(term, termOf(part));
 }
 
-/** @throws Deviation unless {@link same} */
+/** @throws Deviation if the received term differs from the expected one */
 export function expectSame(what: string, term: Term | undefined, part: Part): void {
   if (!same(term, part)) throw new Deviation(`${what} is ${shown(term)}, not ${shown(termOf(part))}.`);
 }
@@ -41,7 +41,7 @@ export function pidIn(what: string, term: Term | undefined): Buffer {
   throw new Deviation(`${what} is ${shown(term)}, not a pid.`);
 }
 
-/** Our end of a connection after its handshake: a node with one process. */
+/** Our end of an established connection. It acts as a minimal node with one process. */
 export class Peer {
   readonly wire: Wire;
   readonly local: Identity;
@@ -84,7 +84,7 @@ export class Peer {
     return pid(this.local.name, id, 0, this.local.creation);
   }
 
-  /** A pid on the node that belongs to no process. It is the highest one that OTP 25 accepts. */
+  /** A pid of the tested node that no process has. It uses the highest id and serial that OTP 25 accepts. */
   get missing(): Buffer {
     return pid(this.node.name, 0x7fff, 0x1fff, this.node.creation);
   }
@@ -93,7 +93,7 @@ export class Peer {
     return ref(this.local.name, this.local.creation, [++this.#references, 0, 0]);
   }
 
-  /** The elements of a control message. Fields that are left out have a valid value. */
+  /** Builds the elements of a control message. Fields that are not given get valid defaults. */
   elements(name: ControlName, fields: Fields): Part[] {
     const { self } = this;
     const all: Record<Field, Part> = {
@@ -131,24 +131,24 @@ export class Peer {
     return raw(112, 131, control, payload === undefined ? "" : raw(131, payload));
   }
 
-  /** The control message for a message to a registered name or a pid. */
+  /** Builds the control message that sends to a registered name or a pid. */
   controlTo(to: string | Buffer): Buffer {
     return tuple(...this.elements(typeof to === "string" ? "REG_SEND" : "SEND", { to }));
   }
 
-  /** The message of `gen_server:call`. */
+  /** Builds the `{'$gen_call', From, Request}` message that `gen_server:call` sends. */
   request(tag: Part, request: Part): Buffer {
     return tuple("$gen_call", tuple(this.self, tag), request);
   }
 
-  /** `gen_server:call`, without a monitor. */
+  /** Calls a process like `gen_server:call`, but without a monitor. */
   call(to: string | Buffer, request: Part): Promise<Term> {
     const tag = this.newRef();
     this.send(this.controlTo(to), this.request(tag, request));
     return this.answer(tag);
   }
 
-  /** The answer to the call with this tag. */
+  /** Waits for the reply to the call with this tag. */
   async answer(tag: Part): Promise<Term> {
     const { to, body } = await this.take("the answer to a call", (signal) => isAnswer(signal, tag));
     expectSame("The receiver of the answer", to, this.self);
@@ -166,12 +166,12 @@ export class Peer {
     return signal;
   }
 
-  /** Whether such a signal has arrived and has not been taken yet. */
+  /** Whether a matching signal has arrived and has not been consumed yet. */
   got(matches: (signal: Signal) => boolean): boolean {
     return this.#waiting.some(matches);
   }
 
-  /** @throws Deviation when the connection closes, or the time runs out */
+  /** Waits for a matching signal and consumes it. @throws Deviation if the connection closes or the wait times out */
   async take(awaited: string, matches: (signal: Signal) => boolean): Promise<Signal> {
     const { timeoutMs } = this.wire;
     for (const end = Date.now() + timeoutMs; ; ) {

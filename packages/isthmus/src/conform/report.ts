@@ -10,7 +10,7 @@ const MARKS: Readonly<Record<Outcome, string>> = {
   "not asked": "-",
 };
 const INDENT = " ".repeat(14);
-/** How many of a failed case's last messages are printed. */
+/** For a failed case, this many messages from the end of a connection are printed. */
 const LAST_LINES = 4;
 const BYTES_IN_ROW = 32;
 
@@ -36,7 +36,10 @@ export function describeResult(result: Result, allBytes: boolean): string {
   return lines.join("\n");
 }
 
-/** The last messages of the newest connection and of the most recently used one. */
+/**
+ * Picks the messages that are most likely to explain a failure: the last ones of the newest connection, and of the
+ * connection that was used last.
+ */
 function lastOf(bytes: readonly Line[]): readonly Line[] {
   const newest = Math.max(...bytes.map(({ connection }) => connection));
   const ends = [newest, bytes.at(-1)?.connection].flatMap((one) =>
@@ -66,7 +69,9 @@ export function summary({ node, results }: Report): string {
   const parts = [
     `${numbers(results, "passed").length} passed`,
     `${failed.length} failed${failed.length > 0 ? ` (${failed.join(", ")})` : ""}`,
-    ...(known.length > 0 ? [`${known.length} known in this release (${known.join(", ")})`] : []),
+    ...(known.length > 0
+      ? [`${known.length} failed because of known bugs in this OTP release (${known.join(", ")})`]
+      : []),
     `${numbers(results, "not asked").length} not asked`,
   ];
   return `${node}: ${parts.join(", ")}`;

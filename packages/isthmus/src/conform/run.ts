@@ -1,3 +1,6 @@
+// Runs `isthmus conform`. We act as a node, send the tested node valid and invalid bytes, and compare its reactions
+// with OTP's. Many cases need an "echo process" on that node, which answers each `gen_server:call` with the request.
+
 import { flagNames } from "@isthmus/dist-handshake";
 import { isIsthmusError } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
@@ -8,13 +11,13 @@ import { nameMessage, proceed, readStatus } from "./handshake.ts";
 import { NotAsked, Peer } from "./peer.ts";
 import { raw, tuple } from "./terms.ts";
 import type { Line } from "./transcript.ts";
-import { type Access, homeFor, openSocket, PATIENCE_MS, type Subject, Trial } from "./trial.ts";
+import { type Access, homeFor, MIN_WAIT_MS, openSocket, type Subject, Trial } from "./trial.ts";
 import { Deviation } from "./wire.ts";
 
 /** Which cases to run against which node. */
 export interface RunOptions extends Access {
   readonly cases: readonly Case[];
-  /** The echo process of a node that is not a BEAM. */
+  /** The registered name of the echo process, for a node that is not a BEAM. */
   readonly process: string | undefined;
   /** `net_ticktime` of a node that is not a BEAM. */
   readonly tickSeconds: number;
@@ -24,7 +27,7 @@ export interface RunOptions extends Access {
   readonly onResult?: (result: Result) => void;
 }
 
-/** What the kit knows about the node before the first case. */
+/** What we learn about the node before the first case. */
 export interface NodeFacts {
   readonly node: string;
   readonly flags: readonly string[];
@@ -52,15 +55,15 @@ export interface Report extends NodeFacts {
   readonly results: readonly Result[];
 }
 
-/** How many runs can test one BEAM at the same time. */
+/** How many runs can test one BEAM at the same time. Each uses its own prefix for node names. */
 const SLOTS = 8;
 
 /**
  * Runs the cases against a node, one after the other.
- * @throws IsthmusError `CONFORM_UNREACHABLE`, whose `context.bytes` are those of the attempt; the codes of TLS
+ * @throws IsthmusError `CONFORM_UNREACHABLE`, with the exchanged bytes in `context.bytes`, or a TLS error
  */
 export async function runCases(options: RunOptions): Promise<Report> {
-  const { subject, facts, beam, first } = await meet(options);
+  const { subject, facts, beam, first } = await inspectNode(options);
   options.onStart?.(facts);
   const results: Result[] = [];
   let endedBy: string | undefined;
@@ -76,7 +79,7 @@ export async function runCases(options: RunOptions): Promise<Report> {
         verdict = notAsked("This case crashes some nodes. Run it with --dangerous.");
       else {
         verdict = await judge(trial, one.ask).finally(() => trial.end());
-        // A node that crashes also closes the connection, so check that it still answers.
+        // A crash also closes the connection and could look like a pass, so check that the node still answers.
         const after = await tidyUp(subject, trial.workers);
         if (after !== undefined) {
           endedBy = number;
@@ -111,9 +114,9 @@ async function judge(trial: Trial, ask: Case["ask"]): Promise<Pick<Result, "outc
   }
 }
 
-/** Stops the processes of a case. @returns the problem, if the node has stopped answering */
+/** Stops the workers that a case has started. @returns the problem, if the node has stopped answering */
 async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<string | undefined> {
-  const trial = new Trial({ ...subject, timeoutMs: Math.max(subject.timeoutMs, PATIENCE_MS) }, "after");
+  const trial = new Trial({ ...subject, timeoutMs: Math.max(subject.timeoutMs, MIN_WAIT_MS) }, "after");
   const attempt = () =>
     judge(trial, async () => {
       const peer = await trial.connect();
@@ -129,7 +132,7 @@ async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<str
 }
 
 /** Makes the first connection and finds out what kind of node this is. On a BEAM the connection stays open, to keep the echo process alive. */
-async function meet(
+async function inspectNode(
   options: RunOptions,
 ): Promise<{ subject: Subject; facts: NodeFacts; beam: Beam | undefined; first: Trial }> {
   let first: Trial | undefined;

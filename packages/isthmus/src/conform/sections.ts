@@ -11,8 +11,18 @@ import { TERMS } from "./cases/terms.ts";
 
 /** All cases, in the order of their numbers. */
 export const SECTIONS: readonly Section[] = [
-  ...[HANDSHAKE, NAMES, CREATIONS, TERMS, ATOM_CACHE, FRAGMENTS],
-  ...[CONTROL, INVALID, TICKS, DISCONNECTS, DIALLING, SIMULTANEOUS],
+  HANDSHAKE,
+  NAMES,
+  CREATIONS,
+  TERMS,
+  ATOM_CACHE,
+  FRAGMENTS,
+  CONTROL,
+  INVALID,
+  TICKS,
+  DISCONNECTS,
+  DIALLING,
+  SIMULTANEOUS,
 ];
 
 /**

@@ -3,7 +3,7 @@ import { type Atom, atom, inspectTerm, type Term, TermReader, Tuple } from "@ist
 import { CONTROLS, type Control, type Field } from "./controls.ts";
 import { Deviation } from "./wire.ts";
 
-/** A control message that was read, with its elements by name. */
+/** A received control message, with its elements as named fields. */
 export interface Signal extends Partial<Record<Field, Term>> {
   readonly control: Control;
 }
@@ -37,14 +37,15 @@ export class SignalDecoder {
     try {
       return this.#read(frame);
     } catch (error) {
-      const why = error instanceof RangeError ? "It is cut off." : (error as Error).message;
-      throw new Deviation(`The node sent a frame that is not valid. ${why}`);
+      const why = error instanceof RangeError ? "It is truncated." : (error as Error).message;
+      throw new Deviation(`The node sent an invalid frame. ${why}`);
     }
   }
 
   #read(frame: Buffer): Signal | undefined {
     if ((this.#flags & HEADER_FLAGS) === 0n) {
-      if (frame[0] !== 112) throw new Error("Without a distribution header it must start with 112.");
+      if (frame[0] !== 112)
+        throw new Error("Distribution headers were not negotiated, so the frame must start with 112.");
       return this.#signal(frame.subarray(1), undefined);
     }
     const tag = frame[0] === 131 ? frame[1] : undefined;
@@ -53,7 +54,7 @@ export class SignalDecoder {
       return this.#signal(rest, atoms);
     }
     if ((tag !== 69 && tag !== 70) || (this.#flags & FLAG.FRAGMENTS) === 0n)
-      throw new Error("It must start with a distribution header that the flags allow.");
+      throw new Error("The frame must start with a distribution header that the negotiated flags allow.");
     const [id, number] = [frame.readBigUInt64BE(2), frame.readBigUInt64BE(10)];
     let sequence = this.#sequences.get(id);
     if (tag === 69 && sequence === undefined && id !== 0n && number !== 0n) {
@@ -70,7 +71,7 @@ export class SignalDecoder {
   #header(bytes: Buffer): { readonly atoms: readonly Atom[]; readonly rest: Buffer } {
     const count = bytes.readUInt8(0);
     if (count > 0 && (this.#flags & FLAG.DIST_HDR_ATOM_CACHE) === 0n)
-      throw new Error("Its header has atoms, but there is no atom cache.");
+      throw new Error("The header has atoms, but the atom cache was not negotiated.");
     const nibble = (index: number) => (bytes.readUInt8(1 + (index >> 1)) >> (4 * (index & 1))) & 15;
     let at = count === 0 ? 1 : 2 + (count >> 1);
     const atoms = Array.from({ length: count }, (_, index) => {

@@ -2,9 +2,9 @@ import { flagNames } from "@isthmus/dist-handshake";
 import { describeSignal, SignalDecoder } from "./signals.ts";
 import type { WireOptions } from "./wire.ts";
 
-/** One message of a case. */
+/** One message that was sent or received during a case. */
 export interface Line {
-  /** Which connection of the case, from 1. */
+  /** The number of the connection within the case, starting at 1. */
   readonly connection: number;
   readonly from: "kit" | "node";
   /** A description of the message, as far as it can be decoded. */
@@ -45,7 +45,8 @@ export class Transcript {
         const tag = message.toString("latin1", 0, 1);
         isChallenged ||= from === "kit" && (tag === "r" || (tag === "N" && flags !== -1n));
         if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
-        // a faulty node may send a digest with another tag or length
+        // Mask all messages except those known to be harmless, because a faulty node may send its digest under a wrong
+        // tag.
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
         dialler ??= from;

@@ -27,7 +27,7 @@ export interface Access {
   readonly port: number;
   readonly cookie: Cookie;
   readonly tls: TlsSide | undefined;
-  /** The port on which the node expects our host's epmd. */
+  /** The port on which the tested node will look for the epmd of our host. */
   readonly epmdPort: number;
   readonly timeoutMs: number;
 }
@@ -36,7 +36,7 @@ export interface Access {
 export interface Subject extends Access {
   /** The prefix of our node names. Every run uses the same names, because a BEAM keeps each one as an atom forever. */
   readonly prefix: string;
-  /** The host part of our names, and the address at which the node finds it. */
+  /** The host part of our node names, and the address at which the tested node can reach us. */
   readonly home: { readonly name: string; readonly address: string };
   /** The registered name of the echo process. */
   readonly process: string | undefined;
@@ -51,11 +51,11 @@ export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
 const CREATION = 0x8765_4321;
 /** The frame size limit. No case makes a node send more than this. */
 const MAX_FRAME_BYTES = 16 * 1024 * 1024;
-/** How long a node may take to close a connection on which it has just answered. */
+/** After a node has answered, it gets this much more time to close a connection that it should close. */
 const GRACE_MS = 250;
 
-/** The minimum wait before a node counts as down, or as unable to reach us. */
-export const PATIENCE_MS = 5000;
+/** The minimum time to wait before concluding that a node is down or cannot reach us. */
+export const MIN_WAIT_MS = 5000;
 
 /** Chooses the host part of our node names from a connection to the node. */
 export function homeFor(node: string, { localAddress = "", remoteAddress = "" }: Socket): Subject["home"] {
@@ -66,7 +66,7 @@ export function homeFor(node: string, { localAddress = "", remoteAddress = "" }:
   return { name: /[.:]/.test(host) ? localAddress : hostname().split(".")[0]!, address: localAddress };
 }
 
-/** @throws Deviation when nothing listens; IsthmusError with the codes of TLS */
+/** @throws Deviation if nothing listens on the port, or an IsthmusError if TLS fails */
 export async function openSocket({ node, host, port, tls, timeoutMs }: Access): Promise<Socket> {
   const socket = connect({ host, port, noDelay: true });
   try {
@@ -75,7 +75,7 @@ export async function openSocket({ node, host, port, tls, timeoutMs }: Access): 
     socket.destroy();
     const { name, code } = error as NodeJS.ErrnoException;
     throw new Deviation(
-      `There is no connection to ${host}:${port}: ${name === "AbortError" ? "no answer" : code}.`,
+      `Could not connect to ${host}:${port}: ${name === "AbortError" ? "no answer" : code}.`,
     );
   }
   return tls === undefined ? socket : connectTls(socket, tls, node, { timeoutMs });
@@ -97,13 +97,13 @@ export class Trial {
     this.#label = label.replaceAll(".", "_");
   }
 
-  /** @throws NotAsked without an echo process */
+  /** The name of the echo process. @throws NotAsked if the node has none */
   get process(): string {
     if (this.subject.process !== undefined) return this.subject.process;
     throw new NotAsked("This case needs an echo process. Name one with --process.");
   }
 
-  /** Creates one of our nodes, with a new name. */
+  /** Creates an identity for our side of a connection, with an unused node name. */
   local(changes: Partial<Identity> = {}): Local {
     const { prefix, home, cookie } = this.subject;
     const name = `${prefix}_${this.#label}_${++this.#names}@${home.name}`;
@@ -141,7 +141,7 @@ export class Trial {
     if (leftOut.length === Object.keys(variants).length) throw leftOut[0];
   }
 
-  /** Checks that the echo process returns `term`. @param expected its value, if the term is written in an unusual way */
+  /** Checks that the echo process returns `term`. @param expected the reply to expect, if it differs from `term` */
   async echoes(peer: Peer, term: Part, expected = term): Promise<void> {
     expectSame("The echo", await peer.call(this.process, term), expected);
   }
@@ -153,7 +153,8 @@ export class Trial {
   async ask(peer: Peer, to: string | Buffer, name: string, ...args: readonly Part[]): Promise<Term> {
     const request = args.length === 0 ? name : tuple(name, ...args);
     const answer = await peer.call(to, request);
-    if (same(answer, request)) throw new NotAsked(`The echo process does not know the request "${name}".`);
+    if (same(answer, request))
+      throw new NotAsked(`The echo process does not implement the request "${name}".`);
     return answer;
   }
 
@@ -182,7 +183,7 @@ export class Trial {
 
   /**
    * Waits for a reply on this connection, which proves that the node has read everything sent before.
-   * @throws NotAsked when it answers nothing
+   * @throws NotAsked if the node has no echo process and does not answer pings
    */
   async answers(peer: Peer): Promise<void> {
     if (this.subject.process === undefined && this.subject.answersPing)
@@ -236,19 +237,21 @@ export class Trial {
       const registration = await register({ name: local.name.split("@")[0]!, port, epmd, keep: false });
       this.#cleanUps.push(() => registration.close());
     } catch (error) {
-      throw new NotAsked(`The node cannot find us without an epmd on this host. ${(error as Error).message}`);
+      throw new NotAsked(
+        `This case needs an epmd on this host, so that the node can find us. ${(error as Error).message}`,
+      );
     }
     const arrivals = on(server, "connection", {
-      signal: AbortSignal.timeout(Math.max(timeoutMs, PATIENCE_MS)),
+      signal: AbortSignal.timeout(Math.max(timeoutMs, MIN_WAIT_MS)),
     });
-    // do not wait for the answer, because some nodes send it only once they have connected
+    // Do not wait for the reply, because some nodes send it only after they have connected to us.
     const unknown = this.ask(asker, process, "send", "inbox", local.name, tuple("hello", 1)).catch(
       (error: unknown) => (error instanceof NotAsked ? error : undefined),
     );
     return async () => {
       const arrived = arrivals.next().then(
         ({ value: [socket] }) => socket as Socket,
-        () => new NotAsked(`The node did not reach ${local.name}: is there a firewall?`),
+        () => new NotAsked(`The node did not connect to ${local.name}. Check whether a firewall blocks it.`),
       );
       const socket = await Promise.race([
         arrived,

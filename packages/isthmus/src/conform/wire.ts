@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { u16, u32 } from "./terms.ts";
 
-/** The node did not do what OTP does. The message says what it did. */
+/** Thrown when the tested node behaves differently from OTP. The message says what the node did. */
 export class Deviation extends Error {}
 
 /** The node has closed the connection. */
@@ -15,9 +15,9 @@ export class Closed extends Deviation {
 export interface WireOptions {
   /** The size of the length prefix of handshake messages, which is 4 over TLS. @default 2 */
   readonly lengthBytes?: 2 | 4;
-  /** How long the node may take for an answer. @default without limit */
+  /** How long to wait for the node to answer. @default no limit */
   readonly timeoutMs?: number;
-  /** A larger message is a {@link Deviation}. @default without limit */
+  /** A larger message causes a {@link Deviation}. @default no limit */
   readonly maxBytes?: number;
   /** Called with the bytes of every message, in both directions. */
   readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
@@ -29,7 +29,7 @@ export class Wire {
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
   readonly timeoutMs: number;
-  /** After the handshake, the length prefix is four bytes. */
+  /** Whether the handshake is still in progress. Afterwards, the length prefix is always four bytes. */
   isHandshake = true;
   readonly #options: WireOptions;
   #chunks: Buffer[] = [];
@@ -88,9 +88,9 @@ export class Wire {
   }
 
   /**
-   * The next message, without its length.
-   * @param awaited what it should be, for the error
-   * @throws Deviation when the connection closes, or the time runs out
+   * Reads the next message, and returns it without its length prefix.
+   * @param awaited a description of the expected message, for error messages
+   * @throws Deviation if the connection closes or the wait times out
    */
   async next(
     awaited = "a message",
@@ -137,7 +137,7 @@ export class Wire {
 /** Waits until the time `end`, or until the `wake` function that is passed to `keep` is called. */
 export function wakeable(end: number, keep: (wake: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
-    // If this process was stalled, first read what arrived in the meantime.
+    // If our own event loop was blocked, let it deliver pending data before we report a timeout.
     const late = () => setImmediate(resolve);
     const timer = end === Infinity ? undefined : setTimeout(late, end - Date.now());
     keep(() => {

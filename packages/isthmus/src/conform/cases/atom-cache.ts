@@ -88,7 +88,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.3",
       ALWAYS,
-      "Keeps atoms in 2048 slots for later messages, until a slot gets another one.",
+      "Keeps atoms in 2048 cache slots for later messages, until a slot is overwritten.",
       async (trial) => {
         const peer = await connect(trial);
         await expectAtoms(
@@ -105,19 +105,24 @@ export const ATOM_CACHE: Section = {
         await expectAtoms(trial, peer, [[511]], ["d"]);
       },
     ),
-    define("5.4", ALWAYS, "With LongAtoms, reads all lengths of the header as two bytes.", async (trial) => {
-      const [peer, long] = [await connect(trial), "ä".repeat(200)];
-      await expectAtoms(trial, peer, [[1, long]], [long]);
-      await expectAtoms(
-        trial,
-        peer,
-        [
-          [2, "a"],
-          [3, long],
-        ],
-        ["a", long],
-      );
-    }),
+    define(
+      "5.4",
+      ALWAYS,
+      "Reads two-byte atom lengths when the header has the LongAtoms flag.",
+      async (trial) => {
+        const [peer, long] = [await connect(trial), "ä".repeat(200)];
+        await expectAtoms(trial, peer, [[1, long]], [long]);
+        await expectAtoms(
+          trial,
+          peer,
+          [
+            [2, "a"],
+            [3, long],
+          ],
+          ["a", long],
+        );
+      },
+    ),
     define(
       "5.5",
       ALWAYS,
@@ -133,7 +138,7 @@ export const ATOM_CACHE: Section = {
         expectSame("The echo", await peer.answer("tag"), peer.self);
       },
     ),
-    define("5.6", ALWAYS, "Keeps the atoms of a message that no process receives.", async (trial) => {
+    define("5.6", ALWAYS, "Caches the atoms of a message even if no process receives it.", async (trial) => {
       const peer = await connect(trial);
       peer.wire.frame(raw(131, 68), atoms([[9, "a"]]), peer.controlTo("isthmus_conform_missing"), cached(0));
       await expectAtoms(trial, peer, [[9]], ["a"]);
@@ -153,7 +158,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.8",
       ALWAYS,
-      "Starts each connection with an empty cache, and closes it on an empty slot.",
+      "Starts each connection with an empty cache, and closes the connection on a reference to an empty slot.",
       async (trial) => {
         const before = await connect(trial);
         before.wire.frame(raw(131, 68), atoms([[7, "a"]]), before.controlTo("isthmus_conform_missing"), NIL);
@@ -166,7 +171,7 @@ export const ATOM_CACHE: Section = {
         );
       },
     ),
-    define("5.9", ALWAYS, "Closes the connection on an atom in a header that is not valid.", (trial) => {
+    define("5.9", ALWAYS, "Closes the connection on an invalid atom in a header.", (trial) => {
       const texts = {
         "text that is not UTF-8": raw(0xff, 0xfe),
         "half of a surrogate pair": raw(0xed, 0xa0, 0x80),
@@ -184,13 +189,13 @@ export const ATOM_CACHE: Section = {
           (header) => closesOn(trial, header, cached(1)),
         ),
     ),
-    define("5.11", ALWAYS, "Closes the connection on a header that is not valid.", (trial) => {
+    define("5.11", ALWAYS, "Closes the connection on an invalid header.", (trial) => {
       const frames = {
         "one byte": raw(131),
         "an unknown tag": raw(131, 71, 0, 0, 0),
-        "a header that is cut off": raw(131, 68, 200, 1, 2, 3),
-        "text that is cut off": raw(131, 68, 1, 0x08, 7, 200, 65),
-        "long text that is cut off": raw(131, 68, 1, 0x18, 7, 255, 255, 65),
+        "a truncated header": raw(131, 68, 200, 1, 2, 3),
+        "a truncated atom": raw(131, 68, 1, 0x08, 7, 200, 65),
+        "a truncated atom with LongAtoms": raw(131, 68, 1, 0x18, 7, 255, 255, 65),
         "nothing but a header": HEADER,
         zeros: Buffer.alloc(1000),
       };
@@ -201,11 +206,15 @@ export const ATOM_CACHE: Section = {
         }, WITH_CACHE),
       );
     }),
-    define("5.12", ALWAYS, "Closes a connection with headers on a frame that starts with 112.", (trial) =>
-      trial.closesOn((peer) => {
-        peer.needs("DIST_HDR_ATOM_CACHE");
-        peer.wire.frame(raw(112, 131), peer.controlTo("isthmus_conform_missing"), raw(131, NIL));
-      }, WITH_CACHE),
+    define(
+      "5.12",
+      ALWAYS,
+      "Closes the connection on a pass-through frame (112) after headers were negotiated.",
+      (trial) =>
+        trial.closesOn((peer) => {
+          peer.needs("DIST_HDR_ATOM_CACHE");
+          peer.wire.frame(raw(112, 131), peer.controlTo("isthmus_conform_missing"), raw(131, NIL));
+        }, WITH_CACHE),
     ),
   ],
 };

@@ -1,4 +1,5 @@
-// Each case has the number of the control message that it tests. Cases from 50 on involve several control messages.
+// Each case is numbered after the operation code of the control message that it tests. Cases from 7.50 on test other
+// rules.
 import type { Term } from "@isthmus/etf";
 import { ALWAYS, type Case, define, type Section } from "../case.ts";
 import { CONTROLS, type ControlName } from "../controls.ts";
@@ -78,7 +79,7 @@ const down: Ask = async (trial, peer, name) => {
   await trial.expectExits(peer, worker, REASON);
 };
 
-/** The spawned function either returns at once or does not exist, so the process exits in both cases. */
+/** The spawned function returns at once on a BEAM and may not exist on other nodes. Either way, the process exits. */
 const spawnRequest: Ask = async (_trial, peer, name) => {
   const ref = peer.newRef();
   peer.signal(name, { ref, options: list(["monitor"]) });
@@ -104,7 +105,7 @@ export const CONTROL: Section = {
     about(
       "LINK",
       ALWAYS,
-      "when the process ends, its reason is sent to the linked process.",
+      "when the process exits, its exit reason is sent to the linked process.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { to });
@@ -129,7 +130,7 @@ export const CONTROL: Section = {
     about(
       "MONITOR_P",
       ALWAYS,
-      "when the process ends, its reason is sent to the watcher.",
+      "when the process exits, its exit reason is sent to the monitoring process.",
       async (trial, peer) => {
         const [to, ref] = [await trial.worker(peer), peer.newRef()];
         peer.signal("MONITOR_P", { to, ref });
@@ -137,7 +138,7 @@ export const CONTROL: Section = {
         await peer.expect("down", { ref }, { from: to, to: peer.self, body: REASON });
       },
     ),
-    about("DEMONITOR_P", ALWAYS, "ends one monitor, and no other.", async (trial, peer) => {
+    about("DEMONITOR_P", ALWAYS, "removes only the given monitor.", async (trial, peer) => {
       const [to, ref] = [await trial.worker(peer), peer.newRef()];
       peer.signal("MONITOR_P", { to, ref });
       peer.signal("DEMONITOR_P", { to, ref });
@@ -154,18 +155,23 @@ export const CONTROL: Section = {
     about(
       "SPAWN_REQUEST",
       "23",
-      "answers with the new pid, and monitors it by the same reference.",
+      "answers with the new pid, and uses the request's reference for the monitor.",
       spawnRequest,
     ),
     about("SPAWN_REQUEST_TT", "23", `as SPAWN_REQUEST, ${TRACED}`, spawnRequest),
-    about("SPAWN_REPLY", "23", "accepts the pid, and the monitor that the flags confirm.", spawnReply),
+    about(
+      "SPAWN_REPLY",
+      "23",
+      "accepts the new pid, and sets up the monitor that the reply's flags confirm.",
+      spawnReply,
+    ),
     about("SPAWN_REPLY_TT", "23", `as SPAWN_REPLY, ${TRACED}`, spawnReply),
     about("ALIAS_SEND", "24", "delivers to an alias.", toAlias),
     about("ALIAS_SEND_TT", "24", `as ALIAS_SEND, ${TRACED}`, toAlias),
     about(
       "UNLINK_ID",
       "23.3",
-      "ends the link, and is acknowledged with its id of 64 bits.",
+      "removes the link, and is acknowledged with the same 64-bit id.",
       async (trial, peer) => {
         const [to, id] = [await trial.worker(peer), 2n ** 64n - 1n];
         peer.signal("LINK", { to });
@@ -177,7 +183,7 @@ export const CONTROL: Section = {
     about(
       "UNLINK_ID_ACK",
       "23.3",
-      "until it comes, an unlinking process ignores LINK; after it, it does not.",
+      "a process that has unlinked ignores LINK until this acknowledgement arrives.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { to });
@@ -196,7 +202,7 @@ export const CONTROL: Section = {
     about(
       "ALTACT_SIG_SEND",
       "28",
-      "delivers to a pid, a name or an alias, by its flags.",
+      "delivers to a pid, a name or an alias, depending on its flags.",
       async (trial, peer, name) => {
         const variants: Record<string, () => Promise<Fields>> = {
           "a pid": async () => ({ flags: 0, to: await trial.echoPid(peer) }),
@@ -207,16 +213,11 @@ export const CONTROL: Section = {
         await trial.each(variants, async (fields) => delivered(peer, name, await fields()));
       },
     ),
-    rule(
-      50,
-      "28",
-      "Ignores flags and elements of ALTACT_SIG_SEND that it does not know.",
-      async (trial, peer) => {
-        peer.needs("ALTACT_SIG");
-        peer.send(tuple(37, 8 + 2 ** 20, peer.self, trial.process, "more"), peer.request("tag", 1));
-        await peer.answer("tag");
-      },
-    ),
+    rule(50, "28", "Ignores unknown flags and extra elements in ALTACT_SIG_SEND.", async (trial, peer) => {
+      peer.needs("ALTACT_SIG");
+      peer.send(tuple(37, 8 + 2 ** 20, peer.self, trial.process, "more"), peer.request("tag", 1));
+      await peer.answer("tag");
+    }),
     rule(51, "28", "Delivers an exit signal in ALTACT_SIG_SEND.", async (trial, peer) => {
       peer.needs("ALTACT_SIG");
       const to = await trial.worker(peer);
@@ -226,18 +227,18 @@ export const CONTROL: Section = {
     rule(
       52,
       ALWAYS,
-      "Drops a message to a name or a pid without a process, and keeps the connection.",
+      "Drops a message to a name or pid that does not exist, and keeps the connection.",
       async (trial, peer) => {
         peer.signal("REG_SEND", { to: MISSING });
         peer.signal("SEND", { to: peer.missing });
         await trial.answers(peer);
       },
     ),
-    rule(53, ALWAYS, "Answers a link to a pid without a process with noproc.", async (_trial, peer) => {
+    rule(53, ALWAYS, "Sends noproc for a link to a process that does not exist.", async (_trial, peer) => {
       peer.signal("LINK", { to: peer.missing });
       await peer.expect("exit", {}, { from: peer.missing, to: peer.self, body: "noproc" });
     }),
-    rule(54, ALWAYS, "Answers a monitor of a pid or a name without a process with noproc.", (trial, peer) =>
+    rule(54, ALWAYS, "Sends noproc for a monitor of a pid or name that does not exist.", (trial, peer) =>
       trial.each({ "a pid": peer.missing, "a name": MISSING }, async (to) => {
         const ref = peer.newRef();
         if (to === MISSING) peer.needs("DIST_MONITOR_NAME");
@@ -245,10 +246,15 @@ export const CONTROL: Section = {
         await peer.expect("down", { ref }, { from: to, to: peer.self, body: "noproc" });
       }),
     ),
-    rule(55, "23.3", "Acknowledges UNLINK_ID even for a pid without a process.", async (_trial, peer) => {
-      peer.signal("UNLINK_ID", { to: peer.missing, id: 7 });
-      await peer.expect("unlink_ack", {}, { id: 7, from: peer.missing, to: peer.self });
-    }),
+    rule(
+      55,
+      "23.3",
+      "Acknowledges UNLINK_ID even for a process that does not exist.",
+      async (_trial, peer) => {
+        peer.signal("UNLINK_ID", { to: peer.missing, id: 7 });
+        await peer.expect("unlink_ack", {}, { id: 7, from: peer.missing, to: peer.self });
+      },
+    ),
     rule(56, ALWAYS, "Ignores EXIT from a process that is not linked.", async (trial, peer) => {
       const to = await trial.worker(peer);
       peer.signal("EXIT", { to, body: "not_linked" });
@@ -259,7 +265,7 @@ export const CONTROL: Section = {
     rule(
       57,
       ALWAYS,
-      "Ends a process on EXIT2 with kill, even if it traps exits. The exit reason is killed.",
+      "Kills a process on EXIT2 with the reason kill, even if it traps exits. The exit reason is killed.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { from: peer.pid(2), to });
@@ -270,7 +276,7 @@ export const CONTROL: Section = {
     rule(
       58,
       ALWAYS,
-      "Sends LINK when its process links, and the exit signal when that process ends.",
+      "Sends LINK when one of its processes links, and an exit signal when that process exits.",
       async (trial, peer) => {
         const from = await trial.worker(peer);
         await trial.ask(peer, from, "link", peer.self);
@@ -279,7 +285,7 @@ export const CONTROL: Section = {
         await peer.expect("exit", { from }, { to: peer.self, body: REASON });
       },
     ),
-    rule(59, ALWAYS, "Sends DEMONITOR_P when a watcher ends.", async (trial, peer) => {
+    rule(59, ALWAYS, "Sends DEMONITOR_P when a monitoring process exits.", async (trial, peer) => {
       peer.needs("DIST_MONITOR");
       const from = await trial.worker(peer);
       await trial.ask(peer, from, "monitor", peer.self);
@@ -287,7 +293,7 @@ export const CONTROL: Section = {
       await trial.ask(peer, from, "stop", REASON);
       await peer.expect("demonitor", { from }, { ref: bytesFrom(ref as Term) });
     }),
-    rule(60, "23", "Answers a spawn request with an unknown option with badopt.", async (_trial, peer) => {
+    rule(60, "23", "Replies badopt to a spawn request that has an unknown option.", async (_trial, peer) => {
       const ref = peer.newRef();
       peer.signal("SPAWN_REQUEST", { ref, options: list(["isthmus_conform"]) });
       await peer.expect("spawned", { ref }, { flags: 0, result: "badopt" });
@@ -295,26 +301,27 @@ export const CONTROL: Section = {
     rule(
       61,
       ALWAYS,
-      "Delivers in order, including messages that arrive in one segment.",
+      "Delivers in order, including messages that arrive in one TCP segment.",
       async (trial, peer) => {
         const tags = Array.from({ length: 100 }, (_, n) => n);
         const call = (tag: number) => peer.frameOf(peer.controlTo(trial.process), peer.request(tag, 1));
         peer.wire.write(raw(...tags.map((tag) => peer.wire.framed(call(tag)))));
         for (const tag of tags) {
           const signal = await peer.take("the answer to a call", matching("send", { to: peer.self }));
-          if (!isAnswer(signal, tag)) throw new Deviation(`Answer ${tag} is not the next one.`);
+          if (!isAnswer(signal, tag))
+            throw new Deviation(`The answers are out of order. Expected answer ${tag} next.`);
         }
       },
     ),
     rule(
       62,
       ALWAYS,
-      "Answers net_adm:ping/1: a monitor of net_kernel, and the call is_auth.",
+      "Answers net_adm:ping/1, which monitors net_kernel and sends it the call is_auth.",
       async (_trial, peer) => {
         const ref = peer.newRef();
         if (peer.has("DIST_MONITOR_NAME")) peer.signal("MONITOR_P", { to: "net_kernel", ref });
         expectSame("The answer", await peer.call("net_kernel", tuple("is_auth", peer.local.name)), "yes");
-        if (peer.got(matching("down", { ref }))) throw new Deviation("The node ended the monitor.");
+        if (peer.got(matching("down", { ref }))) throw new Deviation("The node sent 'DOWN' for net_kernel.");
       },
     ),
   ],

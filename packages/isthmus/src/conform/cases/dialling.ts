@@ -45,7 +45,7 @@ export const DIALLING: Section = {
     define(
       "11.1",
       "23",
-      "Connects for a message, with its name and the mandatory flags, and then delivers it.",
+      "Connects when it has a message to send, announces its name and the mandatory flags, and delivers the message.",
       async (trial) => {
         const one = await attempt(trial);
         const { name, flags } = one.node;
@@ -54,7 +54,7 @@ export const DIALLING: Section = {
         await accepted(one, "ok", 2 ** 32 - 1);
       },
     ),
-    define("11.2", ALWAYS, 'Gives up on the status "not_allowed".', async (trial) => {
+    define("11.2", ALWAYS, 'Aborts the handshake on the status "not_allowed".', async (trial) => {
       const { wire } = await attempt(trial);
       wire.frame(raw("snot_allowed"));
       await trial.refuses(wire);
@@ -62,7 +62,7 @@ export const DIALLING: Section = {
     define(
       "11.3",
       ALWAYS,
-      'After the status "alive", replaces the connection that it does not have: OTP answers "true" at once.',
+      'Answers the status "alive" with "true" when it has no such connection. OTP does so on the first attempt.',
       async (trial) => {
         const local = beside(trial, "greater");
         const accept = await trial.dialled(local);
@@ -87,7 +87,7 @@ export const DIALLING: Section = {
     define(
       "11.4",
       ALWAYS,
-      "Gives up when the challenge has a different name than the one it dialed.",
+      "Aborts the handshake when the challenge has a different name than the one it dialed.",
       async (trial) => {
         const { wire } = await attempt(trial);
         wire.frame(raw("sok"));
@@ -95,13 +95,18 @@ export const DIALLING: Section = {
         await trial.refuses(wire);
       },
     ),
-    define("11.5", "25", "Gives up when the challenge lacks the mandatory flags.", async (trial) => {
-      const { wire, local } = await attempt(trial);
-      wire.frame(raw("sok"));
-      wire.frame(challengeMessage({ ...local, flags: 0n }, 1));
-      await trial.refuses(wire);
-    }),
-    define("11.6", ALWAYS, "Gives up on a wrong digest, and delivers nothing.", async (trial) => {
+    define(
+      "11.5",
+      "25",
+      "Aborts the handshake when the challenge lacks the mandatory flags.",
+      async (trial) => {
+        const { wire, local } = await attempt(trial);
+        wire.frame(raw("sok"));
+        wire.frame(challengeMessage({ ...local, flags: 0n }, 1));
+        await trial.refuses(wire);
+      },
+    ),
+    define("11.6", ALWAYS, "Aborts the handshake on a wrong digest, and delivers nothing.", async (trial) => {
       const { wire, local } = await attempt(trial);
       wire.frame(raw("sok"));
       wire.frame(challengeMessage(local, 1));
@@ -128,7 +133,7 @@ export const SIMULTANEOUS: Section = {
     define(
       "12.1",
       ALWAYS,
-      'While it connects to a lesser name, answers that name with "nok", and continues.',
+      'While connecting to a node with a lesser name, answers that node with "nok" and continues its own attempt.',
       async (trial) => {
         const one = await attempt(trial, beside(trial, "less"));
         await greeted(trial, one.local, "nok");
@@ -138,7 +143,7 @@ export const SIMULTANEOUS: Section = {
     define(
       "12.2",
       ALWAYS,
-      'While it connects to a greater name, answers that name with "ok_simultaneous", and delivers there.',
+      'While connecting to a node with a greater name, answers that node with "ok_simultaneous" and uses its connection.',
       async (trial) => {
         const { local } = await attempt(trial, beside(trial, "greater"));
         const wire = await greeted(trial, local, "ok_simultaneous");
@@ -148,7 +153,7 @@ export const SIMULTANEOUS: Section = {
     define(
       "12.3",
       ALWAYS,
-      'After the status "nok", waits for the connection of the other node, and delivers there.',
+      'After the status "nok", waits for the other node to connect, and delivers its message on that connection.',
       async (trial) => {
         const { wire: own, local } = await attempt(trial, beside(trial, "greater"));
         own.frame(raw("snok"));

@@ -1,3 +1,5 @@
+// Cases about ticks, and about what happens to links and monitors when a connection ends.
+
 import { ALWAYS, define, type Section } from "../case.ts";
 import { matching, type Peer } from "../peer.ts";
 import { raw, u32 } from "../terms.ts";
@@ -91,7 +93,7 @@ export const DISCONNECTS: Section = {
     define(
       "10.4",
       ALWAYS,
-      "A connection that ends within a frame counts as an ordinary disconnect.",
+      "A connection that ends in the middle of a frame counts as an ordinary disconnect.",
       (trial) =>
         losesConnection(trial, link, (peer) => {
           peer.wire.write(raw(u32(100), 112, 131));

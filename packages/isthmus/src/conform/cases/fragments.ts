@@ -11,7 +11,7 @@ const WITHOUT_CACHE = { flags: PLAIN_FLAGS | FLAG.FRAGMENTS };
 const MISSING = "isthmus_conform_missing";
 /** The size of a BEAM's fragments. */
 const SIZE = 65_536;
-const long = (bytes: number): Buffer => binary(Buffer.alloc(bytes, "conform"));
+const binaryOf = (bytes: number): Buffer => binary(Buffer.alloc(bytes, "conform"));
 
 const first = (id: bigint, count: number, header = raw(0)) =>
   raw(131, 69, u64(id), u64(BigInt(count)), header);
@@ -38,12 +38,12 @@ async function connect(trial: Trial, flags = WITH_FRAGMENTS): Promise<Peer> {
   return peer;
 }
 
-/** A case in which a call is sent as these frames. */
+/** Defines a case that sends a call in the frames that `cut` returns, and expects the echo. */
 function reads(number: string, says: string, cut: (control: Buffer, payload: Buffer) => Buffer[]): Case {
   return define(number, "22", says, async (trial) => {
     const peer = await connect(trial);
-    send(peer, cut(peer.controlTo(trial.process), peer.request("tag", long(20))));
-    expectSame("The echo", await peer.answer("tag"), long(20));
+    send(peer, cut(peer.controlTo(trial.process), peer.request("tag", binaryOf(20))));
+    expectSame("The echo", await peer.answer("tag"), binaryOf(20));
   });
 }
 
@@ -69,19 +69,22 @@ export const FRAGMENTS: Section = {
       raw(first(1n, 1), control, payload),
     ]),
     reads("6.3", "Accepts fragments without payload, and ticks between fragments.", (control, payload) => [
-      ...[raw(first(1n, 4), control), next(1n, 3), raw()],
-      ...[raw(next(1n, 2), payload), next(1n, 1)],
+      raw(first(1n, 4), control),
+      next(1n, 3),
+      raw(),
+      raw(next(1n, 2), payload),
+      next(1n, 1),
     ]),
     define(
       "6.4",
       "22",
-      "Tells sequences apart by all 64 bits, and delivers other messages between them.",
+      "Distinguishes sequence ids by all 64 bits, and delivers other messages between fragments.",
       async (trial) => {
         const peer = await connect(trial);
         const ids = [1n, 2n ** 32n + 1n, 2n ** 63n + 1n];
         const sequences = ids.map((id, n) => {
           const control = tuple(...peer.elements("REG_SEND", { from: peer.pid(2 + n), to: trial.process }));
-          return fragments(id, control, peer.request(n, long(100 + n)), 50);
+          return fragments(id, control, peer.request(n, binaryOf(100 + n)), 50);
         });
         send(
           peer,
@@ -93,17 +96,17 @@ export const FRAGMENTS: Section = {
             peer,
             sequences.flatMap((frames) => frames.splice(0, 1)),
           );
-        for (const n of ids.keys()) expectSame("The echo", await peer.answer(n), long(100 + n));
+        for (const n of ids.keys()) expectSame("The echo", await peer.answer(n), binaryOf(100 + n));
       },
     ),
     reads("6.5", "Allows the id of a finished sequence to be reused.", (control, payload) => [
-      ...fragments(1n, control, long(20), 10),
+      ...fragments(1n, control, binaryOf(20), 10),
       ...fragments(1n, control, payload, 10),
     ]),
     define(
       "6.6",
       "22",
-      "Reads all fragments with the atoms of the first, even when their slots have changed.",
+      "Decodes a message with the atoms of its first fragment, even if their cache slots have been overwritten since.",
       async (trial) => {
         const peer = await connect(trial);
         peer.needs("DIST_HDR_ATOM_CACHE");
@@ -125,42 +128,42 @@ export const FRAGMENTS: Section = {
       "Reads a large message in one frame, and writes valid fragments, with and without atom cache.",
       (trial) =>
         trial.each({ "an atom cache": WITH_FRAGMENTS, "no atom cache": WITHOUT_CACHE }, async (flags) =>
-          trial.echoes(await connect(trial, flags), long(4 * SIZE)),
+          trial.echoes(await connect(trial, flags), binaryOf(4 * SIZE)),
         ),
     ),
     define("6.8", "22", "Reassembles the fragments of an exit reason.", async (trial) => {
       const peer = await connect(trial);
       peer.needs("EXIT_PAYLOAD");
       const to = await trial.worker(peer);
-      send(peer, fragments(1n, tuple(...peer.elements("PAYLOAD_EXIT2", { to })), long(100), 30));
-      await trial.expectExits(peer, to, long(100));
+      send(peer, fragments(1n, tuple(...peer.elements("PAYLOAD_EXIT2", { to })), binaryOf(100), 30));
+      await trial.expectExits(peer, to, binaryOf(100));
     }),
     define("6.9", "22", "Closes the connection on fragments that are out of order.", (trial) => {
       const variants: Record<string, (control: Buffer) => Buffer[]> = {
         "no first fragment": () => [raw(next(9n, 1), NIL)],
         "two first fragments": (control) => [raw(first(9n, 3), control), raw(first(9n, 3), control)],
-        "a number left out": (control) => [raw(first(9n, 3), control), raw(next(9n, 1), NIL)],
-        "a number twice": (control) => [raw(first(9n, 4), control), next(9n, 3), next(9n, 3)],
-        "more than were announced": (control) => [
+        "a skipped fragment number": (control) => [raw(first(9n, 3), control), raw(next(9n, 1), NIL)],
+        "a repeated fragment number": (control) => [raw(first(9n, 4), control), next(9n, 3), next(9n, 3)],
+        "more fragments than were announced": (control) => [
           raw(first(9n, 2), control),
           raw(next(9n, 1), NIL),
           next(9n, 0),
         ],
-        "a header that is cut off": () => [raw(131, 69, 0, 0)],
+        "a truncated header": () => [raw(131, 69, 0, 0)],
       };
       return trial.each(variants, (frames) => closesOn(trial, frames));
     }),
     define(
       "6.10",
       "25.3.2.8",
-      "Drops fragments to an alias that has ended: the late answer to a call.",
+      "Drops a fragmented message to a deactivated alias, such as a late reply to a call.",
       async (trial) => {
         const peer = await connect(trial);
         peer.needs("ALIAS");
         const worker = await trial.worker(peer);
         const to = bytesFrom(await trial.ask(peer, worker, "alias"));
         const control = tuple(...peer.elements("ALIAS_SEND", { to }));
-        for (let n = 0; n < 20; n++) send(peer, fragments(1n, control, long(16 * SIZE), SIZE));
+        for (let n = 0; n < 20; n++) send(peer, fragments(1n, control, binaryOf(16 * SIZE), SIZE));
         await trial.ask(peer, worker, "exits");
       },
       { onRequest: "dangerous", fault: { erts: [["14.0", "14.2"]], fixed: "OTP 26.2 fixes it." } },
@@ -176,8 +179,8 @@ export const FRAGMENTS: Section = {
         for (let n = 0; n < 20; n++) {
           const to = bytesFrom(await trial.ask(peer, worker, "alias"));
           const control = tuple(...peer.elements("ALTACT_SIG_SEND", { flags: 5, to }));
-          send(peer, fragments(1n, control, peer.request(n, long(2 * SIZE)), SIZE));
-          expectSame("The echo", await peer.answer(n), long(2 * SIZE));
+          send(peer, fragments(1n, control, peer.request(n, binaryOf(2 * SIZE)), SIZE));
+          expectSame("The echo", await peer.answer(n), binaryOf(2 * SIZE));
         }
       },
       { onRequest: "dangerous", fault: { erts: [["16.0", "17.0.6"]], fixed: "OTP 29.0.6 fixes it." } },

@@ -15,7 +15,7 @@ import { raw, u16, u32 } from "../terms.ts";
 import { PLAIN_FLAGS, type Trial } from "../trial.ts";
 import { Deviation, type Wire } from "../wire.ts";
 
-/** `net_setuptime`. */
+/** OTP's default `net_setuptime`. */
 const SETUP_SECONDS = 7;
 
 /** Opens a connection, sends our name, and checks that the node answers with `status`. */
@@ -52,7 +52,7 @@ export const HANDSHAKE: Section = {
     define(
       "1.1",
       "23",
-      'Answers a name with the status "ok", and a challenge with its own name.',
+      'Answers our name with the status "ok", followed by a challenge that contains its own name.',
       async (trial) => {
         const { name } = await readChallenge(await greeted(trial, trial.local()));
         if (name !== trial.subject.node) throw new Deviation(`The name in the challenge is ${name}.`);
@@ -142,15 +142,15 @@ export const HANDSHAKE: Section = {
       const variants = {
         "an unknown tag": raw("X", name.subarray(1)),
         "an empty message": raw(),
-        "a message that ends in the flags": name.subarray(0, 5),
-        "a name that is shorter than its length": name.subarray(0, -1),
+        "a message that is truncated within the flags": name.subarray(0, 5),
+        "a name that is shorter than its length field says": name.subarray(0, -1),
       };
       return trial.each(variants, (message) => refusesFirst(trial, message));
     }),
     define(
       "1.15",
       ALWAYS,
-      `Closes a connection that stays silent in the handshake: by default after ${SETUP_SECONDS} s.`,
+      `Closes a connection that stays silent during the handshake, by default after ${SETUP_SECONDS} s.`,
       async (trial) => {
         const ms = SETUP_SECONDS * 1000 + trial.subject.timeoutMs;
         if (!(await (await greeted(trial, trial.local())).closesWithin(ms)))
@@ -180,7 +180,7 @@ export const HANDSHAKE: Section = {
     define(
       "1.18",
       "25",
-      "Keeps a connection when another one has its name, but not the cookie.",
+      "Keeps an established connection when a new one uses the same node name with a wrong cookie.",
       async (trial) => {
         const { old, local } = await established(trial);
         const wire = await trial.open();

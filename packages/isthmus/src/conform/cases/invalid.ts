@@ -7,7 +7,7 @@ import { Closed, Deviation } from "../wire.ts";
 
 const NAMES = Object.keys(CONTROLS) as ControlName[];
 const MISSING = "isthmus_conform_missing";
-const STRANGER = pid("other@host", 1, 0, 4);
+const THIRD_NODE_PID = pid("other@host", 1, 0, 4);
 /** Signals that create or end a link or monitor between two processes. */
 const RELATIONS: readonly Kind[] = ["link", "exit", "exit2", "monitor", "demonitor", "unlink", "unlink_ack"];
 
@@ -61,7 +61,7 @@ const ofKinds = (kinds: readonly Kind[]) => NAMES.filter((name) => kinds.include
 
 export const INVALID: Section = {
   name: "invalid",
-  title: "signals that are not valid",
+  title: "invalid signals",
   cases: [
     closes("8.1", ALWAYS, "an operation that does not exist", () =>
       mapped<Part>(
@@ -84,7 +84,7 @@ export const INVALID: Section = {
         (elements) => [...elements, 1],
       ),
     ),
-    closes("8.5", ALWAYS, "a message for a process without its payload", (trial) => ({
+    closes("8.5", ALWAYS, "a send to an existing process that has no payload", (trial) => ({
       REG_SEND: (peer) => peer.send(peer.controlTo(trial.process)),
     })),
     closes("8.6", ALWAYS, "a receiver that is a number, except for LINK", () =>
@@ -95,23 +95,23 @@ export const INVALID: Section = {
       ),
     ),
     closes("8.7", ALWAYS, "a link, monitor or exit signal from a process of a third node", () =>
-      having(ofKinds(RELATIONS), "from", STRANGER),
+      having(ofKinds(RELATIONS), "from", THIRD_NODE_PID),
     ),
     closes("8.8", ALWAYS, "a link or monitor of a process of a third node", () =>
-      having(["LINK", "MONITOR_P"], "to", STRANGER),
+      having(["LINK", "MONITOR_P"], "to", THIRD_NODE_PID),
     ),
     closes("8.9", "23.3", "UNLINK_ID with an id outside of 1 to 2^64-1", () =>
       mapped({ 0: 0n, "-1": -1n, "2^64": 2n ** 64n }, (peer, id) => peer.signal("UNLINK_ID", { id })),
     ),
-    closes("8.10", "28", "ALTACT_SIG_SEND with flags that are not valid", () =>
+    closes("8.10", "28", "ALTACT_SIG_SEND with invalid flags", () =>
       mapped({ "an alias and a name at once": 12, "-1": -1 }, (peer, flags) =>
         peer.signal("ALTACT_SIG_SEND", { flags, to: MISSING }),
       ),
     ),
-    closes("8.11", ALWAYS, "a distribution header, unless both nodes have its flags", () => ({
+    closes("8.11", ALWAYS, "a distribution header that was not negotiated", () => ({
       "a header without atoms": (peer) => peer.wire.frame(HEADER, peer.controlTo(MISSING), NIL),
     })),
-    closes("8.12", ALWAYS, "a message for a process that is not a term", (trial) => {
+    closes("8.12", ALWAYS, "a message that is not a valid term", (trial) => {
       const terms = {
         "an atom that is not UTF-8": raw(119, 2, 0xff, 0xfe),
         "an atom of 256 letters": raw(118, u16(256), "a".repeat(256)),
@@ -123,11 +123,11 @@ export const INVALID: Section = {
         peer.send(peer.controlTo(trial.process), peer.request("tag", term)),
       );
     }),
-    // the term could be valid in a later release, so a node may keep the connection open
+    // An unknown tag could be valid in a later release, so a node is allowed to keep the connection open.
     define(
       "8.13",
       ALWAYS,
-      "Delivers no message with an unknown tag, and leaves no connection hanging: OTP closes it.",
+      "Drops a message with an unknown tag, and either keeps answering or closes the connection, as OTP does.",
       async (trial) => {
         const peer = await trial.connect();
         peer.send(peer.controlTo(trial.process), peer.request("tag", raw(255)));
@@ -135,16 +135,16 @@ export const INVALID: Section = {
           if (!(error instanceof Closed)) throw error;
         });
         if (peer.got((signal) => isAnswer(signal, "tag")))
-          throw new Deviation("The echo process has answered.");
+          throw new Deviation("The message was delivered to the echo process.");
       },
     ),
     {
-      ...closes("8.14", ALWAYS, "a message for a process that is cut off", (trial) =>
+      ...closes("8.14", ALWAYS, "a truncated message", (trial) =>
         mapped({ "a list": raw(108, u32(2), int(1)), "a binary": raw(109, u32(100), 0) }, (peer, term) =>
           peer.send(peer.controlTo(trial.process), peer.request("tag", term)),
         ),
       ),
-      // erl_interface's decoders do not check for the end of their buffer
+      // This can crash C nodes, because erl_interface's decoders do not check for the end of their buffer.
       onRequest: "dangerous",
     },
   ],

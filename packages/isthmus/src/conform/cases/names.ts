@@ -24,16 +24,16 @@ async function named(trial: Trial): Promise<Peer> {
   return new Peer(wire, local, await prove(wire, local));
 }
 
-/** For cases that build on 2.4. */
+/** Skips a case if the node does not assign names at all, which case 2.4 already reports. */
 function notNamed(error: unknown): never {
-  throw error instanceof Deviation ? new NotAsked("The node assigns no names.") : error;
+  throw error instanceof Deviation ? new NotAsked("The node does not assign dynamic node names.") : error;
 }
 
 export const NAMES: Section = {
   name: "names",
   title: "the names of other nodes",
   cases: [
-    define("2.1", ALWAYS, "Refuses a name that is not a name, one @ and a host.", (trial) => {
+    define("2.1", ALWAYS, "Refuses a node name that does not have the form name@host.", (trial) => {
       const { home, prefix } = trial.subject;
       const names = {
         "nothing before the @": `@${home.name}`,
@@ -45,7 +45,7 @@ export const NAMES: Section = {
     define("2.2", ALWAYS, "Accepts a name of 255 characters.", async (trial) => {
       await trial.answers(await trial.connect({ name: trial.local().name.padStart(255, "x") }));
     }),
-    define("2.3", ALWAYS, "Tells names apart that differ only in upper and lower case.", async (trial) => {
+    define("2.3", ALWAYS, "Treats node names as case-sensitive.", async (trial) => {
       const lower = await trial.connect();
       await trial.answers(await trial.connect({ name: lower.local.name.replace("c", "C") }));
       await trial.answers(lower);
@@ -59,7 +59,7 @@ export const NAMES: Section = {
         const first = await named(trial).catch(notNamed);
         await trial.answers(first);
         const { name } = (await named(trial)).local;
-        if (name === first.local.name) throw new Deviation(`Both got the name ${name}.`);
+        if (name === first.local.name) throw new Deviation(`Two nodes got the name ${name}.`);
       },
     ),
     define("2.6", "23", "Reuses a name only with a new creation.", async (trial) => {
@@ -73,7 +73,7 @@ export const NAMES: Section = {
         await peer.close();
       }
     }),
-    // after this case, JInterface 1.13 accepts no more connections
+    // This case is marked as dangerous because JInterface 1.13 accepts no more connections after it.
     define(
       "2.7",
       ALWAYS,
@@ -95,14 +95,21 @@ export const CREATIONS: Section = {
   title: "each incarnation of a node has its own pids",
   cases: [
     define("3.1", "23", "Has a creation other than 0 in its challenge.", async (trial) => {
-      if ((await trial.connect()).node.creation === 0) throw new Deviation("Its creation is 0.");
+      if ((await trial.connect()).node.creation === 0) throw new Deviation("The node's creation is 0.");
     }),
-    define("3.2", "23", "Its pids have the name and the creation of its challenge.", async (trial) => {
-      const peer = await trial.connect();
-      const { node, creation } = termOf(await trial.echoPid(peer)) as Pid;
-      if (node.text !== peer.node.name || creation !== peer.node.creation)
-        throw new Deviation(`Its pid has ${node.text} and ${creation}; its challenge ${peer.node.creation}.`);
-    }),
+    define(
+      "3.2",
+      "23",
+      "Uses the same node name and creation in its pids as in its challenge.",
+      async (trial) => {
+        const peer = await trial.connect();
+        const { node, creation } = termOf(await trial.echoPid(peer)) as Pid;
+        if (node.text !== peer.node.name || creation !== peer.node.creation)
+          throw new Deviation(
+            `The pid has the node ${node.text} and the creation ${creation}, but the challenge had ${peer.node.name} and ${peer.node.creation}.`,
+          );
+      },
+    ),
     define("3.3", "23", "Keeps all 32 bits of the creation in pids, references and ports.", async (trial) => {
       const peer = await trial.connect();
       const all = (creation: number) =>
@@ -118,12 +125,12 @@ export const CREATIONS: Section = {
       peer.signal("SEND", { to: await earlier(trial, peer), body: peer.request("old", 1) });
       await trial.answers(peer);
       if (peer.got((signal) => isAnswer(signal, "old")))
-        throw new Deviation("The current process received it.");
+        throw new Deviation("A process of the current incarnation received the message.");
     }),
     define(
       "3.6",
       ALWAYS,
-      "Answers a link to a pid from its own earlier incarnation with noproc.",
+      "Sends noproc for a link to a pid from its own earlier incarnation.",
       async (trial) => {
         const peer = await trial.connect();
         const to = await earlier(trial, peer);
@@ -134,7 +141,7 @@ export const CREATIONS: Section = {
     define(
       "3.7",
       ALWAYS,
-      "Answers a monitor of a pid from its own earlier incarnation with noproc.",
+      "Sends noproc for a monitor of a pid from its own earlier incarnation.",
       async (trial) => {
         const peer = await trial.connect();
         const monitor = peer.newRef();

@@ -62,7 +62,7 @@ export const TERMS: Section = {
       "the smallest": float(Number.MIN_VALUE),
       "the largest": float(Number.MAX_VALUE),
     })),
-    returns("4.3", "20", "atoms of up to 255 characters of Unicode", () => ({
+    returns("4.3", "20", "atoms of up to 255 Unicode characters", () => ({
       "an empty one": "",
       "Latin-1": "é",
       "255 letters": "a".repeat(255),
@@ -80,7 +80,7 @@ export const TERMS: Section = {
       "an improper list": list([1], int(2)),
       "a tuple of 256": tuple(...numbers(256)),
       "a list of 65536 bytes": list(numbers(65_536).map((n) => n & 255)),
-      "500 tuples within each other": raw(Buffer.alloc(1000, raw(104, 1)), NIL),
+      "500 nested tuples": raw(Buffer.alloc(1000, raw(104, 1)), NIL),
     })),
     returns("4.6", "17", "maps", () => ({
       "an empty one": map([]),
@@ -107,14 +107,14 @@ export const TERMS: Section = {
     returns(
       "4.8",
       "24",
-      "pids with 32 bits of id and of serial",
+      "pids with a 32-bit id and serial",
       () => ({ "all bits": pid("a@b", MAX_32, MAX_32, 4) }),
       "V4_NC",
     ),
     returns(
       "4.9",
       "24",
-      "ports with 64 bits of id",
+      "ports with a 64-bit id",
       () => ({
         "2^28": port("a@b", 2n ** 28n, 4),
         "2^40": port("a@b", 2n ** 40n, 4),
@@ -137,7 +137,7 @@ export const TERMS: Section = {
       () => ({ "one field": raw(67, u32(1), 1, atom("m"), atom("r"), atom("f"), int(1)) }),
       "NATIVE_RECORDS",
     ),
-    returns("4.12", ALWAYS, "the values of older tags", () => ({
+    returns("4.12", ALWAYS, "terms that are encoded with older tags", () => ({
       ATOM_EXT: raw(100, u16(1), 0xe9),
       SMALL_ATOM_EXT: raw(115, 1, 0xe9),
       FLOAT_EXT: raw(99, "1.50000000000000000000e+00".padEnd(31, "\0")),
