@@ -1,6 +1,6 @@
 # Generated from examples/form/config.exs by isthmus convert.
-# config.exs:20: &Shop.Dns.resolve/1 has no value here.
-# Run it next to the BEAM with: isthmus form FILE. The differences from libcluster are in docs/form.md of isthmus.
+# config.exs:20: &Shop.Dns.resolve/1 could not be evaluated.
+# Run "isthmus form FILE" next to the BEAM node. See docs/form.md in the isthmus package for the differences from libcluster.
 
 # The local BEAM node. An Elixir release sets these variables.
 node:
@@ -18,7 +18,7 @@ topologies:
       kubernetes_node_basename: ${BASENAME:-shop}
       kubernetes_selector: app=${APP}
       polling_interval: 10000
-  # Not converted: only the application has resolver: &Shop.Dns.resolve/1
+  # Not converted: only the running application can compute resolver: &Shop.Dns.resolve/1
   batch:
     strategy: dns-poll
     config:

@@ -16,14 +16,14 @@ defmodule Configuration do
     compiling? = scope[:compiling] || name in [:compile_env, :compile_env!]
     found = if compiling?, do: get_in(of([app, first], :compiled), [app | keys]), else: running
     source = Value.source(code)
-    if found != running, do: Run.note("#{Value.place(code)}: #{source} is compiled in, so what is set at run time does not count.")
-    if found == nil and source =~ ~r/cluster|topolog/i, do: Run.note("#{source} has no value here.", "topologies: []")
+    if found != running, do: Run.note("#{Value.place(code)}: #{source} is read at compile time, so its run-time value is ignored.")
+    if found == nil and source =~ ~r/cluster|topolog/i, do: Run.note("#{source} could not be evaluated.", "topologies: []")
 
     cond do
       found != nil -> if name == :fetch_env, do: {:ok, found}, else: found
       Project.root() -> if name == :fetch_env, do: :error, else: List.first(default)
       default in [[], [nil]] -> Value.unknown(code)
-      true -> tap(hd(default), fn _ -> Run.note("There is no mix.exs, so #{source} is taken to be its default.") end)
+      true -> tap(hd(default), fn _ -> Run.note("There is no mix.exs, so #{source} is assumed to return its default.") end)
     end
   end
 
@@ -54,7 +54,8 @@ defmodule Configuration do
     String.to_atom(Enum.find([Run.given()["MIX_ENV"], named in ~w(dev test staging) && named, "prod"], &is_binary/1))
   end
 
-  # The configuration for `keys`, which is `[app]` or `[app, key]`. With `[]`, everything that mentions clusters or topologies.
+  # Returns the configuration for `keys`, which is `[app]` or `[app, key]`. For `[]`, returns all configuration that
+  # mentions clusters or topologies.
   def of(keys, phase \\ :running) do
     names = Enum.map(keys, &Project.last/1)
 
@@ -90,14 +91,15 @@ defmodule Configuration do
 
   defp read(pattern, %{config: config, wanted: wanted}) do
     paths = if File.exists?(pattern), do: [pattern], else: Path.wildcard(pattern)
-    if paths == [] and not (pattern =~ "*"), do: Run.note("#{Path.basename(pattern)} is imported, and is not there.")
+    if paths == [] and not (pattern =~ "*"), do: Run.note("#{Path.basename(pattern)} is imported, but does not exist.")
 
     for path <- paths,
         scope = Map.merge(Project.scope(path), %{config: config, wanted: wanted}),
         do: Run.once({config, path}, fn -> Interpreter.statement(Project.code(path), scope) end)
   end
 
-  # The unread files that may define topologies. They belong to another environment, or to one of several releases.
+  # Lists configuration files that were not read but may define topologies, such as those of another environment or
+  # release.
   def others do
     for folder <- ~w(config/** rel/** apps/* apps/*/config apps/*/rel/**),
         path <- Project.files("#{folder}/*.exs"),

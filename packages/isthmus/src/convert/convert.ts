@@ -1,3 +1,6 @@
+// Turns the settings that were read from an Elixir application (see settings.ts) into the text of a form.yaml. In those
+// settings, the string `#{source}` stands for an Elixir expression that could not be evaluated.
+
 import { Atom, atom, Float, inspectTerm, isCharlist, kindOf, type Term, Tuple } from "@isthmus/etf";
 import { loadStrategy, type StrategyFactory } from "@isthmus/strategies";
 import { isIsthmusError } from "@isthmus/wire";
@@ -10,14 +13,17 @@ type Pair<Value> = readonly [key: string, value: Value];
 
 const SYSTEM = atom("system");
 
-/** The topology keys that name connection functions, each with the functions that equal our default. */
+/**
+ * The topology keys that name a connection function. Each lists the functions that match our default and so can be left
+ * out.
+ */
 const FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   connect: ["net_kernel:connect_node", "net_kernel:connect"],
   disconnect: ["erlang:disconnect_node", "net_kernel:disconnect"],
   list_nodes: ["erlang:nodes"],
 };
 
-const HEAD = `# Run it next to the BEAM with: isthmus form FILE. The differences from libcluster are in docs/form.md of isthmus.
+const HEAD = `# Run "isthmus form FILE" next to the BEAM node. See docs/form.md in the isthmus package for the differences from libcluster.
 
 # The local BEAM node. An Elixir release sets these variables.
 node:
@@ -48,7 +54,7 @@ export async function convert(
     known.push(["main", { strategy, config }]);
   }
   if (known.length + others.length === 0) {
-    const message = `${origin} has no topologies of libcluster and no query of dns_cluster.`;
+    const message = `${origin} has no libcluster topologies and no dns_cluster query.`;
     const hint = "If they are set at run time, ask a running node with --node.";
     throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes, hint].join(" "));
   }
@@ -57,7 +63,7 @@ export async function convert(
     head.push(
       "No topology is chosen. Uncomment the ones that apply, or set the variables with --env NAME=VALUE.",
     );
-  if (debug === true) head.push("debug is log: { level: debug } here.");
+  if (debug === true) head.push("To replace libcluster's debug: true, add log: { level: debug }.");
   const parts = [comment(head), HEAD, await convertAll(known, own.length > 0 || old)];
   for (const [condition, given] of others) {
     const side = await convertAll(pairsOf(given).map(plainPair), old);
@@ -91,7 +97,8 @@ async function convertTopology(name: string, given: unknown, old?: boolean): Pro
   const factory = await loadStrategy(ported.strategy).catch((error) => void comments.push(error.message));
   if (typeof config === "string") comments.push(`Not converted: ${source("config", config) ?? config}`);
   const converted: Options = { strategy: (strategy === module && factory?.strategyName) || strategy };
-  if (strategy !== module) comments.push(`The options are for ${module}: another strategy needs its own.`);
+  if (strategy !== module)
+    comments.push(`The options are for ${module}. If the variable selects another strategy, change them.`);
   for (const [key, why] of refused(factory, options)) {
     comments.push(`Not converted: ${why}`);
     delete options[key];
@@ -100,7 +107,7 @@ async function convertTopology(name: string, given: unknown, old?: boolean): Pro
   for (const [key, value] of Object.entries(others)) {
     const [owner, function_] = Array.isArray(value) ? value : [];
     if (!(key in FUNCTIONS) || function_ === undefined)
-      comments.push(`Not converted: ${source(key, value) ?? `${key} has no counterpart.`}`);
+      comments.push(`Not converted: ${source(key, value) ?? `${key} has no equivalent in isthmus form.`}`);
     else if (!FUNCTIONS[key]!.includes(`${owner}:${function_}`)) converted[key] = value;
   }
   const document = new Document({ [name]: converted });
@@ -109,7 +116,7 @@ async function convertTopology(name: string, given: unknown, old?: boolean): Pro
   return comment(comments) + document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-/** The options that cannot be written, each with the reason. */
+/** Yields each option that cannot be converted, with the reason. */
 function* refused(factory: StrategyFactory | undefined, options: Options): Generator<Pair<string>> {
   const checked: Options = {};
   for (const [key, value] of Object.entries(options)) {
@@ -132,10 +139,10 @@ function* refused(factory: StrategyFactory | undefined, options: Options): Gener
   }
 }
 
-/** Explains why a value cannot be written, if it contains `#{source}`. */
+/** If a value contains an unevaluated expression (`#{source}`), explains why it cannot be converted. */
 function source(key: string, value: unknown): string | undefined {
   const code = /#\{(.*)\}/s.exec(typeof value === "string" ? value : JSON.stringify(value))?.[1];
-  return code === undefined ? undefined : `only the application has ${key}: ${code}`;
+  return code === undefined ? undefined : `only the running application can compute ${key}: ${code}`;
 }
 
 /** Converts keyword lists and maps to objects, and atoms to their names. A term with no YAML form becomes `#{source}`. */

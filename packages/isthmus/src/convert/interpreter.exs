@@ -82,7 +82,7 @@ defmodule Interpreter do
     steps(steps, Enum.concat(parts), scope)
   end
 
-  # A simple comprehension goes through Enum.map, which can keep a Names value as one variable.
+  # Evaluate a simple comprehension with Enum.map, which keeps a %Names{} list as a single environment variable.
   defp eval({:for, meta, [{:<-, _, [{_, _, nil} = item, all]}, [do: body]]} = code, scope),
     do: Library.call(Enum, :map, eval([all, {:fn, meta, [{:->, meta, [[item], body]}]}], scope), code)
 
@@ -153,7 +153,8 @@ defmodule Interpreter do
     Supervision.call(Enum.find([scope.module | scope.imports], Kernel, has?), name, eval(arguments, scope), code, scope)
   end
 
-  # Call the function on a sample address to recognize the common form that `ip_type: ip_name` replaces.
+  # Call the function with a sample address. If it builds names like app@ip-192-0-2-1, the option `ip_type: ip_name`
+  # replaces it.
   defp eval({:ip_to_nodename, {name, _, _} = function}, scope) when name in [:fn, :&] do
     names = value({{:., [], [function]}, [], [["192.0.2.1"], "app"]}, scope)
     {:ip_to_nodename, if(names == [:"app@ip-192-0-2-1"], do: :ip_name, else: unknown(function))}

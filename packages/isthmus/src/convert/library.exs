@@ -1,4 +1,5 @@
-# The allowlist of pure Elixir and OTP functions that a project may call, and how they treat open values (see Value).
+# The allowlist of pure Elixir and OTP functions that a project may call. It also defines how they handle "open" values,
+# which are not known until run time (see Value).
 defmodule Library do
   import Value
   @containers [Access, Enum, Keyword, List, Map, MapSet, Tuple, :lists, :maps, :proplists]
@@ -40,14 +41,15 @@ defmodule Library do
     do: if(text =~ ~r/:-(?![$\d])/ and not open?(known(text)), do: :error, else: {text, ""})
 
   def call(String, name, ["${" <> _ = text], _) when name in [:downcase, :upcase] do
-    Run.note("The application applies String.#{name} to #{text}; give it so.", hd(Regex.run(~r/..\w+/, text)))
+    Run.note("The application applies String.#{name} to #{text}, but isthmus form does not. Set the variable to the converted value.", hd(Regex.run(~r/..\w+/, text)))
     String.replace(text, ~r/:-[^$]*/, &apply(String, name, [&1]))
   end
 
   def call(URI, :parse, ["${" <> _ = url], code),
     do: Map.new(Map.from_struct(%URI{}), fn {key, _} -> {key, %Unknown{source: source(code), url: url}} end)
 
-  # A list of names stays one variable as long as the code does not change the individual names.
+  # Splitting a variable gives %Names{}, which is written back as that one variable unless the code changes individual
+  # names.
   def call(String, :split, ["${" <> _ = text, between | _], _) when between in [",", ", ", " "], do: %Names{text: text}
   def call(String, :split, ["${" <> _ = text], _), do: %Names{text: text}
   def call(Enum, name, [%Names{} = names | _], _) when name in [:reject, :filter, :uniq], do: names
@@ -57,7 +59,7 @@ defmodule Library do
 
   def call(Stream, name, arguments, code), do: call(Enum, name, arguments, code)
 
-  # Enum would treat an unset variable as truthy.
+  # An unset variable is still the truthy string "${NAME}", so predicates must resolve it with known/1.
   def call(Enum, name, [all], code) when name in [:any?, :all?], do: call(Enum, name, [all, & &1], code)
 
   def call(Enum, name, [all | test], code)
@@ -65,7 +67,8 @@ defmodule Library do
     pure(Enum, name, [all | List.update_at(test, -1, fn test -> &known(test.(&1)) end)], code)
   end
 
-  # Leave a variable unconverted, because the YAML reader converts it. The exception is a default of false, which is not a string.
+  # Skip conversions of an environment variable, because our YAML reader converts the value itself. Only a variable
+  # whose default is false is converted here, because that default is not a string.
   def call(module, name, [value], code) when name in [:to_charlist, :to_string, :trim | @conversions] and module in @pure do
     if name in @conversions, do: Process.put({:converted, value}, name)
 
@@ -84,7 +87,8 @@ defmodule Library do
 
   defp pure(module, name, arguments, code) do
     true = module in @pure and name not in @impure and name in Map.get(@only, module, [name])
-    # Container functions look only at the container and the key, so the items that they move around may be open.
+    # Container functions inspect only the container and the key, so their other arguments may be unknown until run
+    # time.
     count = if module in @containers, do: if(name in @by_key, do: 2, else: 1), else: length(arguments)
     {examined, carried} = Enum.split(arguments, count)
     examined = Enum.map(examined, &operand(&1, module))

@@ -1,4 +1,5 @@
-# Pattern matching on values that may be open (see Value). A clause is `{patterns, guard, body, scope}`.
+# Pattern matching on values that may be unknown until run time ("open", see Value). A clause is `{patterns, guard,
+# body, scope}`.
 defmodule Pattern do
   import Value
 
@@ -48,7 +49,7 @@ defmodule Pattern do
   defp match({:%, _, [_, map]}, value, scope), do: match(map, value, scope)
   defp match({left, right}, value, scope), do: match({:{}, [], [left, right]}, value, scope)
 
-  # An open value that is assumed to be set matches any list, tuple or map.
+  # If this run assumes that an unknown value is set, that value matches any list, tuple or map pattern.
   defp match(pattern, %type{} = open, scope)
        when type in [Names, Unknown] and length(pattern) > 0
        when type == Unknown and elem(pattern, 0) in [:{}, :%{}] do

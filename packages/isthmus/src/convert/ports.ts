@@ -16,7 +16,7 @@ export function port(module: string, options: Options, old?: boolean) {
       return as(
         "epmd",
         { ...options, hosts: [] },
-        "The strategy has no hosts, so it connected nothing: name the nodes.",
+        "The strategy has no hosts, so libcluster connected no nodes. List the nodes under hosts.",
       );
     case "Cluster.Strategy.Gossip": {
       const { broadcast_only, ...others } = options;
@@ -24,13 +24,13 @@ export function port(module: string, options: Options, old?: boolean) {
         return as(
           "gossip",
           others,
-          "With broadcast_only, libcluster sent to this group without joining it. This joins it.",
+          "With broadcast_only, libcluster sent to this multicast group without joining it. isthmus form joins the group.",
         );
       if (old === false || broadcast_only || "multicast_addr" in options) break;
       if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
-      return as("gossip", options, `For libcluster before 3.3 set multicast_addr: ${OLD_GROUP}`);
+      return as("gossip", options, `If your libcluster is older than 3.3, set multicast_addr: ${OLD_GROUP}`);
     }
-    // Our strategy also asks for SRV records by default. The library does not.
+    // Our strategy also queries SRV records by default, but dns_cluster does not.
     case "DNSCluster":
       if ("resource_types" in options || "dns_rr_types" in options) break;
       return as(module, { ...options, resource_types: ["a", "aaaa"] });
@@ -41,7 +41,7 @@ export function port(module: string, options: Options, old?: boolean) {
       if (naming === "ip_name" && all["ip_type"] !== "public")
         return as("ec2", { ...others, ip_type: naming });
       const comment =
-        "Names here are like app@10.0.0.1, or app@ip-10-0-0-1 with ip_type: ip_name; others need the strategy custom.";
+        "Node names look like app@10.0.0.1, or like app@ip-10-0-0-1 with ip_type: ip_name. For other names, use the custom strategy.";
       return as("ec2", all, comment);
     }
     case "Cluster.EcsStrategy":
@@ -58,14 +58,14 @@ export function port(module: string, options: Options, old?: boolean) {
     }
     case "ClusterDigitalOcean.TagStrategy":
       return as("digitalocean", options);
-    // this library names each node after its instance, both before and after the @
+    // This strategy uses the instance's name for both parts of the node name.
     case "ClusterGCE.Strategy.Labels":
       return as("gce", { node_basename: "*", host: "hostname", ...options });
     case "LibclusterEtcd.Strategy":
       return as(
         "etcd",
         options,
-        "Nodes that still have libcluster use version 2 of etcd's API, and are not found.",
+        "Nodes that still run libcluster register through version 2 of etcd's API, so isthmus form will not find them.",
       );
     case "LibclusterPostgres.Strategy":
     case "Cluster.Strategy.Postgres": {
@@ -81,7 +81,7 @@ export function port(module: string, options: Options, old?: boolean) {
       }
       if (!("channel_name" in options))
         ported.comments.push(
-          "libcluster_postgres takes the cookie as its channel: set channel_name on both sides.",
+          "libcluster_postgres uses the cookie as its default channel name. Set the same channel_name here and in the application.",
         );
       return ported;
     }
@@ -97,7 +97,11 @@ export function port(module: string, options: Options, old?: boolean) {
         node_basename: appname,
         polling_interval: 30_000,
       };
-      return as("custom", custom, "This dials the basename on every device, whatever its hostname.");
+      return as(
+        "custom",
+        custom,
+        "This tries to connect to node_basename on every device of the tailnet, whatever its hostname.",
+      );
     }
   }
   return as(module, options);

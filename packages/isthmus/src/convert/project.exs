@@ -20,7 +20,8 @@ defmodule Project do
     end)
   end
 
-  # The applications of an umbrella that the given file's application does not depend on. They may be in another release.
+  # Lists the applications of an umbrella that the given file's application does not depend on, and that may belong to
+  # another release.
   def siblings do
     Run.cached(:siblings, fn ->
       all = Enum.map(files("apps/*/mix.exs"), &Path.dirname/1)
@@ -52,7 +53,7 @@ defmodule Project do
     end)
   end
 
-  # the file and the traits of each module
+  # Maps each module of the project to its file and to the @traits that the file's text matches.
   def index do
     Run.cached(:index, fn ->
       for path <- Enum.flat_map(~w(lib config apps/*/lib), &files("#{&1}/**/*.{ex,exs}")) ++ [file()],
@@ -66,7 +67,7 @@ defmodule Project do
 
   def has?(module, trait), do: trait in elem(index()[module] || {nil, []}, 1)
 
-  # Whether the code may be the name of a module that has this trait.
+  # Whether the AST node may be an alias of a module that has one of the @traits.
   def names?({:__aliases__, _, names}, trait) do
     all = Run.cached(trait, fn -> for {module, _} <- index(), has?(module, trait), do: last(module) end)
     List.last(names) in all

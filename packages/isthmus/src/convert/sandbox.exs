@@ -1,8 +1,9 @@
 # Keeps the project's data from running code.
 #
-# The interpreter calls only pure functions (see Library), but those dispatch on structs: `Enum.into` on a map that looks like a
-# File.Stream writes a file. A project can build such a map in too many ways to check them all. So the protocols are consolidated
-# for plain data before the project is read, and then they have no implementation to find for any other struct.
+# The interpreter calls only pure functions (see Library), but protocols can still cause side effects. For example,
+# `Enum.into` writes a file if it is given a map that looks like a File.Stream. There are too many ways to build such a
+# map to check them all. So before the project is read, we consolidate the protocols with implementations for plain data
+# types only.
 defmodule Sandbox do
   @protocols [Collectable, Enumerable, Inspect, List.Chars, String.Chars]
   @types [Any, Atom, BitString, Float, Function, Integer, List, Map, MapSet, Range, Regex, Tuple, URI, Version]

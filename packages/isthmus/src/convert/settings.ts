@@ -1,3 +1,6 @@
+// Reads an application's libcluster settings, either by interpreting its source with the .exs files in this folder, or
+// by asking a running node.
+
 import { type ExecFileException, execFile } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -9,7 +12,7 @@ import { askNode } from "../running-node.ts";
 
 /** The configuration that an application passes to libcluster or skycluster. */
 export interface Settings {
-  /** The options of the application, a keyword list. */
+  /** libcluster's application environment, as a keyword list. */
   readonly options: Term;
   /** Comments for the top of the generated file. */
   readonly notes: readonly string[];
@@ -35,9 +38,9 @@ const PARTS = [
 
 const MAX_SECONDS = 120;
 const MAX_MEMORY_MIB = 1024;
-/** All of the BEAM's allocators draw from one area of a fixed size, so that even a single huge allocation is refused. */
+/** Makes all of the BEAM's allocators share one fixed-size area, so that even a single huge allocation fails. */
 const MEMORY_FLAGS = `+MMscs ${MAX_MEMORY_MIB} +MMsco true +MMscrpm false +Musac false`;
-const WAY_OUT = "Set its variables with --env, or ask a running node with --node.";
+const ADVICE = "Set the environment variables that it reads with --env, or ask a running node with --node.";
 
 /**
  * Runs `elixir` to interpret the application that a file belongs to.
@@ -90,12 +93,12 @@ function failure(file: string, cause: ExecFileException): Error {
   if (cause.killed)
     return isthmusError(
       "ELIXIR_FAILED",
-      `Following ${file} takes more than ${MAX_SECONDS} seconds. ${WAY_OUT}`,
+      `Evaluating ${file} took more than ${MAX_SECONDS} seconds. ${ADVICE}`,
     );
   if (/Cannot (re)?allocate|no more index entries/.test(`${cause.stderr}`))
     return isthmusError(
       "ELIXIR_FAILED",
-      `Following ${file} needs more memory than the limit of 1 GiB. ${WAY_OUT}`,
+      `Evaluating ${file} needs more memory than the limit of 1 GiB. ${ADVICE}`,
     );
   return isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
 }
@@ -118,7 +121,7 @@ export function ask(name: string, cookieFile: string | undefined): Promise<Setti
     const version = await call("application", "get_key", [atom("libcluster"), atom("vsn")]);
     return {
       options: await call("application", "get_all_env", [atom("libcluster")]),
-      notes: ["These are the values of a running node: there may be secrets among them."],
+      notes: ["These values come from a running node, so they may include secrets."],
       others: [],
       version: version instanceof Tuple ? Buffer.from(version.elements[1] as number[]).toString() : undefined,
     };

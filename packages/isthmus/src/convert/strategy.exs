@@ -1,5 +1,6 @@
-# Recognizes a project's own strategy by simulating one poll, in which DNS returns one address. The strategy is replaced by one of
-# ours if it only starts another strategy, listens to PostgreSQL, connects to fixed names, or connects to one basename at that address.
+# Recognizes a project's custom strategy by simulating one poll, in which DNS returns one address. We replace the
+# strategy with one of ours if all it does is start another strategy, listen to PostgreSQL, connect to fixed node names,
+# or connect to a node at the address that DNS returned.
 defmodule Strategy do
   @addresses %{a: {192, 0, 2, 1}, aaaa: {0x2001, 0xDB8, 0, 0, 0, 0, 0, 1}}
   @database ~w(hostname port username password database)a
@@ -12,13 +13,13 @@ defmodule Strategy do
 
   def settle(other), do: other
 
-  # the other options are those of Ecto and Postgrex
+  # Keeps the options that our strategy understands, and drops those that only Ecto and Postgrex use.
   defp postgres(config) do
     config = Keyword.take(config, @database ++ ~w(url socket_dir ssl ssl_opts channel_name heartbeat_interval)a)
 
     case config[:hostname] do
       %Unknown{url: url} when url != nil ->
-        Run.note("The host of PostgreSQL is cut from a URL. Here port, user, password and database are those of the URL, too.")
+        Run.note("The application takes the PostgreSQL host from a URL. This file also takes the port, user, password and database from that URL.")
         [{:url, url} | Keyword.drop(config, [:url | @database])]
 
       _ ->
@@ -42,7 +43,7 @@ defmodule Strategy do
     sure? = Enum.all?(Run.all(:asked) -- before, &is_binary(elem(&1, 0)))
 
     if topology = (length(seen) == 1 && seen[:topology]) || (sure? && topology(seen, config)) do
-      Run.note("#{inspect(module)} finds nodes as #{inspect(topology[:strategy])} does. What else it does is left out.")
+      Run.note("#{inspect(module)} finds nodes like #{inspect(topology[:strategy])}, which replaces it here. Anything else that it does is not converted.")
       topology
     end
   end

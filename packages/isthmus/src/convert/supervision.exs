@@ -27,10 +27,10 @@ defmodule Supervision do
 
       if module == Supervisor and name in [:start_link, :init] do
         for %Unknown{raises: false, place: place, source: source} when place != nil <- List.flatten(Enum.take(arguments, 1)),
-            do: Run.note("#{place}: #{source} cannot be followed. If it starts topologies, they are missing here.")
+            do: Run.note("#{place}: #{source} could not be evaluated. If it starts topologies, they are missing here.")
       end
 
-      # The call that we could not make may start a supervisor, so look for children among its arguments.
+      # We cannot evaluate this call, but it may start a supervisor, so look for child specs among its arguments.
       if name in [:supervisor, :worker],
         do: children({hd(arguments), hd(Enum.at(arguments, 1))}),
         else: children([{module, List.first(arguments)} | Enum.reject(arguments, &is_atom/1)])

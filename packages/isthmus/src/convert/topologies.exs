@@ -1,12 +1,13 @@
 # Arguments: FILE [NAME=VALUE | NAME]...
 #
-# Finds out which topologies an application passes to libcluster, skycluster or dns_cluster. FILE is any file of the project.
-# The last line of output is a base64 external term: {:ok, options, notes, others} or {:error, code, message}. `others` lists the
-# branches that were not taken, as [{condition, topologies}]. If choosing a branch would be a guess, `options` is empty.
+# Finds out which topologies an application passes to libcluster, skycluster or dns_cluster. FILE is any file of the
+# project. The last line of output is {:ok, options, notes, others} or {:error, code, message}, as a base64-encoded
+# external term. `others` lists the branches that were not taken, as [{condition, topologies}]. If we cannot tell which
+# branch applies, `options` is empty.
 #
-# The project is interpreted, never compiled. It can call only the functions in Library, and a value is evaluated only when the
-# topologies need it. Environment variables are never read, so no secret can end up in the output. A branch that depends on one
-# first treats it as unset, and the application is then followed again for each other possibility.
+# The project is interpreted, never compiled. It can call only the functions in Library, and a value is evaluated only
+# when the topologies need it. Environment variables are never read, so no secret can end up in the output. If a branch
+# depends on a variable, the first run assumes that the variable is unset, and further runs try the other values.
 defmodule Reader do
   @runs 200
 
@@ -15,7 +16,7 @@ defmodule Reader do
     main = best(runs)
     sides = for run <- Enum.uniq_by(runs, & &1.options) -- [main], run.whole, do: run
     deciding = for run <- runs, run.changed, {key, _} <- run.given, not is_map_key(given, key), uniq: true, do: key
-    # The only assumption that we make when other branches also have topologies is that a variable is unset.
+    # If other branches also have topologies, choose the main run only if it assumes nothing but unset variables.
     assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
     undecided? = main.idle or Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
@@ -25,7 +26,7 @@ defmodule Reader do
       for run <- if(undecided?, do: [main | sides], else: sides) do
         keys = if run == main, do: assumed, else: Enum.filter(deciding, &is_map_key(run.given, &1))
         conditions = Enum.map(keys, &"#{with %Unknown{} <- &1, do: &1.source} #{condition(&1, run)}")
-        {Enum.join(if(run.idle, do: ["something starts these" | conditions], else: conditions), " and "), run.options[:topologies]}
+        {Enum.join(if(run.idle, do: ["the application starts these topologies" | conditions], else: conditions), " and "), run.options[:topologies]}
       end
 
     notes = Enum.flat_map(if(main.filled, do: [main | sides], else: runs), & &1.notes)
@@ -36,23 +37,23 @@ defmodule Reader do
   end
 
   defp decision(%Unknown{} = key, main) do
-    chosen = main && " These are for when it #{condition(key, main)}."
-    "#{key.place && "#{key.place}: "}#{key.source} decides about the topologies.#{chosen}"
+    chosen = main && " This file assumes that it #{condition(key, main)}."
+    "#{key.place && "#{key.place}: "}The topologies depend on #{key.source}.#{chosen}"
   end
 
   defp decision(name, main) do
-    advice = if main[:given][name] == :set, do: "if it is not, add --env #{name}", else: "else add --env #{name}=VALUE"
-    "#{name} decides about the topologies.#{main && " These are for when it #{condition(name, main)}; #{advice}."}"
+    advice = if main[:given][name] == :set, do: "If it is not, add --env #{name}", else: "Otherwise, add --env #{name}=VALUE"
+    "The topologies depend on #{name}.#{main && " This file assumes that it #{condition(name, main)}. #{advice}."}"
   end
 
-  # Variables that the release's start script sets are not visible to a program that runs next to the release.
+  # Warns about variables that the release's env.sh sets, because a separately started `isthmus form` does not see them.
   defp script_notes(written) do
     used = ["RELEASE_NODE", "RELEASE_COOKIE" | String.split(inspect(written, limit: :infinity), ~r/\W+/)]
 
     for path <- Project.files("rel/env.sh.eex"),
         set = Regex.scan(~r/^\s*export +(\w+)=/m, File.read!(path), capture: [1]),
         [_ | _] = names <- [for([name] <- set, name in used, uniq: true, do: name)],
-        do: "rel/env.sh.eex sets #{Enum.join(names, ", ")}: start isthmus form from there, or give it the same values."
+        do: "rel/env.sh.eex sets #{Enum.join(names, ", ")}. Start isthmus form from that script, or give it the same values."
   end
 
   defp umbrella_notes(main) do
@@ -70,7 +71,8 @@ defmodule Reader do
     end
   end
 
-  # Topologies in the configuration that no run has started. A dependency, which is never followed, may start them.
+  # Lists topologies that are configured but that no run has started. A dependency may start them, and we do not
+  # evaluate dependencies.
   defp unstarted(%{starters: []}, _), do: []
 
   defp unstarted(main, runs) do
@@ -80,14 +82,15 @@ defmodule Reader do
 
     for {name, _} = topology <- all, name != :dns_cluster, not Enum.any?(started, &same?.(topology, &1)) do
       place = Project.place_of(name) || "the configuration"
-      {"a dependency or other code that was not followed starts this topology from #{place}", [topology]}
+      {"a dependency or other code that was not evaluated starts this topology from #{place}", [topology]}
     end
   end
 
-  # The first run whose topologies connect something.
+  # Picks the first run whose topologies can connect nodes, or else the first run that has any topologies.
   defp best(runs), do: Enum.max_by(runs, &{&1.whole, &1.filled})
 
-  # The topologies in configuration files that were not read. Those for development are offered only if there are no others.
+  # Lists the topologies in configuration files that were not read. Development topologies are included only as a last
+  # resort.
   defp elsewhere(main, given) do
     development = Project.files("config/dev.exs")
 
@@ -108,7 +111,8 @@ defmodule Reader do
     end
   end
 
-  # Starts from the application's start function. If that finds no topologies, searches the project for fragments.
+  # Evaluates the application's start function. If that finds no topologies, searches the rest of the project (see
+  # pieces/0).
   defp runs(given) do
     from = &explore(&1, [{&2, %{options: nil, asked: []}}], [])
     filled? = &Enum.any?(&1, fn run -> run.filled end)
@@ -124,24 +128,25 @@ defmodule Reader do
     end
   end
 
-  # There are topologies when the given variables are left out. Blame the variables only if we understood the branch
-  # that they select.
+  # Explains why there are topologies without the --env variables, but none with them. The variables are named as the
+  # cause only if we could evaluate the whole branch that they select.
   defp why_none(run, usual) do
     case Enum.filter(run.unknown -- Enum.flat_map(usual, & &1.unknown), & &1.place) do
-      [] -> ["With these variables it starts none."]
-      all -> for one <- Enum.take(all, 3), do: "#{one.place}: #{one.source} cannot be followed, and may start topologies."
+      [] -> ["With these --env values, the application starts no topology."]
+      all -> for one <- Enum.take(all, 3), do: "#{one.place}: #{one.source} could not be evaluated, and may start topologies."
     end
   end
 
-  # Explores runs with more and more assumptions. Runs that changed the result are extended first.
+  # Runs the application again and again, each time with one more assumption about a variable or an unknown value.
+  # Assumptions that changed the topologies are explored first.
   defp explore(_, queue, runs) when queue == [] or length(runs) == @runs, do: Enum.sort_by(runs, &map_size(&1.given))
 
   defp explore(start, [{given, before} | queue], runs) do
     run = in_own_process(start, given)
     run = Map.put(run, :changed, run.options != before.options)
     main = Enum.find(runs, & &1.whole)
-    # Follow the new questions that an assumption raises, and older ones only while still searching for topologies.
-    # A run makes at most two assumptions about Unknown values.
+    # Queue a run for each value that this run was the first to branch on. Revisit values from earlier runs only while
+    # we are still searching for topologies. A run makes at most two assumptions about Unknown values.
     closed = if run.changed and not (run.whole and main != nil), do: main[:asked] || [], else: before.asked
 
     more =
@@ -205,7 +210,7 @@ defmodule Reader do
     with [] <- Enum.filter(modules(nil), starts?), do: Enum.filter(modules(:application), starts?)
   end
 
-  # The modules in the given file, and the modules that have this trait.
+  # The modules in the given file, and the project's modules that have this trait (see Project.index/0).
   defp modules(trait) do
     for {module, {path, traits}} <- Project.index(), path == Project.file() or trait in traits, not Project.sibling?(path), do: module
   end
@@ -240,10 +245,10 @@ defmodule Reader do
     has? = &Enum.any?(Project.files("mix.{exs,lock}"), fn path -> File.read!(path) =~ ~r/:libcluster, "[~>= ]*#{&1}/ end)
     needs_call? = own == [] or has?.("[3-9]")
     Process.put(:idle, Project.root() != nil and applications() != [] and needs_call?)
-    exception = unless needs_call?, do: "; libcluster before 3 needs none"
+    exception = unless needs_call?, do: " (libcluster before version 3 starts them by itself)"
 
     if needs_call? or not has?.("[0-2]"),
-      do: Run.note("No call was found that starts these with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
+      do: Run.note("No code was found that starts these topologies with MIX_ENV=#{Configuration.env()}#{exception}.", "strategy:")
   end
 
   defp results(module) do

@@ -1,5 +1,5 @@
-# A run follows the application once, under one set of assumptions about the environment. Each run is a process that keeps its
-# state in the process dictionary.
+# A run evaluates the application once, under one set of assumptions about the environment. Each run is a process that
+# keeps its state in the process dictionary.
 defmodule Run do
   def all(key), do: Process.get(key, [])
   def add(key, item), do: item in all(key) || Process.put(key, all(key) ++ [item])
@@ -75,8 +75,8 @@ defmodule Value do
     end
   end
 
-  # Resolves a value that a branch depends on. An open value is recorded as a question for later runs, and counts as unset unless
-  # this run has an answer for it.
+  # Resolves a value that a branch depends on. If the value is open, it counts as unset unless this run assumes
+  # otherwise. It is also recorded under `:asked`, so that later runs try the other possibilities.
   def known(value, answers \\ [])
   def known(%Unknown{raises: false, url: nil} = value, answers), do: if(set?(value, answers), do: value)
 
@@ -120,7 +120,7 @@ defmodule Value do
 
   # Prepares a value for convert.ts, which recognizes an Unknown by the form `#{source}`.
   def export(%Unknown{source: source, place: place}) do
-    if place, do: Run.note("#{place}: #{source} has no value here.")
+    if place, do: Run.note("#{place}: #{source} could not be evaluated.")
     "\#{#{source}}"
   end
 

@@ -1,8 +1,8 @@
-// What the documentation of libcluster 1, 2 and 3 and of skycluster shows, strategy by strategy.
+// Converts the examples from the documentation of skycluster and of libcluster 1, 2 and 3, strategy by strategy.
 import { beforeAll, describe, expect, it } from "vitest";
 import { checkForm, converted, mixLock } from "./support.ts";
 
-/** A name, the topology in Elixir, and in YAML. */
+/** Each case has a name, a topology in Elixir, and the expected YAML. */
 type Case = readonly [name: string, elixir: string, yaml: string];
 
 const VERSION_3: readonly Case[] = [
@@ -209,7 +209,7 @@ const VERSION_2: readonly Case[] = [
       child_spec: [restart: :transient]
     ]`,
     `
-# Not converted: child_spec has no counterpart.
+# Not converted: child_spec has no equivalent in isthmus form.
 office:
   strategy: epmd
   config:
@@ -281,7 +281,7 @@ describe.each([
       ...mixLock(version),
     };
     const { topologies, yaml } = await converted(files);
-    // each with the comments before it
+    // Each topology includes the comments that precede it.
     parts = topologies.match(
       /^# \w+ is not converted: it has no strategy\.\n|(?:^#.*\n)*^\w+:\n(?: .*\n)+/gm,
     )!;
@@ -305,7 +305,7 @@ describe("one strategy without topologies", () => {
         multicast_ttl: {:system, :integer, "SHOP_TTL", 1}
     `);
     expect(topologies).toBe(`\
-# The options are for Cluster.Strategy.Gossip: another strategy needs its own.
+# The options are for Cluster.Strategy.Gossip. If the variable selects another strategy, change them.
 main:
   strategy: \${SHOP_STRATEGY:-Cluster.Strategy.Gossip}
   config:
@@ -346,7 +346,7 @@ main:
   it("skycluster: epmd, which connected nothing by itself", async () => {
     const { topologies, yaml } = await converted(`config :skycluster, strategy: Cluster.Strategy.Epmd`);
     expect(topologies).toBe(`\
-# The strategy has no hosts, so it connected nothing: name the nodes.
+# The strategy has no hosts, so libcluster connected no nodes. List the nodes under hosts.
 main:
   strategy: epmd
   config:
@@ -355,7 +355,7 @@ main:
     await checkForm(yaml);
   });
 
-  it("libcluster 1: gossip, and what belongs to another strategy", async () => {
+  it("libcluster 1: gossip, with options of another strategy", async () => {
     const { topologies, yaml } = await converted(`
       use Mix.Config
       config :libcluster,

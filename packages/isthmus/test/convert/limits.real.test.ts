@@ -1,4 +1,4 @@
-// What `convert` must not do: let the project reach files, use unbounded memory, or leave something out without saying so.
+// `isthmus convert` must not let a project access files or use unbounded memory, and must not omit anything silently.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,7 +30,7 @@ config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
   b: Enum.into(["x"], Map.new(fields)),
   c: Enum.into(["x"], Map.merge(%{}, collected)),
   d: (for line <- Map.put(collected, :path, __DIR__ <> "/runtime.exs"), do: {line})]]]`);
-  expect(topologies.match(/only the application/g)).toHaveLength(4);
+  expect(topologies.match(/only the running application/g)).toHaveLength(4);
   expect(topologies).not.toContain("fields =");
   expect(readdirSync(folder)).toEqual([]);
 });
@@ -43,7 +43,7 @@ it("stops at its memory limit", async () => {
   });
 });
 
-it("says that a folder is no Mix project", async () => {
+it("reports a folder that is not a Mix project", async () => {
   await expect(evaluate(emptyFolder(), [])).rejects.toThrow("has no mix.exs");
 });
 
@@ -93,13 +93,13 @@ it("shows what a dependency may start beside dns_cluster, and keeps the project'
   expect(topologies).toMatch(
     /# When a dependency .* starts this topology from config\/config.exs:2.*- lan@h/s,
   );
-  expect(notes).toContain("lib/shop.ex:3: Platform.child() cannot be followed");
+  expect(notes).toContain("lib/shop.ex:3: Platform.child() could not be evaluated");
 });
 
 it("does not claim that code which it cannot follow starts no topologies", async () => {
   const children = `if(System.get_env("OTHER"), do: Platform.children(), else: [{Cluster.Supervisor, [${topology("lan")}]}])`;
   const files = { "mix.exs": "", "lib/shop.ex": application("Shop", children) };
   await expect(converted(files, ["OTHER=1"])).rejects.toThrow(
-    "lib/shop.ex:3: Platform.children() cannot be followed",
+    "lib/shop.ex:3: Platform.children() could not be evaluated",
   );
 });

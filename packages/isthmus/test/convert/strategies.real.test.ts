@@ -1,11 +1,11 @@
-// Strategies that an application has written itself, and options that need more than another name.
+// Converts an application's custom strategies, and options that need more than renaming.
 import { beforeAll, describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { checkForm, converted, mixLock } from "./support.ts";
 
 const CONNECT = "Cluster.Strategy.connect_nodes(state.topology, state.connect, state.list_nodes, nodes)";
 
-/** A strategy that connects what an expression gives, round after round. */
+/** The source of a strategy that periodically connects to the nodes that an expression returns. */
 const polling = (name: string, nodes: string) => `
 defmodule ${name} do
   use GenServer
@@ -80,7 +80,7 @@ describe("strategies of the application", () => {
   );
 });
 
-it("gives options the meaning that they had", async () => {
+it("preserves the meaning of options", async () => {
   const { yaml } = await converted({
     "runtime.exs": `
 uri = URI.parse(System.get_env("URL"))

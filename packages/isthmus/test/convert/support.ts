@@ -5,16 +5,16 @@ import { convert } from "../../src/convert/convert.ts";
 import { evaluate } from "../../src/convert/settings.ts";
 import { parseFormConfig } from "../../src/form/config.ts";
 
-/** What a conversion gave. */
+/** The result of a conversion. */
 export interface Converted {
-  /** What stands under `topologies:`, not indented. */
+  /** The YAML under `topologies:`, without its indentation. */
   readonly topologies: string;
-  /** The comments on top. */
+  /** The comments at the top of the file. */
   readonly notes: string;
   readonly yaml: string;
 }
 
-/** Converts the first of the files, which are those of a project; the variables are `--env`. */
+/** Writes the files into a temporary project, and converts the first one. `variables` are passed as `--env`. */
 export async function converted(
   files: string | Readonly<Record<string, string>>,
   variables: readonly string[] = [],
@@ -29,13 +29,17 @@ export async function converted(
     const [file] = Object.keys(project) as [string];
     const yaml = await convert(await evaluate(join(folder, file), variables), file);
     const [head, topologies] = yaml.split("\ntopologies:\n") as [string, string];
-    return { yaml, topologies: topologies.replace(/^ {2}/gm, ""), notes: head.split("\n# Run it")[0]! };
+    return {
+      yaml,
+      topologies: topologies.replace(/^ {2}/gm, ""),
+      notes: head.split('\n# Run "isthmus form')[0]!,
+    };
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-/** Whether `isthmus form` takes a configuration as it is. @throws IsthmusError `CONFIG_INVALID` */
+/** Checks that `isthmus form` accepts a configuration unchanged. @throws IsthmusError `CONFIG_INVALID` */
 export async function checkForm(yaml: string, variables: Readonly<Record<string, string>> = {}) {
   const env = { RELEASE_NODE: "app@10.0.0.5", RELEASE_COOKIE: "c", ...variables };
   return await parseFormConfig(yaml, { file: "isthmus.yaml", env });
