@@ -4,7 +4,7 @@ import { drawMap } from "./map.js";
 import { counted, duration, legible, merged, Rates, readable, sharedGroups, short, size } from "./rates.js";
 
 const POLL_MS = 2000;
-/** Longer lists are cut. Nodes with a problem come first. */
+/** Longer lists are truncated, after sorting nodes with a problem to the top. */
 const MAX_NODES = 15;
 const MAX_ROUTE_NODES = 6;
 const MAX_LINES = 60;
@@ -23,8 +23,8 @@ function h(tag, className, ...children) {
 }
 
 /**
- * Shows one element for each item. An element is replaced only when its item changes, so that a selection, or a button that has the
- * focus, stays.
+ * Renders one element for each item. An element is replaced only when its item changes, so that selected text and
+ * keyboard focus survive a refresh.
  */
 function list(parent, items, make) {
   const before = new Map(Array.from(parent.children, (element) => [element.dataset.item, element]));
@@ -60,10 +60,12 @@ function cell(label, text, className = "") {
   return td;
 }
 
-/** The rows of the traffic table: each name, followed by its nodes if there is more to say than "it is on this one". */
+/**
+ * Builds a route's rows in the traffic table. Its nodes get rows of their own, unless there is just one and it is up.
+ */
 function trafficRows({ nodes, ...route }) {
   if (nodes === undefined) return [route];
-  // a server that runs on one of many nodes is normal, so the others are not listed
+  // Nodes without the process are not listed, because a server often runs on only one of many nodes.
   const shown = nodes.filter(({ state, answers, failures }) => state !== "missing" || answers + failures > 0);
   const isNowhere = nodes.every(({ state }) => state === "missing" || state === "disconnected");
   if (isNowhere) return [{ ...route, place: "on no connected node", isNowhere }];
@@ -107,7 +109,9 @@ function nodeRow({ node, state, inFlight, answers, mean, failures }) {
   );
 }
 
-/** A call and the calls under it. All bars of the list share one scale, whose full width is `longestMs`. */
+/**
+ * Renders a call and its nested calls as bars. All bars in the list share one scale, whose full width is `longestMs`.
+ */
 function slowCall({ traceId, time, parts, longestMs }) {
   const rows = parts.map(({ depth, afterMs, ms, outcome, operation, name, from, to = "?", toNode = to }) => {
     const what = h(
@@ -258,7 +262,7 @@ function show(status, readiness) {
     );
 }
 
-/** An excerpt from a file follows the reason after an empty line. */
+/** Renders one problem. Text after an empty line is an excerpt from a file, and is shown preformatted. */
 function reasonLine(reason) {
   const [text, ...excerpts] = reason.split("\n\n");
   return h("li", "", text, ...excerpts.map((excerpt) => h("pre", "", excerpt)));

@@ -1,18 +1,21 @@
-// The map: a disc for each cluster with a dot for each node, and a stream for each direction in which something is allowed. All
-// streams pass near the middle, where the bridge is.
+// Draws the console's map. Each cluster is a disc with a dot for each node. Each direction in which traffic is allowed
+// is an animated curve (a "stream") that passes near the middle, where the bridge is.
 import { legible, short } from "./rates.js";
 
 const RADIUS = 46;
 const MAX_DOTS = 61;
-/** With more clusters the numbers would cover each other; the table has them. */
+/** With more streams than this, the rate labels would overlap, so they are hidden. The table still shows the rates. */
 const MAX_LABELS = 12;
-/** The angle between two successive seeds of a sunflower. */
+/** The golden angle, which spreads dots evenly over a disc. */
 const GOLDEN = Math.PI * (3 - Math.sqrt(5));
 
 let drawn = "";
 let streams = new Map();
 
-/** Draws the map again when clusters, nodes or the width have changed; otherwise only the streams change. */
+/**
+ * Redraws the map if the clusters, the nodes or the width have changed. Otherwise it only updates the streams' speeds
+ * and labels.
+ */
 export function drawMap(parent, clusters, traffic) {
   const crossing = new Map();
   for (const { from, to, messages, failures, isRule } of traffic) {
@@ -42,7 +45,7 @@ function draw(width, clusters, crossing) {
   const isNarrow = width < 560;
   const height = (isNarrow ? 400 : 230) + (clusters.length > 2 ? Math.min(clusters.length, 8) * 40 : 0);
   const center = { x: width / 2, y: height / 2 };
-  // on a circle that is stretched until it fills the space
+  // Place the clusters on a circle, and stretch the circle to fill the available space.
   const start = isNarrow ? -Math.PI / 2 : Math.PI;
   const angles = clusters.map((_, i) => start + (i / clusters.length) * 2 * Math.PI);
   const xs = spread(angles.map(Math.cos), center.x, Math.min(380, center.x - 64));
@@ -65,7 +68,7 @@ function draw(width, clusters, crossing) {
   return svg;
 }
 
-/** Scales numbers to `center ± radius`; equal ones stay in the middle. */
+/** Scales numbers to the range `center ± radius`. If they are all equal, they map to `center`. */
 function spread(numbers, center, radius) {
   const [low, high] = [Math.min(...numbers), Math.max(...numbers)];
   const half = (high - low) / 2;
@@ -74,7 +77,7 @@ function spread(numbers, center, radius) {
 
 function drawStream(start, end, center) {
   const length = Math.hypot(end.x - start.x, end.y - start.y);
-  // to the left of its direction, so that two opposite streams do not touch
+  // Bend the curve to its left, so that the streams of opposite directions do not overlap.
   const side = { x: (end.y - start.y) / length, y: -(end.x - start.x) / length };
   const bend = { x: center.x + side.x * 34, y: center.y + side.y * 34 };
   const edge = (from) => {
@@ -93,7 +96,7 @@ function drawStream(start, end, center) {
   return { path: shape("path", { d: `M${a.x},${a.y} Q${bend.x},${bend.y} ${b.x},${b.y}` }), label };
 }
 
-/** @param isAbove whether the name stands above the disc, away from the streams */
+/** @param isAbove whether to put the name above the disc, where it does not cover the streams */
 function drawCluster({ id, port, nodes }, { x, y }, isAbove) {
   const up = nodes.filter(({ state }) => state !== "away").length;
   const state = up === 0 ? "away" : port === undefined ? "remote" : "";

@@ -1,11 +1,11 @@
 import type { BridgeStatus, NodeState, TargetStatus } from "@isthmus/bridge";
 
-/** The current traffic under one name; see `TrafficStatus` for the names. Rates are per second. */
+/** The current traffic of one row in the traffic table. `TrafficStatus` explains `name`. Rates are per second. */
 export interface Rate {
   readonly from: string;
   readonly to: string;
   readonly name: string;
-  /** Whether it is a function of an `rpc` rule, whose messages are also counted under `(rpc)`. */
+  /** Whether this row is a function of an `rpc` rule. Its messages are also counted in the row `(rpc)`. */
   readonly isRule: boolean;
   /** Undefined for traffic without a route. */
   readonly nodes: readonly NodeRate[] | undefined;
@@ -20,7 +20,7 @@ export interface Rate {
   readonly history: readonly number[];
 }
 
-/** The current calls of one route to one node. */
+/** The current rates of one route's calls to one node. */
 export interface NodeRate {
   readonly node: string;
   readonly state: NodeState;
@@ -52,22 +52,22 @@ type Denial = BridgeStatus["denials"][number];
 /** Merges denials that have the same fix, such as a call and its monitor. */
 export declare function merged(denials: readonly Denial[]): (Omit<Denial, "operation" | "secondsAgo"> & {
   readonly operations: readonly string[];
-  /** `just now`, `5 min ago`. */
+  /** When the denial last happened, such as `just now` or `5 min ago`. */
   readonly ago: string;
 })[];
 
 /** Escapes the control characters in a string that came from a peer. */
 export declare function legible(text: string): string;
-/** What an entry of `groups` shares, as the configuration has it: `MyApp.PubSub`, or `room_* (Shop.Groups)`. */
+/** Formats a `groups` entry the way the configuration names it, such as `MyApp.PubSub` or `room_* (Shop.Groups)`. */
 export declare function sharedGroups(entry: {
   readonly scope: string;
   readonly groups: readonly string[];
 }): string;
-/** `1 node`, `2 nodes`. */
+/** Formats a count with its noun, such as `1 node` or `2 nodes`. */
 export declare function counted(count: number, what: string): string;
-/** `0.4`, `18`, `1.2k`. */
+/** Formats a number briefly, such as `0.4`, `18` or `1.2k`. */
 export declare function short(value: number): string;
-/** `0.8 ms`, `1.2 s`; `–` for undefined. */
+/** Formats a duration, such as `0.8 ms` or `1.2 s`. Undefined becomes a dash. */
 export declare function duration(ms: number | undefined): string;
-/** `800 B`, `1.2 kB`. */
+/** Formats a size, such as `800 B` or `1.2 kB`. */
 export declare function size(bytes: number): string;

@@ -54,7 +54,10 @@ export class Rates {
   }
 }
 
-/** The messages of an `rpc` rule count under `(rpc)`, so its own row shows the calls that have ended instead. */
+/**
+ * Adds the route's nodes to its traffic. For a function of an `rpc` rule, it shows the finished calls as messages,
+ * because the bridge counts that function's messages under `(rpc)`.
+ */
 function withRoute(traffic, route) {
   const isRule = route?.kind === "function" && traffic.messages === 0;
   const messages = isRule ? sum(traffic.durations) + traffic.failures : traffic.messages;
@@ -81,7 +84,7 @@ export function routeNodes(targets) {
   return [...routes.values()];
 }
 
-/** A denied call appears twice, once for its monitor, and both have the same fix. */
+/** Merges denials that have the same fix. For example, a denied call is reported twice, as a call and as a monitor. */
 export function merged(denials) {
   const found = new Map();
   for (const { operation, count, secondsAgo, ...about } of denials) {
@@ -96,7 +99,7 @@ export function merged(denials) {
   return [...found.values()];
 }
 
-/** Interpolates within the bucket, as Prometheus does. */
+/** Estimates a quantile from histogram buckets. It interpolates within the bucket, as Prometheus does. */
 function quantile(counts, bounds, part) {
   const total = sum(counts);
   if (total === 0) return undefined;
@@ -121,7 +124,7 @@ function scaled(value, step, units) {
   return `${rounded(value)}${units[unit]}`;
 }
 
-/** What an entry of `groups` shares, as the configuration has it: `MyApp.PubSub`, or `room_* (Shop.Groups)`. */
+/** Formats a `groups` entry the way the configuration names it, such as `MyApp.PubSub` or `room_* (Shop.Groups)`. */
 export function sharedGroups({ scope, groups }) {
   const pubSub = scope === "Elixir.Phoenix.PubSub" && /^'Elixir\.(.+)\.Adapter'$/.exec(groups[0]);
   return pubSub ? pubSub[1] : `${groups.join(", ")} (${scope.replace(/^Elixir\./, "")})`;
@@ -129,13 +132,13 @@ export function sharedGroups({ scope, groups }) {
 
 export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+\/\d+)$/, "$1.$2");
 
-/** `1 node`, `2 nodes`. */
+/** Formats a count with its noun, such as `1 node` or `2 nodes`. */
 export const counted = (count, what) => `${count} ${what}${count === 1 ? "" : "s"}`;
 
 export const short = (value) => scaled(value, 1000, ["", "k", "M", "G"]);
 export const duration = (ms) => (ms === undefined ? "–" : scaled(ms, 1000, [" ms", " s"]));
 export const size = (bytes) => scaled(bytes, 1000, [" B", " kB", " MB", " GB"]);
 
-/** Shows control characters, and those that turn the direction of text, as their numbers. */
+/** Escapes control and bidirectional characters as `\uXXXX`. */
 export const legible = (text) =>
   text.replace(/[^\P{C}\n]/gu, (character) => `\\u${character.codePointAt(0).toString(16).padStart(4, "0")}`);

@@ -2,7 +2,8 @@
 groups:
   - name: isthmus
     rules:
-      # a target that cannot be scraped has no other series than `up`
+      # When a scrape fails, `up` is the target's only series, so recognize a bridge by its job or by its earlier
+      # metrics.
       - alert: IsthmusDown
         expr: |
           up{job=~".*isthmus.*"} == 0
@@ -56,7 +57,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.from }} cannot call {{ $labels.name }} in {{ $labels.to }}"
-          description: No connected node matches the route's nodes, or none has its ready name. isthmus status says which.
+          description: No connected node matches the route's nodes, or none has registered the name in the route's ready key. isthmus status says which.
       - alert: IsthmusNodeSilent
         expr: isthmus_node_silent == 1
         for: 1m
@@ -88,7 +89,7 @@ groups:
           summary: "{{ $labels.instance }} has refused its configuration"
           description: The previous configuration is still in use, and a restart would fail. isthmus status says why.
       - alert: IsthmusCertificateExpires
-        # some certificates are valid for only a day
+        # The second condition keeps the alert quiet for short-lived certificates, which may be valid for only a day.
         expr: |
           isthmus_certificate_remaining_seconds < 21 * 86400
             and isthmus_certificate_remaining_seconds < isthmus_certificate_lifetime_seconds / 5
@@ -103,7 +104,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot save its state file"
-          description: After a restart, the pids that clusters hold of each other's processes would be invalid. isthmus status says why.
+          description: After a restart, the proxy pids that the clusters hold would be invalid. isthmus status says why.
       - alert: IsthmusLogLost
         expr: increase(isthmus_log_lines_lost_total[10m]) > 0
         labels: { severity: warning }
@@ -178,13 +179,13 @@ groups:
           summary: "{{ $labels.instance }} keeps losing its lease"
           description: The lease service is slow or unreachable.
       - alert: IsthmusPoolShrunk
-        # a rolling update adds a bridge for a moment, so the largest size of the last hour would be too high
+        # Compare with a quantile and not the maximum, because a rolling update briefly adds a bridge.
         expr: isthmus_pool_bridges < floor(quantile_over_time(0.75, isthmus_pool_bridges[1h]))
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The pool {{ $labels.pool }} has shrunk to {{ $value }} bridges"
-          description: The others have taken over the calls. If you have scaled down on purpose, this alert ends within an hour.
+          description: The remaining bridges have taken over the calls. If you have scaled down on purpose, this alert ends within an hour.
       - alert: IsthmusPoolAlone
         expr: isthmus_pool_bridges < 2
         for: 5m

@@ -1,3 +1,6 @@
+// The process behind `isthmus run`. It starts the admin server and the bridge, applies reloads, and shuts down in
+// order. With `high_availability`, it starts the bridge only after it has acquired the lease.
+
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -80,7 +83,8 @@ function countsOf({ routes, mirrors, groups, policy }: BridgeConfig): Readonly<R
 function bridgeOptions(config: BridgeConfig) {
   const { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile } = config;
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
-  // a reload keeps the old value of a missing option, so a key that was removed from the file needs its default here
+  // `reload` keeps the old value of an omitted option, so a key that was removed from the file must be reset to its
+  // default here.
   const { tracing, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
   return { ...all, tracing, pool, silentAfterMs } satisfies {
     readonly [Key in keyof AnyBridgeOptions]: AnyBridgeOptions[Key] | undefined;
@@ -117,7 +121,7 @@ class RunningDaemon implements Daemon {
     this.#since = options.clock.now();
   }
 
-  /** The admin server starts first, so that it can report the progress of the start. */
+  /** Starts the admin server first, so that health checks get an answer while the bridge is still starting. */
   async start(): Promise<void> {
     const { availability } = this.#config;
     const logger = this.#logger;
@@ -216,7 +220,7 @@ class RunningDaemon implements Daemon {
     const before = this.#config;
     const config = await this.#options.load({ onRead });
     const { availability } = before;
-    // checking a large file and applying it both take a while, so let the bridge forward messages in between
+    // Parsing a large file and applying it both block the event loop, so let the bridge forward messages in between.
     await setImmediate();
     try {
       await this.#serve(config.admin);
@@ -225,7 +229,7 @@ class RunningDaemon implements Daemon {
       await this.#serve(before.admin);
       throw error;
     }
-    // the lease decides which bridge is active, so it never changes while this one runs
+    // Keep the old lease settings. The lease decides which bridge is active, so changing it needs a restart.
     this.#config = { ...config, availability };
     this.#options.onReload(config);
     this.#activated();
@@ -254,9 +258,9 @@ class RunningDaemon implements Daemon {
     this.#served = admin;
   }
 
-  /** The steps that follow both a start and a reload, once the configuration is active. */
+  /** Logs the configuration's warnings and watches its files. Called at the start and after each reload. */
   #activated(): void {
-    // not rate-limited, because a start and a reload must report the same warnings as `isthmus check`
+    // Bypass the rate-limited logger, so that the log has every warning that `isthmus check` would print.
     logWarnings(this.#options.logger, this.#config);
     this.#reloads.watch(this.#config.watch ? this.#config.files : []);
   }

@@ -6,7 +6,7 @@ export const ISTHMUS_ERRORS = {
   CONFIG_INVALID: {
     meaning:
       "The configuration file has errors. `context.problems` lists each with its line, column, key and message.",
-    cure: "Correct each line that the message shows.",
+    cure: "Fix each problem that the message lists.",
   },
   CONFIG_UNREADABLE: {
     meaning: "The configuration file is missing, unreadable or too large.",
@@ -37,12 +37,12 @@ export const ISTHMUS_ERRORS = {
     cure: "Try `Node.ping/1` on the local node, and check name resolution, epmd, the firewall and the cookie.",
   },
   DISCOVERY_SILENT: {
-    meaning: "`isthmus form`: a strategy did not answer in time (`--dry-run`).",
+    meaning: "`isthmus form --dry-run`: a discovery strategy did not answer in time.",
     cure: "Raise `--timeout`, and check the strategy's options.",
   },
   REMOVAL_GIVEN_UP: {
-    meaning: "`isthmus form`: a node was discovered again before it was disconnected.",
-    cure: "Nothing. The node stays connected.",
+    meaning: "`isthmus form`: a node was about to be disconnected, but discovery found it again.",
+    cure: "No action is needed. The node stays connected.",
   },
   LEASE_OPTIONS_INVALID: {
     meaning: "A lease option is invalid.",
@@ -53,7 +53,7 @@ export const ISTHMUS_ERRORS = {
     cure: "Check the service's address and the bridge's permissions there. `cause` has the service's answer.",
   },
   LEASE_LOST: {
-    meaning: "The lease was not renewed in time, or was taken away.",
+    meaning: "The lease was not renewed in time, or another process has taken it.",
     cure: "Acquire the lease again. `isthmus run` does this by itself.",
   },
   ELIXIR_MISSING: {
@@ -82,7 +82,7 @@ export const ISTHMUS_ERRORS = {
   },
   CLUSTERS_MISSING: {
     meaning: "`isthmus init`: all the given nodes belong to one cluster.",
-    cure: "Name nodes of two clusters. If their names look alike, write each as `CLUSTER=NODE`.",
+    cure: "Give nodes of two clusters. If the node names are similar, write each as `CLUSTER=NODE`.",
   },
   CONFORM_UNREACHABLE: {
     meaning:

@@ -41,7 +41,7 @@ export const ISTHMUS_LOG = {
   },
   "configuration warning": {
     meaning: "The configuration is valid, but it may allow more than you want, or not do what you expect.",
-    cure: "Read `reason`, and look at the `line` of the `file`.",
+    cure: "Read the warning in `reason`. `file` and `line` say where to find the setting.",
   },
   "discovered nodes changed": {
     meaning: "Discovery has added or removed nodes.",
@@ -63,7 +63,7 @@ export const ISTHMUS_LOG = {
   },
   "lease state not read": {
     meaning:
-      "The database refused to return the previous holder's state, so the pids that it handed out no longer work. The lease itself is valid.",
+      "The database refused to return the state that the previously active bridge saved, so that bridge's proxy pids no longer work. The lease itself is valid.",
     cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user.",
   },
   "lease state not saved": {
@@ -106,7 +106,7 @@ export const ISTHMUS_LOG = {
   },
   "node removal postponed": {
     meaning:
-      "Discovery has removed a node that is still running. Disconnecting it would make `global` split the cluster.",
+      "Discovery no longer reports a node that is still running. The node stays connected, because disconnecting it would make `global` split the cluster.",
     cure: "Stop the removed node.",
   },
   "policy not enforced": {
@@ -117,7 +117,7 @@ export const ISTHMUS_LOG = {
     meaning: "The process received SIGHUP.",
   },
   "removed node disconnected": {
-    meaning: "Discovery has removed a node, and it was disconnected.",
+    meaning: "A node was disconnected because discovery no longer reports it.",
   },
   "shutdown failed": {
     meaning: "An error occurred during the shutdown.",

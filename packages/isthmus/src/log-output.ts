@@ -21,7 +21,7 @@ export class LogOutput {
   #isEnding = false;
 
   /**
-   * @param fd must be non-blocking if it is a pipe or a socket. Using `process.stdout` once makes it so
+   * @param fd must be non-blocking if it is a pipe or a socket. Node.js sets that mode when `process.stdout` is first used
    * @param onLost called with the number of dropped lines, once the buffer has drained
    */
   constructor(fd: number, onLost: (lines: number) => void) {
@@ -43,7 +43,7 @@ export class LogOutput {
     process.on("exit", this.#onExit);
   }
 
-  /** How many lines were lost. */
+  /** How many lines have been dropped. */
   get lost(): number {
     return this.#lost;
   }
@@ -73,7 +73,7 @@ export class LogOutput {
     try {
       this.#stream.flushSync();
     } catch {
-      // there is no other place to report it
+      // The log itself has failed, so there is nowhere to report this error.
     }
   }
 }

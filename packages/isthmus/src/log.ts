@@ -11,10 +11,10 @@ export interface LogOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
-/** Values under such a key are never logged, at any depth. */
+/** The value of a key that matches this pattern is never logged, however deeply it is nested. */
 const SECRET_KEY = /cookie|secret|token|passw|passphrase|private_?key/i;
 const HIDDEN = "[hidden]";
-/** Deeper values are left out. */
+/** Values that are nested deeper than this are logged as `[...]`. */
 const MAX_DEPTH = 6;
 
 const COLOURS: Readonly<Record<string, number>> = { debug: 36, info: 32, warn: 33, error: 31 };

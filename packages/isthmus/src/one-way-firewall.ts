@@ -22,9 +22,9 @@ export function nameAfter(name: string, nodes: readonly string[]): string {
 }
 
 /**
- * Finds out whether `node` could lock the bridge out, by letting it open a TCP connection to the bridge's host. A refused connection is
- * harmless, so the bridge does not have to be running.
- * @returns the problem and its fix, or undefined if there is none or the node cannot be asked
+ * Checks whether a firewall could keep the bridge from reconnecting to `node`, by having the node open a TCP connection
+ * to the bridge's host. Only a timeout indicates a problem, so the bridge does not have to be running.
+ * @returns the problem and its fix, or undefined if there is no problem or the check fails
  */
 export async function firewallProblem(
   node: string,
@@ -42,13 +42,16 @@ export async function firewallProblem(
     const ports = await dialledPorts(cluster, call);
     const port = ports[(await Promise.all(ports.map(isDropped))).indexOf(true)];
     if (port === undefined) return undefined;
-    return `Connections from ${node} to ${host}:${port} get no answer, and the bridge's name sorts before the node's. While processes there keep calling the bridge, it cannot reconnect. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
+    return `Connections from ${node} to ${host}:${port} get no answer, and the bridge's name sorts before the node's. As long as processes on that node keep calling the bridge, the node's hanging attempts win over the bridge's, so the bridge cannot reconnect. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
   } catch {
     return undefined;
   }
 }
 
-/** The ports of the bridge's host that the node connects to, as far as they are known before the bridge runs. */
+/**
+ * The ports on the bridge's host that the node will connect to. A port that is chosen only when the bridge starts is
+ * not included.
+ */
 async function dialledPorts({ epmd, listen }: OwnClusterOptions, call: CallNode): Promise<number[]> {
   const fixed = await portArgument("erl_epmd_port", call);
   if (fixed !== undefined) return [fixed];

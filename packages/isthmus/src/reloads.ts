@@ -1,8 +1,8 @@
 // Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its files changes.
 //
-// The watcher polls, because unlike file system events that also notices replaced files and the symbolic links that Kubernetes swaps.
-// It remembers the version of each file from just before the file was last read. After a refused reload it also watches the files that
-// this attempt tried to read, so fixing any of them, or creating a missing one, triggers another attempt.
+// The watcher polls instead of using file system events, which miss replaced files and the symbolic links that
+// Kubernetes swaps. It records each file's metadata just before the file is read. After a failed reload, it also
+// watches the files that the reload tried to read, so fixing or creating any of them triggers another attempt.
 import { statSync } from "node:fs";
 import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
 
@@ -26,7 +26,10 @@ export interface RefusedReload {
 }
 
 const POLL_MS = 1000;
-/** A file may be missing for a moment while it is replaced. After this many polls, a reload reports it. */
+/**
+ * A file may be missing for a moment while it is replaced, so it must be missing for this many polls to trigger a
+ * reload.
+ */
 const MISSING_POLLS = 10;
 const MISSING = "missing";
 
@@ -129,7 +132,10 @@ export class Reloads {
   }
 }
 
-/** Changes whenever the file does. The change time also covers its owner and permissions, which decide whether a secret is accepted. */
+/**
+ * Returns a string that changes whenever the file does. It includes ctime, because a secret file's owner and
+ * permissions decide whether the file is accepted.
+ */
 function versionOf(file: string): string {
   try {
     const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });

@@ -1,13 +1,18 @@
+// Short-lived connections to a running node, for CLI commands such as `call`, `init` and `check --connect`.
+
 import { type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie } from "@isthmus/dist-handshake";
 import { atom, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import { isMissing, readCookie } from "./config/cookie.ts";
 
-/** Calls a function of the node, `call("application", "get_all_env", [atom("shop")])`. */
+/** Calls a function on the node, for example `call("application", "get_all_env", [atom("shop")])`. */
 export type CallNode = (module: string, name: string, args: readonly Term[]) => Promise<Term>;
 
-/** The environment variable with the cookie for commands that connect to a node. An argument would be visible to every local user. */
+/**
+ * The environment variable that holds the cookie. There is no flag for it, because all local users can see a command
+ * line.
+ */
 export const COOKIE_VARIABLE = "ISTHMUS_COOKIE";
 
 /**
@@ -24,13 +29,13 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
   } catch (error) {
     if (file !== undefined || !isMissing(error)) throw error;
     const { code, context, cause } = error;
-    const message = `There is no cookie: ${variable} is not set, and ${context["path"]} does not exist. Set ${variable} to the cookie of the node.`;
+    const message = `There is no cookie: ${variable} is not set, and ${context["path"]} does not exist. Set ${variable} to the node's cookie.`;
     throw new IsthmusError(code, message, { context, cause });
   }
 }
 
 /**
- * Connects to a running node for as long as `use` takes. Our node is hidden, and the other node assigns its name.
+ * Connects to a running node, runs `use`, and disconnects. Our node is hidden, and the other node assigns its name.
  * @throws IsthmusError the codes of connections, and what `use` throws
  */
 export async function withNode<T>(

@@ -20,7 +20,7 @@ export type StandbyState = "standby" | "starting" | "active" | "stopping" | "sto
 /** A service that runs while the lease is held. */
 export interface Active {
   /**
-   * Stops the service. Without a reason it may drain first.
+   * Stops the service. Unless `lost` is given, it may drain first.
    * @param lost why the lease was lost. If given, connections must be closed before the call returns, even during a drain
    */
   close(lost?: IsthmusError): Promise<void>;
@@ -38,7 +38,7 @@ export interface StandbyOptions<T extends Active> {
   readonly clock?: Clock;
 }
 
-/** What a {@link Standby} reports about itself. */
+/** A snapshot of a {@link Standby}, for health checks and metrics. */
 export interface StandbyStatus {
   readonly state: StandbyState;
   /**
@@ -50,7 +50,10 @@ export interface StandbyStatus {
   readonly activations: number;
   /** How many times this process has lost the lease. */
   readonly losses: number;
-  /** Why the lease cannot be acquired. If it can, why it was last lost or why the last start failed. */
+  /**
+   * The error that currently prevents acquiring the lease. Without one, the reason for the last lost lease or failed
+   * start.
+   */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
@@ -96,7 +99,7 @@ export class Standby<T extends Active> {
     return this.#active;
   }
 
-  /** The present state, with counters. */
+  /** Returns the current state and counters. */
   status(): StandbyStatus {
     const { failure, accepted = failure === undefined } = this.#options.lease;
     return {
@@ -166,7 +169,7 @@ export class Standby<T extends Active> {
       }
       closing ??= this.#close(running, lost);
       await closing;
-      // if the lease was lost during the drain, `closing` is now a different promise
+      // If the lease was lost during the drain, `onLost` has replaced `closing`, so wait for the new promise too.
       if (lost !== undefined) await closing;
       return false;
     } catch (error) {

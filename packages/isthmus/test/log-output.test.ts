@@ -10,7 +10,7 @@ afterEach(() => {
   for (const one of cleanup.splice(0).reverse()) one();
 });
 
-/** A pipe that does not block: both ends are one descriptor. */
+/** Opens a non-blocking pipe, with one descriptor for both ends. */
 function pipe() {
   const folder = mkdtempSync(join(tmpdir(), "isthmus-log-"));
   const path = join(folder, "pipe");
@@ -49,13 +49,13 @@ it("keeps lines for a reader that has stopped, and reports how many were lost", 
   const kept = 2000 - output.lost;
   expect(text).toBe(Array.from({ length: kept }, (_, i) => line(i)).join(""));
   expect(reported).toEqual([output.lost]);
-  // none is lost any more
+  // No further lines are dropped.
   output.write(line(1));
   await expect.poll(read).toBe(line(1));
   expect(reported.length).toBe(1);
 });
 
-it.runIf(process.platform === "linux")("does not fail when the disk is full, and at the end, too", () => {
+it.runIf(process.platform === "linux")("does not fail on write or close when the disk is full", () => {
   const fd = openSync("/dev/full", "w");
   cleanup.push(() => closeSync(fd));
   const output = new LogOutput(fd, () => undefined);

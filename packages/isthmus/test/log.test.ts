@@ -29,7 +29,7 @@ describe("the log in JSON", () => {
     });
   });
 
-  it("has no characters that control a terminal, and keeps their value", () => {
+  it("escapes terminal control characters without changing the value", () => {
     const { lines, logger } = logTo();
     const name = "a\u001b\u009b31m\u202eb\u007f\nc é 漢";
     logger.info({ [name]: name }, name);
@@ -60,7 +60,7 @@ describe("the log in JSON", () => {
     });
   });
 
-  it("logs values that JSON does not have", () => {
+  it("logs values that JSON cannot represent", () => {
     const { lines, logger } = logTo();
     const circle: Record<string, unknown> = { n: 2n ** 70n };
     circle["self"] = circle;
@@ -115,7 +115,7 @@ describe("the readable log", () => {
     expect(text).toBe(`${local} warn  node disconnected\nError: no\n    at here\n`);
   });
 
-  it("has text of several lines below, indented", () => {
+  it("prints a multi-line reason below the line, indented", () => {
     expect(readable(line({ reason: "2 problems:\n1:1 a\u001b", file: "x" }), false)).toBe(
       `${local} warn  node disconnected reason=\n    2 problems:\n    1:1 a\\u001b file=x\n`,
     );

@@ -4,7 +4,7 @@ import { FakeClock } from "../../../test/support/fake-clock.ts";
 import type { Lease } from "../src/lease/lease.ts";
 import { startStandby } from "../src/standby.ts";
 
-/** A lease that the test gives and takes. */
+/** A fake lease that the test grants and revokes. */
 class TestLease implements Lease {
   held = false;
   state: string | undefined;
@@ -41,7 +41,7 @@ class TestLease implements Lease {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-/** What runs, as the test sees it. */
+/** A fake service that records when it starts and stops. */
 class Runs {
   readonly lines: string[] = [];
   readonly lease = new TestLease();
@@ -74,11 +74,12 @@ describe("a standby", () => {
     await turn();
     expect(runs.standby.status()).toMatchObject({ state: "active", activations: 1 });
     runs.lease.lose();
-    // before the call returns
+    // The service must be closed synchronously.
     expect(runs.lines).toEqual(["start", "close LEASE_LOST"]);
     await turn();
     expect(runs.standby.status()).toMatchObject({
-      ...{ state: "standby", losses: 1 },
+      state: "standby",
+      losses: 1,
       lastReason: { code: "LEASE_LOST" },
     });
     runs.lease.waiting!();

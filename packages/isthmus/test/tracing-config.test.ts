@@ -36,7 +36,7 @@ it.each([
   expect(await tracing(`{ sample: ${written} }`)).toEqual({ sample }),
 );
 
-it("takes what the file does not say from the variables of OpenTelemetry", async () => {
+it("takes missing settings from OpenTelemetry's environment variables", async () => {
   const env = {
     OTEL_EXPORTER_OTLP_ENDPOINT: "https://collector/otlp/",
     OTEL_EXPORTER_OTLP_HEADERS: "Authorization=Basic%20YQ==, team = a,",
@@ -52,7 +52,9 @@ it("takes what the file does not say from the variables of OpenTelemetry", async
   expect(await tracing("{}", env)).toMatchObject({
     sample: 0.5,
     otlp: {
-      ...{ url: "https://collector/otlp/v1/traces", gzip: true, timeoutMs: 500 },
+      url: "https://collector/otlp/v1/traces",
+      gzip: true,
+      timeoutMs: 500,
       headers: { authorization: "Basic YQ==", team: "a" },
       resource: { "service.name": "edge", zone: "a,b" },
     },
@@ -113,7 +115,7 @@ it("starts with variables that are meant for other programs", async () => {
   expect((await tracing('{ otlp: "http://c" }', env)).otlp!.timeoutMs).toBe(2 ** 31 - 1);
 });
 
-it("warns of the port of gRPC, and checks a file without the secret of a header", async () => {
+it("warns about the gRPC port, and checks a file without a header's secret", async () => {
   const text = `tracing: { otlp: "http://c:4317", headers: { key: "\${KEY}" } }`;
   const { warnings } = await parse(text, {}, { withoutSecrets: true });
   expect(warnings.map(({ message }) => message).join()).toContain("its usual port is 4318");

@@ -11,8 +11,8 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
 };
 
 /**
- * Node and process names come from peers. Even if one were rendered as markup, this policy stops it from running or
- * loading anything.
+ * The Content Security Policy. Node and process names come from peers, so if a bug ever rendered a name as HTML, this
+ * policy would stop it from running scripts or loading anything.
  */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

@@ -20,7 +20,7 @@ const TRUNK_STATES: readonly TrunkState[] = ["down", "up", "suspended"];
 export const METRICS = {
   isthmus_build_info: "The running version.",
   isthmus_ready: "1 when /readyz answers 200.",
-  isthmus_state: "1 for the current state.",
+  isthmus_state: "1 for the bridge's current state, and 0 for the other states.",
   isthmus_activations_total: "How often this bridge became active.",
   isthmus_lease_losses_total: "How often this bridge lost the lease.",
   isthmus_config_info: "The SHA-256 of the configuration in use.",
@@ -32,8 +32,9 @@ export const METRICS = {
   isthmus_log_lines_lost_total: "Log lines that were lost because the disk was full or the reader stopped.",
   isthmus_state_saved: "0 while the state file cannot be saved.",
   isthmus_name_nodes:
-    "Connected nodes on which a route's name is registered, or that cannot be asked (unknown).",
-  isthmus_route_nodes: "The nodes of a route or rpc rule, by whether they can take its calls.",
+    "Connected nodes on which a route's name is registered. The state unknown counts the nodes where the bridge cannot tell.",
+  isthmus_route_nodes:
+    "The number of nodes of a route or rpc rule in each state. The state says whether a node can take calls.",
   isthmus_node_silent: "1 while a connected node has not answered for silent_after_ms.",
   isthmus_node_calls_in_flight: "Calls to routes and rpc rules that the node has not answered yet.",
   isthmus_rule_decisions_total: "A rule's decisions since the policy was loaded.",
@@ -51,14 +52,14 @@ export const METRICS = {
   isthmus_pool_evictions_total: "How often this bridge has told a node to disconnect a frozen bridge.",
   isthmus_pool_listed_nodes: "The cluster's nodes on which this bridge is listed.",
   isthmus_pool_seats:
-    "Seats that this bridge holds in the cluster. The holder of a seat forwards a node's broadcasts.",
+    "Seats that this bridge holds in the cluster. A seat makes one bridge of the pool responsible for forwarding a node's broadcasts.",
   isthmus_mirrors: "Running mirrors.",
   isthmus_mirrors_failed: "Mirrors that failed to start or are missing a connection.",
   isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
   isthmus_groups: "Process groups that are exported to another cluster.",
   isthmus_group_members: "Members of the exported groups.",
   isthmus_group_members_left_out_total: "Members that were left out because of a limit.",
-  isthmus_trunk_state: "1 for the trunk's current state.",
+  isthmus_trunk_state: "1 for the trunk's current state, and 0 for the other states.",
   isthmus_trunk_denied: "1 while NATS permissions keep the two clusters from connecting.",
   isthmus_trunk_resumptions_total: "How often a session was resumed over a new connection.",
   isthmus_trunk_losses_total: "Sessions that were lost.",
@@ -68,12 +69,13 @@ export const METRICS = {
   isthmus_cluster_connections: "The cluster's nodes that are connected to the bridge.",
   isthmus_cluster_slow_nodes: "Nodes with a send backlog of more than 1 MiB.",
   isthmus_cluster_registered: "Whether the bridge's name is registered with epmd.",
-  isthmus_cluster_identities: "Node incarnations of other clusters that the cluster knows.",
+  isthmus_cluster_identities:
+    "Nodes of other clusters for which this cluster has received proxy pids or references. Each restart of a node counts as another node.",
   isthmus_cluster_forwarded_total: "Signals forwarded from the cluster to others.",
   isthmus_cluster_undeliverable_total: "Signals from the cluster whose receiving process or node was gone.",
   isthmus_limit_usage: "The fraction of a limit that is in use, from 0 to 1.",
   isthmus_over_limit_total: "Signals denied because of a limit.",
-  isthmus_discovery_nodes: "Discovered nodes, by whether they are connected.",
+  isthmus_discovery_nodes: "The number of discovered nodes, split into connected and not connected.",
   isthmus_discovery_failed: "Whether the last discovery attempt failed.",
   isthmus_discovery_age_seconds: "Seconds since discovery last answered.",
 } as const;
@@ -104,9 +106,9 @@ export class Metrics {
     return this.#registry.contentType;
   }
 
-  /** The present values of all metrics. */
+  /** Renders the current values of all metrics. */
   async collect(status: DaemonStatus, { ready }: Readiness): Promise<string> {
-    // removed rather than reset, because a reset metric without labels would report 0
+    // Remove the metrics instead of resetting them, because a reset metric without labels would still report 0.
     for (const name of this.#metrics.keys()) this.#registry.removeSingleMetric(name);
     this.#metrics.clear();
     const { version, state, availability, bridge, configuration, certificates } = status;
@@ -176,7 +178,7 @@ export class Metrics {
   }
 
   #routes({ names, targets }: BridgeStatus): void {
-    // every metric labels a route the way the configuration writes it
+    // Label each route with its name as written in the configuration, so that all metrics use the same label.
     const labels = new Map(targets.map(({ from, name }) => [`${from} ${registeredName(name)}`, name]));
     for (const { from, to, name: atom, nodes, unknown } of names) {
       const name = labels.get(`${from} ${atom}`) ?? atom;
@@ -246,7 +248,7 @@ export class Metrics {
     }
   }
 
-  /** Adds to a value, which starts at 0 in each collection. */
+  /** Adds `value` to the series with these labels. Every series starts at 0 on each scrape. */
   #add(name: keyof typeof METRICS, value: number, labels: Readonly<Record<string, string>> = {}): void {
     let metric = this.#metrics.get(name);
     if (metric === undefined) {
@@ -259,7 +261,7 @@ export class Metrics {
   }
 }
 
-/** The histogram's series for one name. */
+/** Converts the call durations of one route into the series of a Prometheus histogram. */
 function bucketsOf({ from, to, name, durations, durationMs }: TrafficStatus) {
   const labels = { from, to, name };
   let total = 0;

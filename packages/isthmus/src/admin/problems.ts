@@ -53,10 +53,10 @@ function functionsWithoutNode({ targets }: BridgeStatus): string[] {
     if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing"))
       return [];
     const why = states.includes("not ready")
-      ? "no node has registered the name given in ready"
+      ? "no node has registered the name given in the route's ready key"
       : states.includes("missing")
         ? "the other site cannot run it"
-        : "no connected node matches its nodes";
+        : "no connected node matches its nodes key";
     return [`${from} cannot call ${name} in ${to}: ${why}.`];
   });
 }

@@ -18,11 +18,15 @@ export interface UnreadyReason {
 }
 
 /**
+ * Computes the answer of `/readyz`.
+ *
  * A cluster is healthy when the bridge is registered there and connected to a node. A cluster of another site is
  * healthy when the trunk is up. The bridge is ready when at least one cluster is healthy, so that one unreachable
- * cluster does not take the bridge out of service for the others. A standby is ready once the lease service has
- * accepted it, because only then could it take over. In a pool, a rolling upgrade stops the next bridge as soon as this
- * one is ready, so the pool can veto readiness.
+ * cluster does not take the bridge out of service for the others.
+ *
+ * A standby is ready once the lease service has accepted it, because only then can it take over. A bridge in a pool
+ * also waits until the pool reports it as ready, because a rolling upgrade stops the next bridge as soon as this one is
+ * ready.
  * @param only if given, only this cluster is considered
  */
 export function readiness(
@@ -42,11 +46,11 @@ export function readiness(
   const reasons = ids.flatMap((cluster) =>
     unready(clusters[cluster], known.get(cluster)).map((reason) => ({ cluster, reason })),
   );
-  const isInOrder = new Set(reasons.map(({ cluster }) => cluster)).size < ids.length;
+  const hasHealthyCluster = new Set(reasons.map(({ cluster }) => cluster)).size < ids.length;
   const unlisted = (bridge.pool?.clusters ?? []).flatMap(({ cluster, unready: reason }) =>
     reason === undefined || !ids.includes(cluster) ? [] : [{ cluster, reason }],
   );
-  return { ready: isInOrder && unlisted.length === 0, state, reasons: [...reasons, ...unlisted] };
+  return { ready: hasHealthyCluster && unlisted.length === 0, state, reasons: [...reasons, ...unlisted] };
 }
 
 function unready(options: ClusterOptions | undefined, status: ClusterStatus | undefined): string[] {

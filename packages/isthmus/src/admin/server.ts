@@ -1,3 +1,6 @@
+// The admin server, which serves the console, health checks, metrics, the status and taps over HTTP. It listens on a
+// TCP port and, optionally, on a Unix socket that only the bridge's user can open.
+
 import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
 import { createServer, IncomingMessage, type Server, ServerResponse } from "node:http";
@@ -17,9 +20,12 @@ export interface AdminOptions {
   readonly host: string;
   /** 0 for any free port. */
   readonly port: number;
-  /** Accepted values of the `Host` header, besides addresses and `localhost`. @default none */
+  /** Host names to accept in the `Host` header. IP addresses and `localhost` are always accepted. @default none */
   readonly hosts?: readonly string[];
-  /** The path of a Unix socket that only the process's user can open. Only there does `/tap` show message contents. @default none */
+  /**
+   * The path of a Unix socket that only the process's user can open. `/tap` shows message contents only on this socket.
+   * @default none
+   */
   readonly socket?: string | undefined;
   readonly status: () => DaemonStatus;
   /** @param cluster if given, only this cluster is considered */
@@ -36,7 +42,7 @@ export interface Admin {
   close(): Promise<void>;
 }
 
-// requests are small
+// Admin requests are small, so tight limits do no harm.
 const MAX_HEADER_BYTES = 8 * 1024;
 const MAX_CONNECTIONS = 64;
 
@@ -130,7 +136,7 @@ function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket
       else respond(response, text(500, "internal error"));
     }
   };
-  // only on Bun and Deno
+  // `onlyRequest` makes Node.js deliver every request as an "upgrade" event. Only Bun and Deno emit "request".
   server.on("request", reply);
   server.on("upgrade", (request: IncomingMessage, socket: Socket) => {
     const response = new ServerResponse(request);
@@ -153,8 +159,8 @@ async function listen(server: Server, at: { host: string; port: number } | { pat
     const { code } = cause as NodeJS.ErrnoException;
     const text =
       "path" in at
-        ? `${at.path} (${code}). Give admin.socket a path in a folder of its user.`
-        : `${at.host}, port ${at.port} (${code}). Give admin.listen another host or port.`;
+        ? `${at.path} (${code}). Set admin.socket to a path in a folder that the bridge's user can write to.`
+        : `${at.host}, port ${at.port} (${code}). Set admin.listen to another host or port.`;
     throw isthmusError("ADMIN_LISTEN_FAILED", `The admin server cannot listen on ${text}`, {
       cause,
       context: at,
@@ -173,14 +179,15 @@ async function listenPrivately(server: Server, path: string): Promise<void> {
   before.destroy();
   // a regular file refuses connections too, and must not be deleted
   if (isStale && lstatSync(path).isSocket()) unlinkSync(path);
-  // listen creates the file synchronously, and it must never be accessible to other users
+  // Set the umask instead of calling chmod later, so that other users never have access. `listen` creates the file
+  // synchronously.
   const mask = process.umask(0o177);
   const listening = listen(server, { path });
   process.umask(mask);
   await listening;
 }
 
-/** @returns undefined when `response` is a tap */
+/** @returns the response to send, or undefined if a tap has taken over `response` */
 async function answer(
   { method, url = "", headers }: IncomingMessage,
   response: ServerResponse,
@@ -202,7 +209,7 @@ async function answer(
     return json(readiness.ready ? 200 : 503, readiness);
   }
   if (path === "/tap" && method === "GET") {
-    // a web page from another origin cannot send this header, so it cannot use up the taps
+    // Browsers do not let a page from another origin send this header, so such a page cannot exhaust the limit on taps.
     if (headers["x-isthmus"] !== "tap")
       return text(403, "Use isthmus tap, or send the header x-isthmus: tap.");
     const { bridge } = options.status();
@@ -210,7 +217,9 @@ async function answer(
     const problem = streamTap(query, response, how);
     return problem === undefined ? undefined : text(400, problem);
   }
-  return consoleFile(path) ?? reports.get(path)?.() ?? text(404, `Use one of /, ${PATHS.join(", ")}.`);
+  return (
+    consoleFile(path) ?? reports.get(path)?.() ?? text(404, `Not found. Use one of /, ${PATHS.join(", ")}.`)
+  );
 }
 
 /** The `Host` header without its port. */

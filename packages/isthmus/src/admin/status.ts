@@ -4,9 +4,9 @@ import type { StandbyStatus } from "../standby.ts";
 
 /** A certificate that the bridge presents to others. */
 export interface CertificateStatus {
-  /** Its place in the configuration, such as `clusters.shop.tls.certificate`. */
+  /** The key that configures the certificate, such as `clusters.shop.tls.certificate`. */
   readonly key: string;
-  /** Both in ISO 8601, UTC. */
+  /** The validity period, in ISO 8601 and UTC. */
   readonly validFrom: string;
   readonly expires: string;
 }

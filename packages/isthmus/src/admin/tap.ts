@@ -26,13 +26,17 @@ export function streamTap(
     if (!bridge.clusters.some((cluster) => cluster.id === id))
       return `There is no cluster ${JSON.stringify(id)}. Use ${bridge.clusters.map((one) => one.id).join(", ")}.`;
   const names = bridge.traffic.filter((one) => one.from === from && one.to === to).map((one) => one.name);
-  // `orders` and `:orders` are the same name, and traffic is labeled the way the route writes it
+  // `orders` and `:orders` are the same name, so find the spelling that the route uses.
   const name = asked && names.find((one) => registeredName(one) === registeredName(asked));
   if (asked !== undefined && name === undefined)
-    return `No route exports ${JSON.stringify(asked)} of ${to} to ${from}. Use ${names.join(", ") || "a name of routes"}.`;
-  if (open.size >= MAX_TAPS) return `There are ${MAX_TAPS} taps already. Stop one of them.`;
+    return `No route exports ${JSON.stringify(asked)} of ${to} to ${from}. Use ${names.join(", ") || "a name that is listed under routes"}.`;
+  if (open.size >= MAX_TAPS)
+    return `${MAX_TAPS} taps are already running, which is the limit. Stop one of them.`;
   const stop = start({
-    ...{ from, to, content, syntax: query.get("syntax") === "elixir" ? "elixir" : "erlang" },
+    from,
+    to,
+    content,
+    syntax: query.get("syntax") === "elixir" ? "elixir" : "erlang",
     ...(name === undefined ? {} : { name }),
     listener: (message) => {
       if (response.socket?.writableNeedDrain === true) return false;

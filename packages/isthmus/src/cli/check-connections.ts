@@ -11,7 +11,7 @@ import { type Asked, askCluster, type ClusterReport } from "./connect/nodes.ts";
 import { type Line, tryLease, trySites } from "./connect/services.ts";
 
 /**
- * Nothing is started and the bridge's node names are not used, so the bridge may be running meanwhile.
+ * The check starts no bridge and does not use the bridge's node names, so it is safe to run next to a running bridge.
  * @returns the report, and whether everything was found
  */
 export async function checkConnections(config: BridgeConfig): Promise<{ text: string; complete: boolean }> {
@@ -58,7 +58,7 @@ function nodeLines({ cluster, node, names, warning }: Asked, config: BridgeConfi
   ];
 }
 
-/** Why a node could not be asked. */
+/** Explains why the check could not connect to a node. */
 export function reasonOf(
   { code, message }: IsthmusError,
   { clusters }: Pick<BridgeConfig, "clusters">,
@@ -84,7 +84,7 @@ function needLine(need: Need, asked: readonly Asked[], { clusters }: BridgeConfi
     return { text: `${title}: ${kind === "process" ? "runs" : "exists"} on ${[...found].join(", ")}` };
   if (need.clusters.some((id) => isRemote(clusters[id]!)))
     return { text: `${title}: not tried, because only the other site's bridge can look for it` };
-  if (answers.length === 0) return { text: `${title}: none of its nodes could be asked`, failed: true };
+  if (answers.length === 0) return { text: `${title}: none of its nodes could be reached`, failed: true };
   const hint = missing.find((one) => one.hint !== undefined)?.hint;
   const text = `${title}: there is no such ${kind} on ${missing.map(({ node }) => node).join(", ")}.`;
   return kind === "process"
@@ -96,7 +96,10 @@ function needLine(need: Need, asked: readonly Asked[], { clusters }: BridgeConfi
     : { text: `${text} ${hint ?? "Check its name and arity."}`, failed: true };
 }
 
-/** Finds the node patterns that match nothing. A literal name in `nodes` is dialled, so it already has a line of its own. */
+/**
+ * Reports node patterns that match no node. Literal names in `nodes` are skipped, because the check has already tried
+ * to connect to them.
+ */
 function unmatchedPatterns(
   { routes, mirrors, policy }: BridgeConfig,
   reports: readonly ClusterReport[],
@@ -137,7 +140,8 @@ function unmatchedPatterns(
     ...mirrors.flatMap((mirror, index) => targets(`mirrors[${index}]`, mirror)),
     ...policy.flatMap((rule, index) => {
       const id = ruleId(rule, index);
-      // A condition may be meant for nodes that come and go, such as remote shells, so it only gets a warning.
+      // `from_nodes` and `to_nodes` may be meant for short-lived nodes such as remote shells, so they only cause a
+      // warning.
       return [
         ...targets(id, rule),
         ...(rule.fromNodes ?? []).flatMap((text) => look(`${id}.from_nodes`, rule.from ?? all, text, false)),
@@ -157,7 +161,7 @@ export function missingScopes(groups: readonly GroupOptions[], asked: readonly A
       if (known.length === 0 || known.some((names) => names.includes(registeredName(scope)))) return [];
       const hint = didYouMean(writtenName(registeredName(scope)), known.flat().map(writtenName));
       return [
-        `no node of ${id} runs the pg scope ${scope}. ${hint ?? "Start it, or correct the key scope."}`,
+        `no node of ${id} runs the pg scope ${scope}. ${hint ?? "Start the scope, or correct its name in the groups entry."}`,
       ];
     }),
   );

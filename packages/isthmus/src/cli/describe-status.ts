@@ -12,7 +12,7 @@ const MAX_NODES = 20;
 /** The text of `isthmus status`. The state comes from another process, so control characters are escaped. */
 export function describeStatus(status: DaemonStatus, { ready, reasons }: Readiness): string {
   const { version, state, uptimeSeconds, availability, bridge } = status;
-  // a bridge of an earlier release may not report these
+  // A bridge that runs an older version may not report these fields.
   const { configuration, certificates = [], problems = [] } = status;
   const lines = [
     `isthmus ${version}, ${state} for ${duration(uptimeSeconds)}, ${ready ? "ready" : "not ready"}`,
@@ -90,8 +90,8 @@ function describeTraffic(bridge: BridgeStatus): string[] {
   const { names = [], rules, denied, wouldBeDenied, relations, policyMode, directConnections } = bridge;
   const lines = ["between clusters"];
   for (const { node, peer, to } of directConnections)
-    lines.push(`  DIRECT      ${node} is connected with ${peer} of ${to}, past the bridge`);
-  // a bridge of an earlier release reports only `names`
+    lines.push(`  DIRECT      ${node} is connected with ${peer} of ${to}, bypassing the bridge`);
+  // A bridge that runs an older version reports `names` but not `targets`.
   if (bridge.targets !== undefined) lines.push(...bridge.targets.map(describeTarget));
   else
     for (const one of names)
@@ -114,14 +114,14 @@ function describeTarget({ from, to, name, priority, weight, nodes }: TargetStatu
     ...(weight === 1 ? [] : [`weight ${weight}`]),
   ];
   const note = options.length === 0 ? "" : ` (${options.join(", ")})`;
-  // a server that runs on one of many nodes is normal, so the others are not listed
+  // Nodes without the process are not listed, because a server often runs on only one of many nodes.
   const shown = nodes.filter(({ state }) => state !== "missing");
   const places = shown.map(({ node, state }) => (state === "up" ? node : `${node} (${state})`));
   const isNowhere = shown.every(({ state }) => state === "disconnected");
   return `  route       ${from} -> ${to} ${name}${note}: ${isNowhere ? "on no connected node" : listed(places)}`;
 }
 
-/** Where a name is registered. */
+/** Lists the nodes on which a name is registered. */
 function placesOf({ nodes, unknown }: BridgeStatus["names"][number]): string {
   const where = [...nodes, ...unknown.map((node) => `${node} (unknown)`)];
   return where.length === 0 ? "on no connected node" : listed(where);

@@ -1,3 +1,5 @@
+// Builds the summary of a valid configuration that `isthmus check` prints.
+
 import type { AnyRouteOptions, PolicyRule } from "@isthmus/bridge";
 import {
   DEFAULT_MAX_MIRRORS,
@@ -28,7 +30,7 @@ export function describeConfig(written: BridgeConfig): string {
   ].join("\n\n");
 }
 
-/** The rules of the policy, in their order. */
+/** Lists the policy's rules in the order in which they are evaluated. */
 function describePolicy({ policy, policyMode }: BridgeConfig): string[] {
   if (policy.length === 0 && policyMode === "enforce") return [];
   const mode = policyMode === "log" ? ", mode log: denied signals are forwarded and logged" : "";
@@ -36,8 +38,8 @@ function describePolicy({ policy, policyMode }: BridgeConfig): string[] {
   return [[`policy, the first rule that matches decides${mode}`, ...rules].join("\n")];
 }
 
-/** One rule on one line. */
-export function describeRule(rule: PolicyRule, i: number): string {
+/** Formats a rule as a single line. */
+function describeRule(rule: PolicyRule, i: number): string {
   const { id, action, from, to, fromNodes, toNodes, names, groups, pid, rpc, operations, nodes } = rule;
   const list = (items: readonly string[] | undefined): string => items?.join(", ") ?? "";
   const subject =
@@ -57,11 +59,11 @@ export function describeRule(rule: PolicyRule, i: number): string {
     fromNodes && `from nodes ${list(fromNodes)}`,
     toNodes && `to nodes ${list(toNodes)}`,
     nodes && `run on ${list(nodes)}`,
-    rule.funs && "funs too",
+    rule.funs && "funs allowed",
     rule.records && "records as tuples for older releases",
     rule.maxBytes && `at most ${rule.maxBytes} bytes`,
     rule.rate && `at most ${rule.rate.perSecond} per second, in bursts of up to ${rule.rate.burst}`,
-    rule.mode === "log" && "only tried: the rules after it decide",
+    rule.mode === "log" && "mode log: its decision is only logged, and later rules decide",
     rule.audit && "logged",
     rule.trace && "with trace tokens",
   ];
@@ -108,7 +110,7 @@ function describeOwn(config: BridgeConfig, id: string, cluster: OwnClusterOption
     ...(node.startsWith("remsh")
       ? []
       : [
-          `  is counted   as a member by libring and Swarm. If you use them, choose a name that starts with remsh`,
+          `  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh`,
         ]),
     `  registers    ${registered}`,
     `  dials        ${whom.length === 0 ? "no node: nodes of the cluster must connect to it" : whom.join(", ")}`,
@@ -143,7 +145,9 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     const denials = Array.from(messages, ([message, rule]) => `${message} (${rule})`);
     const but = denials.length === 0 ? "" : `, but not ${denials.join(", ")}`;
     const choice = nodes.length > 1 ? `, ${BALANCE[balance ?? "first_up"]}` : "";
-    const where = isRemote(clusters[to]!) ? "where the other bridge says" : `on ${nodes.join(", ")}${choice}`;
+    const where = isRemote(clusters[to]!)
+      ? "on a node that the other site's bridge chooses"
+      : `on ${nodes.join(", ")}${choice}`;
     const verb = route.function === undefined ? "may use " : "may call";
     lines.push(`  ${verb}     ${name} of ${to}${but}${renamed(name, as)}, ${where}${describeChoice(route)}`);
     if (route.function !== undefined) {
@@ -192,7 +196,10 @@ function calls(exported: string, node: string): string[] {
   ];
 }
 
-/** A caller that named one bridge of a pool would fail whenever that bridge restarts. */
+/**
+ * Examples for a pool use `via_bridge`, because a call to one particular bridge would fail whenever that bridge
+ * restarts.
+ */
 function poolCalls(exported: string): string[] {
   const name = atom(exported);
   return [

@@ -16,7 +16,7 @@ export function usage(problem: string): number {
   return EXIT.USAGE;
 }
 
-/** The status for an error with this code. */
+/** Maps an error code to an exit status. */
 export function exitStatus(code: string): number {
   return code === "CONFIG_INVALID" || code === "CONFIG_UNREADABLE" ? EXIT.CONFIG : EXIT.FAILED;
 }

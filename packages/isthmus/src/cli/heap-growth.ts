@@ -9,6 +9,6 @@ import { isNodeJs } from "@isthmus/wire/internal";
  * MiB, but it also counts them towards the heap limit, and a small heap reaches that limit first. Large messages would
  * then cause a full collection every 25 MiB and cost twice the CPU time.
  */
-export function leaveRoomForBuffers(): void {
+export function raiseHeapGrowth(): void {
   if (isNodeJs()) setFlagsFromString("--heap-growing-percent=200");
 }

@@ -13,7 +13,7 @@ Examples:
                                  print a starter configuration for two clusters
   isthmus check isthmus.yaml     list the file's problems, or describe what it does
   isthmus check isthmus.yaml --connect
-                                 also try the nodes, routes, sites and lease that it needs
+                                 also test the nodes, routes, sites and lease that it uses
   isthmus check isthmus.yaml --explain "shop -> billing call orders"
                                  show which rule allows or denies this call
   isthmus run isthmus.yaml       link the clusters until SIGTERM
@@ -76,7 +76,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .option("--explain <question>", 'show which rule decides, for example "shop -> billing call orders"')
     .option(
       "--connect",
-      "also try the nodes, processes, functions, sites and lease service that the file needs",
+      "also check that the nodes, processes, functions, sites and lease service in the file can be reached",
     )
     .option("--strict", "exit with status 3 if there are warnings, for CI")
     .addOption(
@@ -87,7 +87,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/check.ts")).check));
   program
     .command("status")
-    .description("show the state of a running bridge (needs the key admin in its configuration)")
+    .description("show the state of a running bridge (its configuration must enable admin)")
     .addOption(adminUrl())
     .addOption(
       new Option("--live", "only check that the process responds, for health checks").conflicts("json"),
@@ -96,7 +96,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .action((options: { readonly live?: boolean }) =>
       runs(async () =>
         options.live
-          ? (await import("./commands/live.ts")).showLife
+          ? (await import("./commands/live.ts")).checkLiveness
           : (await import("./commands/status.ts")).showStatus,
       )(options),
     );
@@ -108,11 +108,11 @@ export async function main(args: readonly string[]): Promise<number> {
   program
     .command("tap")
     .description("print messages as they cross the running bridge, until Ctrl+C")
-    .argument("<route...>", 'clusters and exported name: "shop -> billing orders"')
+    .argument("<route...>", 'the two clusters and the exported name, for example "shop -> billing orders"')
     .addOption(adminUrl())
     .option(
       "--socket <path>",
-      "the bridge's Unix socket (admin.socket); shows values instead of only their shape",
+      "connect to the bridge's admin.socket, which shows the values in messages and not only their shape",
     )
     .option("--elixir", "print terms in Elixir syntax")
     .option("--json", "print JSON lines")
@@ -130,7 +130,7 @@ export async function main(args: readonly string[]): Promise<number> {
       "[config]",
       "configuration file (default: form.yaml, or else the environment variables RELEASE_* and LIBCLUSTER_* or DNS_CLUSTER_QUERY)",
     )
-    .option("--dry-run", "print what it would do, and change nothing")
+    .option("--dry-run", "list the nodes that would be connected, without connecting them")
     .option("--once", "exit when all nodes are connected, or with status 1 after the timeout")
     .option(
       "--wait-for <nodes>",
@@ -165,7 +165,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .addOption(cookieFile())
     .option("--lib <folders...>", "folders with other applications whose types are referenced")
     .addOption(
-      new Option("--profile <profile>", "the profile that the client uses")
+      new Option("--profile <profile>", "the profile option that you pass to @isthmus/client")
         .choices(["elixir", "erlang"])
         .default("elixir"),
     )
@@ -195,9 +195,12 @@ export async function main(args: readonly string[]): Promise<number> {
   withNodeAccess(program.command("conform"))
     .description("test whether a node speaks the distribution protocol as OTP does")
     .argument("[nodes...]", "node names")
-    .option("--process <name>", "name of an echo process, for a node that is not a BEAM")
+    .option(
+      "--process <name>",
+      "registered name of an echo process on the node; needed if the node is not a BEAM",
+    )
     .option("--list", "list the test cases without running them")
-    .option("--only <cases>", "run only these cases or sections: 1.4,7,fragments", collect)
+    .option("--only <cases>", "run only these cases or sections, for example 1.4,7,fragments", collect)
     .option("--skip <cases>", "skip these cases or sections", collect)
     .option("--slow", "also run the cases that wait for the node's timers")
     .option("--dangerous", "also run the cases that are known to crash some nodes")
@@ -241,7 +244,7 @@ export async function main(args: readonly string[]): Promise<number> {
     await program.parseAsync(args, { from: "user" });
     return status;
   } catch (error) {
-    // commander has printed the message
+    // Commander has already printed the message.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
     if (!isIsthmusError(error)) throw error;
     const { readMore } = await import("./commands/explain.ts");
@@ -270,7 +273,7 @@ function withNodeAccess(command: Command): Command {
     .hook("preAction", () => {
       const { tlsCa, tlsCert, tlsKey, tlsServerName } = command.opts();
       if (tlsCa === undefined && (tlsCert ?? tlsKey ?? tlsServerName) !== undefined)
-        command.error("error: TLS needs --tls-ca");
+        command.error("error: TLS needs --tls-ca. Add it, or remove the other --tls flags.");
     });
 }
 
@@ -315,7 +318,7 @@ const WITHOUT_CAUSE: ReadonlySet<string> = new Set([
 ]);
 
 function errorText(error: IsthmusError): string {
-  // the message lists all problems, and the code adds nothing
+  // The message lists every problem, so printing the error code would add nothing.
   if (error.code === "CONFIG_INVALID") return `${error.message}\n`;
   const lines = [`${error.message} (${error.code})`];
   if (WITHOUT_CAUSE.has(error.code)) return lines.join("");
@@ -340,11 +343,11 @@ function url(text: string): string {
   throw new InvalidArgumentError("Give an address such as http://127.0.0.1:4390.");
 }
 
-/** Reads a whole number from 1 to `most`. */
-function upTo(most: number, what: string) {
+/** Returns a parser for a flag that takes an integer from 1 to `max`. */
+function upTo(max: number, what: string) {
   return (text: string): number => {
     const number = Number(text);
-    if (/^\d+$/.test(text) && number >= 1 && number <= most) return number;
-    throw new InvalidArgumentError(`Give ${what} from 1 to ${most}.`);
+    if (/^\d+$/.test(text) && number >= 1 && number <= max) return number;
+    throw new InvalidArgumentError(`Give ${what} from 1 to ${max}.`);
   };
 }

@@ -35,7 +35,7 @@ export function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: AccessOptions):
     ...(tlsCert !== undefined && { cert: readPem("--tls-cert", tlsCert) }),
     ...(tlsKey !== undefined && { key: readPem("--tls-key", tlsKey) }),
     ...(tlsServerName !== undefined && { serverName: tlsServerName }),
-    // When the node connects back to us, its cookie is enough.
+    // If the node connects back to us, it needs only the cookie and no client certificate.
     failIfNoPeerCert: false,
   };
 }

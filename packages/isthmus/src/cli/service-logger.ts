@@ -9,7 +9,7 @@ export interface LogChoice {
   readonly logFormat?: LogOptions["format"];
 }
 
-/** A logger whose configuration can change. */
+/** A logger whose level and format can be changed by a reload. */
 export interface ServiceLogger extends Logger {
   configure(configured: Pick<LogOptions, "level" | "format">): void;
   /** How many lines could not be written. */

@@ -15,7 +15,7 @@ export interface BeamFacts {
   readonly preventsOverlap: boolean;
 }
 
-/** A node answers at once unless it is overloaded. */
+/** The timeout for simple queries, which a node answers at once unless it is overloaded. */
 const ASK_MS = 10_000;
 /** `connect_node` gives up after `net_setuptime`: 7 s by default, 120 s at most. */
 const CONNECT_MS = 130_000;
@@ -33,14 +33,18 @@ export class BeamCalls {
 
   readonly #epmdPort: number | undefined;
 
-  /** @param hidden our own node @param node the BEAM's name @param epmdPort the epmd port of its cluster */
+  /**
+   * @param hidden our own node
+   * @param node the BEAM node's name
+   * @param epmdPort the epmd port of the BEAM node's cluster
+   */
   constructor(hidden: HiddenNode, node: string, epmdPort?: number) {
     this.#hidden = hidden;
     this.#epmdPort = epmdPort;
     this.node = node;
   }
 
-  /** `nodes(connected)`: visible and hidden nodes, without our own. @throws IsthmusError */
+  /** Lists the node's visible and hidden connections, except the one to our own node. @throws IsthmusError */
   async connected(signal: AbortSignal): Promise<string[]> {
     const names = nodeNames(await this.#call(signal, ASK_MS, "erlang", "nodes", [atom("connected")]));
     if (names === undefined) throw this.#unexpected("erlang:nodes/1");
@@ -57,7 +61,8 @@ export class BeamCalls {
     const release = Number(charlist(otp));
     if (!Number.isInteger(release)) throw this.#unexpected("erlang:system_info/1");
     const off = (name: string): boolean => setting(kernel, name) === false;
-    // {ok, [["false"]]} comes from the command-line flag that was used before OTP 25, which later releases still read
+    // Before OTP 25 this was the flag `-connect_all false`, which later releases still accept. It is returned as {ok,
+    // [["false"]]}.
     const flagged =
       flag instanceof Tuple && Array.isArray(flag.elements[1])
         ? flag.elements[1].some((values) => Array.isArray(values) && charlist(values[0]) === "false")
@@ -67,7 +72,7 @@ export class BeamCalls {
     return { release, preventsOverlap };
   }
 
-  /** `net_kernel:connect_node(Peer)`. @throws IsthmusError `PEER_UNREACHABLE` */
+  /** Calls `net_kernel:connect_node(Peer)`. @throws IsthmusError `PEER_UNREACHABLE` */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
     const answer = await this.#call(signal, CONNECT_MS, "net_kernel", "connect_node", [atom(peer)]);
     if (answer === true) return;
@@ -79,7 +84,7 @@ export class BeamCalls {
     );
   }
 
-  /** `erlang:disconnect_node(Peer)`: the connection is closed when it returns. @throws IsthmusError */
+  /** Calls `erlang:disconnect_node(Peer)`, which returns once the connection is closed. @throws IsthmusError */
   async disconnect(peer: string, signal: AbortSignal): Promise<void> {
     await this.#call(signal, ASK_MS, "erlang", "disconnect_node", [atom(peer)]);
   }
@@ -91,13 +96,13 @@ export class BeamCalls {
    */
   async leave(signal: AbortSignal): Promise<void> {
     await this.#call(signal, CONNECT_MS, "global", "disconnect", []);
-    // disconnect the nodes that `global` does not know, such as with `-connect_all false`
+    // Also disconnect the nodes that `global` does not track, for example because of `-connect_all false`.
     for (const peer of nodeNames(await this.#call(signal, ASK_MS, "erlang", "nodes", [])) ?? [])
       await this.disconnect(peer, signal);
   }
 
   /**
-   * `nodes()` on `peer`, called by the local node over their connection.
+   * Asks `peer` for its `nodes()`. The local node relays the call, so we need no connection to `peer`.
    * @returns undefined when `peer` does not answer within `ms`
    * @throws IsthmusError when the local node does not answer
    */

@@ -39,7 +39,7 @@ const epmd = {
 };
 const node = {
   name: about(
-    "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and it has no host, this machine's is added, as the release does.",
+    "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and it has no host, this machine's host name is added, as a release would do.",
     either((raw) => typeof raw === "string" && /^[\w-]+$/.test(raw), v.string(), nodeName),
   ),
   cookie: about("The node's cookie: a string, `{ file: PATH }`, or `{ home: true }`.", cookieSchema),
@@ -48,10 +48,10 @@ const node = {
     v.optional(textOf("an address")),
   ),
   port: about(
-    "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: `ERL_DIST_PORT` unless `epmd` is given; otherwise epmd is asked.",
+    "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: `ERL_DIST_PORT` if it is set and there is no `epmd` key. Otherwise the port is looked up in epmd.",
     v.optional(port),
   ),
-  epmd: about("Where to ask for the node's port.", v.optional(map(epmd))),
+  epmd: about("The epmd in which to look up the node's port.", v.optional(map(epmd))),
   tls: about(
     "Certificates for a node that runs with `-proto_dist inet_tls`. Default: plain TCP.",
     v.optional(tlsSideSchema),
@@ -139,7 +139,7 @@ export interface FormTopology extends TopologyConfig, FormFunctions {}
 /** A checked configuration of `isthmus form`. */
 export interface FormConfig extends Partial<LoadedFile> {
   readonly node: LocalNodeConfig;
-  /** By name, in the order of the file. */
+  /** The topologies by name, in the order in which the file lists them. */
   readonly topologies: Readonly<Record<string, FormTopology>>;
   /** The absolute paths of the file and of the files that it names. Empty unless `watch_config` is set. */
   readonly watched: readonly string[];
@@ -177,7 +177,7 @@ function environmentConfig(
   const problem = !RELEASE_NODE
     ? "RELEASE_NODE must be the full name of the local node, such as shop@10.0.0.5."
     : !RELEASE_COOKIE &&
-      `RELEASE_COOKIE must be the cookie of the local node, which a release has in ${RELEASE_ROOT ? `${RELEASE_ROOT}/` : ""}releases/COOKIE.`;
+      `RELEASE_COOKIE must be the local node's cookie. A release stores it in ${RELEASE_ROOT ? `${RELEASE_ROOT}/` : ""}releases/COOKIE.`;
   if (problem) {
     const message = `Without ${DEFAULT_FILE}, the environment variable ${problem}`;
     throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
@@ -213,7 +213,7 @@ export async function parseFormConfig(
   );
 }
 
-/** Fills in what a release takes from its environment: the host of its name, and its port. */
+/** Applies a release's defaults from the environment: the host part of the node name, and the distribution port. */
 function completeNode(reader: ConfigReader, node: NodeInput, env: Environment): NodeInput {
   const { ERL_DIST_PORT } = env;
   const usesVariable =
@@ -257,7 +257,11 @@ function localNode(reader: ConfigReader, node: NodeInput): LocalNodeConfig {
   const { name, host } = parseNodeName(node.name);
   // Swarm and libring ignore nodes with this prefix
   const as = node.as ?? `remsh-isthmus-form-${name}@${host}`;
-  if (as === node.name) reader.add(["node", "as"], "is the name of the local node; this one needs its own.");
+  if (as === node.name)
+    reader.add(
+      ["node", "as"],
+      "is the same as node.name. Choose a different name for the hidden node of isthmus form.",
+    );
   if (node.port !== undefined && node.epmd !== undefined) {
     reader.add(["node", "epmd"], "is not used when node.port is given. Remove one of them.", "key");
   }

@@ -39,9 +39,9 @@ export interface FormationStatus {
   readonly topologies: readonly TopologyStatus[];
 }
 
-/** Short delays: the local node is on the same host, and nothing works without it. */
+/** Reconnect to the local node quickly, because it is on the same host and nothing works without it. */
 const LOCAL_BACKOFF = { firstMs: 250, maxMs: 5000 };
-/** Longer than a BEAM's `net_setuptime` can be. */
+/** Longer than the largest `net_setuptime` (120 s), so that the BEAM node gives up before we do. */
 const CONNECT_TIMEOUT_MS = 150_000;
 
 /**
@@ -114,7 +114,7 @@ export class Formation implements AsyncDisposable {
     });
   }
 
-  /** Calls `listener` when it turns out that another process with our name is connected to the local node. */
+  /** Calls `listener` if the local node refuses us because another process is already connected under our node name. */
   onDuplicate(listener: () => void): void {
     this.#link.on((event) => {
       if (event.type === "connect_failed" && event.error.code === "NODE_NAME_TAKEN") listener();
@@ -231,7 +231,7 @@ export class Formation implements AsyncDisposable {
   }
 
   #endSession(): void {
-    // stop before the abort, or the running cluster would log aborted calls as failures
+    // Stop the cluster before aborting its calls, or it would log them as failures.
     const stopped = this.#stopCluster();
     this.#session.abort();
     this.#enqueue(async () => {
@@ -272,7 +272,10 @@ export class Formation implements AsyncDisposable {
     this.#cluster.on((event) => this.#log(event));
   }
 
-  /** Topologies with the same functions share connections. */
+  /**
+   * Returns the hooks for a topology's custom functions. Topologies with the same functions share their hooks and
+   * connections.
+   */
   #hooksOf(functions: FormFunctions, own: Map<string, ClusterHooks>): ClusterHooks {
     const key = JSON.stringify(functions);
     if (key === "{}") return this.#hooks;

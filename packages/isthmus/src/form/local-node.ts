@@ -28,7 +28,8 @@ export interface LocalNodeListener {
 const DEFAULT_INTERVAL_MS = 5000;
 
 /**
- * Tracks the connections of the local BEAM node: reads them after each node event there, and polls in case an event was missed.
+ * Tracks the connections of the local BEAM node. It reads them after each of that node's `nodeup` and `nodedown`
+ * events, and also polls in case it missed an event.
  */
 export class LocalNode {
   readonly calls: BeamCalls;
@@ -129,7 +130,7 @@ export class LocalNode {
       this.#connected = new Set(connected);
     } catch (error) {
       if (signal.aborted) return;
-      // the owner of the connection dials again, with backoff
+      // Disconnect, so that the code that owns the connection reconnects with backoff.
       this.#options.logger.warn({ node: this.#options.name, err: error }, "local node not responding");
       this.#options.hidden.disconnect(this.#options.name);
       return;
@@ -196,7 +197,7 @@ export class LocalNode {
       this.#compare(await this.calls.connected(signal));
       this.#hasFailed = false;
     } catch (error) {
-      // a lost connection is reported by its own event
+      // A closed connection is reported through its node event, so there is nothing to log here.
       if (signal.aborted) return;
       const { logger, name } = this.#options;
       const level = this.#hasFailed ? "debug" : "warn";

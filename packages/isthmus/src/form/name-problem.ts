@@ -18,7 +18,7 @@ export async function nameProblem(
   const { name, host } = parseNodeName(peer);
   if (isLongHost(ownHost) !== isLongHost(host)) {
     const [long, short] = isLongHost(host) ? [peer, node] : [node, peer];
-    return `${long} is a long name and ${short} a short one, which Erlang does not connect. Start both nodes with -name, or both with -sname.`;
+    return `Erlang cannot connect a node with a long name (${long}) to a node with a short name (${short}). Start both nodes with -name, or both with -sname.`;
   }
   const listed = await listNames({
     host,
@@ -28,6 +28,6 @@ export async function nameProblem(
   }).catch(() => undefined);
   const names = listed?.nodes.map((one) => one.name);
   if (names === undefined || names.includes(name)) return undefined;
-  const others = names.length === 0 ? "no node" : names.slice(0, 10).join(", ");
-  return `epmd on ${host} lists ${others}, and not ${name}. Start the node, or correct its name in the topology.`;
+  const others = names.length === 0 ? "It lists no nodes" : `It lists ${names.slice(0, 10).join(", ")}`;
+  return `${name} is not registered with epmd on ${host}. ${others}. Start the node, or correct its name in the topology.`;
 }

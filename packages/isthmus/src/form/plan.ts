@@ -1,3 +1,5 @@
+// `isthmus form --dry-run`: runs each discovery strategy once, and reports which nodes would be connected.
+
 import { type Discovery, loadStrategy } from "@isthmus/strategies";
 import { type Clock, type IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import type { TopologyConfig } from "../config/topology.ts";
@@ -83,13 +85,13 @@ export async function makePlan(config: FormConfig, options: PlanOptions): Promis
     return { node: name, release: facts.release, topologies, others };
   } finally {
     timer.cancel();
-    // stops strategies that have not answered
+    // Stop the strategies that have not answered yet.
     deadline.abort();
     await hidden.close();
   }
 }
 
-/** The first answer of a strategy, or its last failure when `signal` is aborted. */
+/** Returns a strategy's first successful result. If `signal` is aborted first, returns its last failure. */
 export async function discoverOnce(
   topology: Pick<TopologyConfig, "strategy" | "config" | "compat">,
   self: string,

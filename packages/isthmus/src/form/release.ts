@@ -22,12 +22,15 @@ function readReleaseCookie(root: string): string | undefined {
   try {
     return readFileSync(join(root, "releases", "COOKIE"), "utf8").replace(/\n+$/, "");
   } catch {
-    // the code that needs the cookie reports that it is missing
+    // The missing cookie is reported later, when the configuration is read.
     return undefined;
   }
 }
 
-/** The host that a release on this machine adds to a `RELEASE_NODE` without one; undefined if we cannot tell. */
+/**
+ * Returns the host that a release on this machine would append to a `RELEASE_NODE` that has no `@`, or undefined if we
+ * cannot tell.
+ */
 export function releaseHost({ RELEASE_DISTRIBUTION: kind }: Environment): string | undefined {
   if (kind === "name") return ownLongHost();
   return kind === "none" ? undefined : hostname().split(".")[0];

@@ -21,10 +21,10 @@ const INTERVAL_MS = 5000;
 /**
  * Disconnects the local node from `peer` as soon as that is safe.
  *
- * Since OTP 25, `global` prevents overlapping partitions: when A reports that it lost B, all other nodes disconnect B.
- * After a disconnect both sides report the loss, so the local node would be cut off from its cluster too. A hung peer
- * reports nothing. The removal therefore waits as long as the peer answers and shares connected nodes with the local
- * node.
+ * Since OTP 25, `global` prevents overlapping partitions: when node A reports that its connection to B has closed, all
+ * other nodes disconnect B too. After a deliberate disconnect both sides send such a report, so the local node would also
+ * be cut off from its cluster. We therefore wait until the peer has stopped, hangs (a hung peer sends no report), or has
+ * no connected nodes in common with the local node.
  * @throws IsthmusError `REMOVAL_GIVEN_UP` if the peer was discovered again, `LOCAL_NODE_DOWN`, and the codes of calls
  */
 export async function removeNode(peer: string, options: RemovalOptions): Promise<void> {

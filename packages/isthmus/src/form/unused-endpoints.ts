@@ -2,8 +2,8 @@ import type { Endpoint } from "@isthmus/strategies";
 import { type Logger, parseNodeName } from "@isthmus/wire";
 
 /**
- * Returns a function that warns once when discovery supplies a port or an address. We cannot use them, because no OTP function
- * connects to a given port. That would take a custom epmd module inside the BEAM.
+ * Returns a function that warns once if discovery reports a port or an address for a node. `isthmus form` cannot use
+ * either, because OTP has no function that connects to a given port without a custom epmd module.
  */
 export function endpointWarner(logger: Logger): (node: string, endpoint: Endpoint | undefined) => void {
   let hasWarned = false;

@@ -14,7 +14,7 @@ export interface ConsulLeaseOptions extends LeaseOptions {
   readonly ca?: string | Buffer;
 }
 
-const SERVICE = { name: "Consul", todo: {} };
+const SERVICE = { name: "Consul", advice: {} };
 
 /**
  * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its record with
@@ -36,7 +36,10 @@ interface Entry {
   readonly ModifyIndex: number;
 }
 
-/** Presents a Consul key as a Kubernetes object with a `resourceVersion`. */
+/**
+ * Makes a Consul key look like a Kubernetes object with a `resourceVersion`, so that `RecordStore` works for both
+ * services.
+ */
 function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   const { name, url = "http://127.0.0.1:8500" } = options;
   if (!URL.canParse(url) || !/^https?:$/.test(new URL(url).protocol)) {
@@ -47,7 +50,7 @@ function consulRecord(options: ConsulLeaseOptions, ttlMs: number): RecordApi {
   }
   const key = `isthmus/lease/${name}`;
   const ask = (request: ConsulRequest): Promise<ConsulAnswer> =>
-    // the store aborts a request before this timeout
+    // This timeout is only a fallback, because `RecordStore` aborts requests sooner.
     askConsul({ baseUrl: url, token: options.token, ca: options.ca }, { timeoutMs: ttlMs, ...request });
   return {
     namespace: async () => "",

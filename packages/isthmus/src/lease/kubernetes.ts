@@ -8,11 +8,11 @@ import { type RecordApi, RecordStore } from "./record-store.ts";
 export interface KubernetesLeaseOptions extends LeaseOptions {
   /** Name of the Lease object: lower-case letters, digits, `-` and `.`, such as "isthmus-berlin". */
   readonly name: string;
-  /** @default our own namespace */
+  /** The Kubernetes namespace of the Lease object. @default the pod's namespace */
   readonly namespace?: string;
   /** The API's URL, `https://host:port`. Use `http://` for `kubectl proxy`, in which case no token is sent. */
   readonly url?: string;
-  /** Needs `get`, `create` and `update` of `leases` in `coordination.k8s.io`. */
+  /** A bearer token that may `get`, `create` and `update` `leases` in `coordination.k8s.io`. */
   readonly token?: string;
   /** A file with the token, read for every request. */
   readonly tokenFile?: string;
@@ -24,7 +24,7 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
 
 const SERVICE = {
   name: "Kubernetes",
-  todo: {
+  advice: {
     403: " Give the service account a Role with get, create and update for leases of coordination.k8s.io.",
     404: " Check the namespace.",
   },
@@ -59,11 +59,13 @@ function access(options: KubernetesLeaseOptions, ttlMs: number): ApiAccess {
   if (url !== undefined && !(given && /^https?:\/\/[^/?#@]+\/?$/.test(url)))
     throw invalid("The address of the Kubernetes API is invalid. Write https://host:port.");
   if (given?.protocol === "http:" && (token ?? tokenFile) !== undefined)
-    throw invalid("The token would be sent without encryption. Write https:// in the address of the API.");
+    throw invalid(
+      "The token would be sent without encryption. Use an https:// address for the Kubernetes API.",
+    );
   if (token !== undefined && tokenFile !== undefined)
     throw invalid("The lease has both a token and a token file. Remove one of them.");
   try {
-    // the clock aborts a request before this timeout
+    // This timeout is only a fallback, because `RecordStore` aborts requests sooner.
     return kubernetesApi({ namespace, url, token, tokenFile, ca, serviceAccountPath, timeoutMs: ttlMs });
   } catch (cause) {
     if (!isIsthmusError(cause)) throw cause;

@@ -1,3 +1,10 @@
+// A lease makes sure that at most one of several processes (the contenders) is active. `KeptLease` has the timing
+// rules, and a `LeaseStore` talks to Consul, Kubernetes or PostgreSQL.
+//
+// The service keeps the lease for one time to live (TTL) after a renewal. The holder relies on it for only two thirds
+// of that time, counted from when it sent the renewal. So a holder that cannot reach the service stops before another
+// contender can take over.
+
 import {
   type Clock,
   type IsthmusError,
@@ -12,8 +19,8 @@ import { isthmusError } from "../errors.ts";
 /** A lock with a time limit that at most one process holds at a time. It is kept in a service that all contenders can reach. */
 export interface Lease {
   /**
-   * Whether this process holds the lease. It is computed from the clock, so it turns false before another process can hold it, even if nothing
-   * else in this process has run meanwhile.
+   * Whether this process holds the lease. The value is computed from the clock, so it becomes false before another
+   * process can take over, even if our event loop was blocked and no timer has fired.
    */
   readonly held: boolean;
   /**
@@ -59,26 +66,26 @@ export interface LeaseStore {
   readonly description: string;
   /**
    * Tries to acquire the lease.
-   * @returns undefined while another process holds it. Otherwise `settleMs` is how long to wait before relying on the
-   * lease, because the previous holder may not know yet that it has lost it
+   * @returns undefined while another process holds the lease. Otherwise, `settleMs` says how long to wait before
+   * relying on the lease, because the previous holder may not have noticed its loss yet.
    */
   tryAcquire(): Promise<{ readonly settleMs: number } | undefined>;
   /** @returns whether we still held the lease */
   renew(): Promise<boolean>;
   /**
-   * Takes the lock again after the service dropped it, and throws if that is not possible yet. A store may only offer this if
-   * every other contender waits a whole time to live before it relies on a lock that was dropped.
+   * Takes the lock again after the service has dropped it, and throws if that is not possible yet. Implement this only
+   * if every other contender waits a full time to live before it relies on a dropped lock.
    */
   regain?(): Promise<void>;
   /** See {@link Lease.probe}. */
   probe?(): Promise<void>;
   /** Releases the lease after its holder has stopped. */
   release(): Promise<void>;
-  /** Gives up the lease without releasing it, so the next holder has to wait. */
+  /** Stops using the lease without telling the service, so the next holder has to wait until it expires. */
   abandon(): void;
-  /** See {@link Lease.state}; read before the lease is acquired. */
+  /** See {@link Lease.state}. `tryAcquire` loads it from the service. */
   state: string | undefined;
-  /** Set by the user of the store. */
+  /** Set by the {@link KeptLease} that owns this store. */
   events: LeaseStoreEvents | undefined;
 }
 
@@ -88,12 +95,13 @@ export interface LeaseStoreEvents {
   lost(cause: unknown): void;
   /** The active holder is trying to regain the lock, so a contender that is still waiting should give it back. */
   reclaimed?(): void;
+  /** The lease may have been released or have expired, so try to acquire it now instead of at the next retry. */
   mayBeFree(): void;
 }
 
 /** The settings that all kinds of lease share. */
 export interface LeaseOptions {
-  /** The purpose of the lease, such as "isthmus/berlin". All contenders use the same name. */
+  /** The lease's name, such as "isthmus/berlin". All contenders must use the same name. */
   readonly name: string;
   /**
    * How long the service keeps a lease that is not renewed, in milliseconds. The holder itself stops after two thirds
@@ -118,7 +126,7 @@ const DEFAULT_TTL_MS = 10_000;
 const MIN_TTL_MS = 1_000;
 const MAX_TTL_MS = 600_000;
 
-/** Checks name and time to live. @throws IsthmusError `LEASE_OPTIONS_INVALID` */
+/** Validates the name and the time to live, and returns the latter. @throws IsthmusError `LEASE_OPTIONS_INVALID` */
 export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number {
   if (name === "" || name.length > 255) {
     throw isthmusError("LEASE_OPTIONS_INVALID", "A lease needs a name of 1 to 255 characters.");
@@ -135,7 +143,7 @@ export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number
 export class KeptLease implements Lease {
   readonly #store: LeaseStore;
   readonly #ttlMs: number;
-  /** How long the holder relies on a renewal. */
+  /** How long after a renewal the holder may stay active. */
   readonly #holdMs: number;
   readonly #retryMs: number;
   readonly #clock: Clock;
@@ -150,7 +158,7 @@ export class KeptLease implements Lease {
   #untilTimer: Timer | undefined;
   /** Ends the current wait of `acquire`. */
   #wake: (() => void) | undefined;
-  /** Whether the store has lost its lock since it last took it. */
+  /** Whether the service has dropped our lock since we last took it. */
   #lostMeanwhile = false;
   #regaining: Promise<boolean> | undefined;
 
@@ -165,7 +173,7 @@ export class KeptLease implements Lease {
       lost: (cause) => {
         this.#lostMeanwhile = true;
         if (this.#state !== "held") this.#wake?.();
-        else if (store.regain === undefined) this.#lose("the service ended it", cause);
+        else if (store.regain === undefined) this.#lose("the service has dropped it", cause);
         else this.#retryRenewal(cause);
       },
       reclaimed: () => {
@@ -192,7 +200,8 @@ export class KeptLease implements Lease {
 
   async acquire(signal?: AbortSignal): Promise<void> {
     if (this.#state !== "free") {
-      const message = "The lease is held or waited for already. Call acquire again after release.";
+      const message =
+        "acquire() was called while the lease is already held or being acquired. Call release() first, or abort the earlier call.";
       throw isthmusError("LEASE_OPTIONS_INVALID", message);
     }
     this.#state = "waiting";
@@ -229,12 +238,13 @@ export class KeptLease implements Lease {
       throw isthmusError("LEASE_FAILED", message, { cause });
     }
     if (this.#state !== "held") throw this.#notHeld();
-    // a late answer proves nothing, because another process may have held a dropped lock in the meantime
+    // A successful answer that arrives too late does not count, because another process may have been active in the
+    // meantime.
     if (!kept || !this.held) {
       this.#lose(kept ? "it was not renewed in time" : "another process may have it", undefined);
       throw this.#notHeld();
     }
-    // count from when we asked, so that the service always keeps the lease longer than we rely on it
+    // Count from when the request was sent, so that our deadline always comes before the service's.
     this.#keepUntil(askedAt);
   }
 
@@ -340,7 +350,7 @@ export class KeptLease implements Lease {
     if (this.#state !== "held") return;
     this.#end();
     const lease = this.#store.description;
-    const reason = isthmusError("LEASE_LOST", `The lease ${lease} is lost: ${why}. Acquire it again.`, {
+    const reason = isthmusError("LEASE_LOST", `The lease ${lease} was lost: ${why}. Acquire it again.`, {
       ...(cause === undefined ? {} : { cause }),
       context: { lease },
     });

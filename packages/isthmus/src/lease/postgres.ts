@@ -13,11 +13,12 @@ import {
 /** How to reach the PostgreSQL server that keeps the lease. */
 export interface PostgresLeaseOptions extends LeaseOptions {
   /**
-   * Configuration of the npm package `pg`: `connectionString`, or `host`, `port`, `user`, `password`, `database`, `ssl`.
-   * `pg` reads missing values from `PGHOST` and similar variables. A pooler must run in session mode, because advisory locks belong to a session.
+   * Options for the npm package `pg`: `connectionString`, or `host`, `port`, `user`, `password`, `database` and `ssl`.
+   * `pg` reads missing values from `PGHOST` and similar variables. A connection pooler must run in session mode,
+   * because advisory locks belong to a session.
    */
   readonly database: object;
-  /** @default loads the npm package `pg` */
+  /** Loads the `pg` module. @default imports the npm package `pg` */
   readonly load?: () => Promise<Pg>;
 }
 
@@ -40,7 +41,7 @@ class PostgresStore implements LeaseStore {
   readonly description: string;
   events: LeaseStoreEvents | undefined;
   state: string | undefined;
-  /** The state in the database. */
+  /** The state that was last read from or written to the database. */
   #written: string | undefined;
   readonly #options: PostgresLeaseOptions;
   readonly #ttlMs: number;
@@ -48,13 +49,13 @@ class PostgresStore implements LeaseStore {
   readonly #key: string;
   /** The channel on which contenders notify each other. */
   readonly #channel: string;
-  /** Marks our own notifications. */
+  /** Identifies our own notifications, so that we can ignore them. */
   readonly #id = randomBytes(12).toString("hex");
   #connection: PostgresConnection | undefined;
   /** Aborts the attempt to connect that is in progress. */
   #connecting: AbortController | undefined;
   #locked = false;
-  /** The last notification of another contender on this connection. */
+  /** The last notification that another contender sent while this connection was open. */
   #lastNotice: "released" | "taken" | undefined;
 
   constructor(options: PostgresLeaseOptions, ttlMs: number) {
@@ -70,7 +71,7 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection ?? (await this.#connect());
     if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
-    // notifications arrive in order, so once ours is sent we have seen all earlier ones
+    // Notifications arrive in order, so once ours has been sent, we have received all earlier ones.
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     const released = this.#lastNotice === "released";
     this.#lastNotice = undefined;
@@ -97,7 +98,7 @@ class PostgresStore implements LeaseStore {
     }
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     this.#locked = true;
-    // a write may have been lost with the connection
+    // The last write may have failed when the connection closed, so write the state again.
     this.#written = undefined;
   }
 
@@ -115,18 +116,18 @@ class PostgresStore implements LeaseStore {
 
   async release(): Promise<void> {
     const connection = this.#connection;
-    // only the session that has the lock may tell the others that they need not wait
+    // "released" lets the next holder skip its wait, so only the session that has the lock may send it.
     if (connection === undefined || !this.#locked) return this.abandon();
     await this.#writeState(connection);
     this.#locked = false;
-    // sent before the unlock, so that no other contender can have the lock yet
+    // Send "released" before unlocking, so that the next holder has the notification when it gets the lock.
     await this.#within(connection, connection.send("released"));
     await this.#within(connection, connection.query("SELECT pg_advisory_unlock($1::bigint)", [this.#key]));
     await this.#within(connection, connection.send("free"));
     this.abandon();
   }
 
-  /** The state in the table `isthmus_lease`. */
+  /** Reads the previous holder's state from the table `isthmus_lease`. */
   async #readState(connection: PostgresConnection): Promise<string | undefined> {
     try {
       if (!(await this.#hasTable(connection))) return undefined;
@@ -140,7 +141,10 @@ class PostgresStore implements LeaseStore {
     }
   }
 
-  /** Any query renews the lease. */
+  /**
+   * Saves the state if it has changed. It always sends a query, because any query resets the idle timeout and so renews
+   * the lease.
+   */
   async #writeState(connection: PostgresConnection): Promise<void> {
     const { state } = this;
     if (state === undefined || state === this.#written) {
@@ -167,7 +171,10 @@ class PostgresStore implements LeaseStore {
     return (rows[0] as { readonly found?: unknown }).found === true;
   }
 
-  /** The state is optional, so a query that the server refuses still renews the lease. @throws the error of a lost connection */
+  /**
+   * Returns log fields for a query that the server refused. That is not fatal, because the state is optional.
+   * @throws `error`, if the connection has closed
+   */
   #refusal(connection: PostgresConnection, error: unknown): { lease: string; reason: string } {
     if (this.#connection !== connection) throw error;
     return { lease: this.description, reason: error instanceof Error ? error.message : String(error) };
@@ -217,10 +224,11 @@ class PostgresStore implements LeaseStore {
     this.events?.lost(cause);
   }
 
-  /** A server that does not answer in time counts as lost. */
+  /** Waits for a query, and closes the connection if the server does not answer in time. */
   async #within<T>(connection: PostgresConnection, work: Promise<T>): Promise<T> {
     const timer = (this.#options.clock ?? systemClock).after(this.#ttlMs / 3, () => {
-      if (this.#connection === connection) this.#lost(new Error("The server does not answer in time."));
+      if (this.#connection === connection)
+        this.#lost(new Error("The PostgreSQL server did not answer in time."));
     });
     try {
       return await work;

@@ -21,13 +21,16 @@ import {
 /** The maximum number of attempts to write our record when others change it concurrently. */
 const MAX_WRITES = 4;
 
-/** Reads and writes one object, as the API of Kubernetes does: a write with an old `resourceVersion` fails with status 409. */
+/**
+ * Reads and writes one object like the Kubernetes API, where a write with an outdated `resourceVersion` fails with
+ * status 409.
+ */
 export type RecordApi = Pick<ApiAccess, "namespace" | "json">;
 
 /** The service's name for messages, and advice for each HTTP status. */
 export interface RecordService {
   readonly name: string;
-  readonly todo: Readonly<Record<number, string>>;
+  readonly advice: Readonly<Record<number, string>>;
 }
 
 /**
@@ -49,14 +52,14 @@ export class RecordStore implements LeaseStore {
   #writes = 0;
   /** Our last write, as the API returned it. */
   #own: LeaseObject | undefined;
-  /** The record of another holder, and until when it is valid. */
+  /** The other holder's record as we last saw it, and the time at which it expires. */
   #seen: { readonly text: string; readonly until: number } | undefined;
   #expiry: Timer | undefined;
-  /** Whether we tried to create the object, without an answer yet. */
+  /** Whether we have sent a request to create the object, and do not know its outcome yet. */
   #creating = false;
   /** Whether the service is known to let us write the record. */
   #mayWrite = false;
-  /** Before this time, a holder that we have never seen may still rely on the lease. */
+  /** If we created the record, an unknown holder of a deleted record may be active until this time. */
   #notBefore = Number.NEGATIVE_INFINITY;
 
   /** @param ttlMs overrides `options.ttlMs` */
@@ -99,7 +102,7 @@ export class RecordStore implements LeaseStore {
   }
 
   renew(): Promise<boolean> {
-    // leaves time for another attempt, so that one stalled connection does not lose the lease
+    // The short timeout leaves time for a retry, so that one stalled connection does not cost us the lease.
     const ms = this.#ttlMs / 6;
     return this.#within(ms, (signal) => this.#rewrite((object) => this.#hold(object, signal), signal));
   }
@@ -119,8 +122,9 @@ export class RecordStore implements LeaseStore {
   }
 
   /**
-   * A standby that may only read could never take over. To find out, write the record unchanged with an outdated version: the
-   * service answers with a conflict if we may write, and with a refusal otherwise.
+   * Checks that we may write the record, because a standby with read-only access could never take over. It writes the
+   * record unchanged with an outdated version. The service answers with a conflict if we have write access, and with a
+   * permission error otherwise.
    */
   async #checkWriteAccess(object: LeaseObject, signal: AbortSignal): Promise<void> {
     if (this.#mayWrite) return;
@@ -161,15 +165,15 @@ export class RecordStore implements LeaseStore {
       object = await this.#read(signal);
       if (object === undefined) return false;
     }
-    throw this.#failure("Others change it too often. Check who writes to it.");
+    throw this.#failure("Its record keeps changing. Check what else writes to it.");
   }
 
-  /** @returns undefined when it does not exist */
+  /** @returns the record, or undefined if it does not exist */
   async #read(signal: AbortSignal): Promise<LeaseObject | undefined> {
     return answered(this.#api.json(await this.#path(this.#name), {}, signal), 404);
   }
 
-  /** This and the next two methods return the new object, or undefined if another write came first. */
+  /** `#create`, `#hold` and `#free` return the new object, or undefined if another write came first. */
   async #create(signal: AbortSignal): Promise<LeaseObject | undefined> {
     const metadata = { name: this.#name, namespace: await this.#api.namespace() };
     const body = newLease(metadata, this.#identity, this.#ttlMs, this.#time());
@@ -210,7 +214,7 @@ export class RecordStore implements LeaseStore {
   async #within<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const request = new AbortController();
     const timer = this.#clock.after(ms, () => {
-      request.abort(this.#failure("It does not answer in time. Check the network to it."));
+      request.abort(this.#failure("The service did not answer in time. Check the network connection to it."));
     });
     this.#requests.add(request);
     try {
@@ -226,12 +230,12 @@ export class RecordStore implements LeaseStore {
   #explained(error: unknown): unknown {
     if (!isIsthmusError(error) || error.code === "LEASE_FAILED") return error;
     const { message, cause, context } = error;
-    const todo = this.#service.todo[statusOf(error) ?? 0] ?? "";
-    return isthmusError("LEASE_FAILED", `${message}${todo}`, { cause, context });
+    const advice = this.#service.advice[statusOf(error) ?? 0] ?? "";
+    return isthmusError("LEASE_FAILED", `${message}${advice}`, { cause, context });
   }
 
   #failure(message: string): IsthmusError {
-    return isthmusError("LEASE_FAILED", `${this.#service.name} does not keep the lease. ${message}`);
+    return isthmusError("LEASE_FAILED", `A lease request to ${this.#service.name} failed. ${message}`);
   }
 }
 

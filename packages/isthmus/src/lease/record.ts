@@ -1,9 +1,11 @@
+// Reads and builds Kubernetes `Lease` objects. The Consul lease stores the same objects as JSON.
+
 import { isthmusError } from "../errors.ts";
 
-/** A `Lease` of `coordination.k8s.io/v1`. Unknown parts are written back unchanged. */
+/** A `Lease` of `coordination.k8s.io/v1`. Fields that we do not use are written back unchanged. */
 export type LeaseObject = Readonly<Record<string, unknown>>;
 
-/** The meaning of a Lease, as in client-go's leader election. */
+/** The fields of a Lease that decide who holds it, interpreted as in client-go's leader election. */
 export interface LeaseRecord {
   /** Empty after a release. */
   readonly holder: string;
@@ -16,13 +18,16 @@ export interface LeaseRecord {
 // the API stores these numbers as int32
 const MAX_INTEGER = 2 ** 31 - 1;
 
-/** `value` as a Lease. @throws IsthmusError `LEASE_FAILED` */
+/** Checks that a response is a Lease with a `resourceVersion`. @throws IsthmusError `LEASE_FAILED` */
 export function leaseObject(value: unknown): LeaseObject {
   const object = members(value);
   const { resourceVersion } = members(object["metadata"]);
   // a write without a version would overwrite concurrent changes
   if (typeof resourceVersion === "string" && resourceVersion !== "") return object;
-  throw isthmusError("LEASE_FAILED", "The answer is not a Lease. Check the address of the service.");
+  throw isthmusError(
+    "LEASE_FAILED",
+    "The service's answer is not a Lease object. Check the service's address.",
+  );
 }
 
 export function leaseRecord(object: LeaseObject): LeaseRecord {
@@ -30,8 +35,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
   const { holderIdentity, leaseDurationSeconds: seconds, acquireTime, renewTime } = spec;
   const holder = typeof holderIdentity === "string" ? holderIdentity : "";
   const known = typeof seconds === "number" && seconds > 0;
-  // client-go releases a lease by writing an empty holder and a duration of one second. After any other edit, a holder
-  // may still be relying on the lease
+  // client-go releases a lease by writing an empty holder and a duration of one second. Only that counts as a release,
+  // because after any other edit the previous holder may still be active.
   const released = holder === "" && known && seconds <= 1;
   return {
     holder,
@@ -41,7 +46,7 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
 }
 
 /**
- * Builds the Lease that makes `holder` the holder.
+ * Builds the Lease that `holder` writes to acquire or renew it.
  * @param object the current Lease. Its `resourceVersion` makes the API reject our write if another write came first
  * @param time see {@link microTime}
  */
@@ -69,7 +74,7 @@ export function leaseState(object: LeaseObject): string | undefined {
   return typeof state === "string" ? state : undefined;
 }
 
-/** The Lease with this state. */
+/** Returns a copy of the Lease with `state` in its annotation. */
 export function withState(object: LeaseObject, state: string | undefined): LeaseObject {
   if (state === undefined) return object;
   const metadata = members(object["metadata"]);
@@ -77,7 +82,7 @@ export function withState(object: LeaseObject, state: string | undefined): Lease
   return { ...object, metadata: { ...metadata, annotations } };
 }
 
-/** The Lease with another `resourceVersion`. */
+/** Returns a copy of the Lease with another `resourceVersion`. */
 export function withVersion(object: LeaseObject, version: string | number): LeaseObject {
   return { ...object, metadata: { ...members(object["metadata"]), resourceVersion: String(version) } };
 }
@@ -94,7 +99,9 @@ export function freeLease(object: LeaseObject, time: string): LeaseObject {
 /** The Lease to create when there is none. */
 export function newLease(
   metadata: { readonly name: string; readonly namespace: string },
-  ...[holder, ttlMs, time]: readonly [holder: string, ttlMs: number, time: string]
+  holder: string,
+  ttlMs: number,
+  time: string,
 ): LeaseObject {
   const kind = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata };
   // the first holder does not count as a transition
@@ -102,8 +109,8 @@ export function newLease(
 }
 
 /**
- * The current time in the API's MicroTime format. It is never compared with a clock and only has to change on each
- * write, so its last digits come from a counter.
+ * Returns the current time in the API's MicroTime format. Contenders only check whether the value has changed, so the
+ * microseconds come from a counter that makes every write differ.
  */
 export function microTime(count: number): string {
   return `${new Date().toISOString().slice(0, -1)}${String(count % 1000).padStart(3, "0")}Z`;

@@ -4,13 +4,16 @@ import type { Shape } from "../config/shapes.ts";
 
 /** A key of a configuration file. */
 export interface KeyFact {
-  /** `clusters.NAME.listen.port`, `routes[].name`. */
+  /** For example `clusters.NAME.listen.port` or `routes[].name`. */
   readonly path: string;
-  /** Whether it is required, its meaning, and its default. */
+  /** Says whether the key is required, what it means, and what its default is. */
   readonly description: string;
 }
 
-/** Lists all keys of a schema, parents first. It leaves out the keys of `{ file: PATH }`, and those of a map that repeats its parent's keys, such as `tls.dial`. */
+/**
+ * Lists all keys of a schema, parents first. To avoid repetition, it leaves out the `file` key of secrets, and the keys
+ * of a map that has the same keys as its parent, such as `tls.dial`.
+ */
 export function keyFacts(schema: v.GenericSchema): readonly KeyFact[] {
   return within(schema as unknown as Shape, "", {});
 }

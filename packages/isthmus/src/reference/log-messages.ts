@@ -7,7 +7,7 @@ import { TRUNK_LOG } from "@isthmus/trunk/internal";
 import { type LogFacts, WIRE_LOG } from "@isthmus/wire/internal";
 import { ISTHMUS_LOG } from "../log-messages.ts";
 
-/** What each package logs, by its folder. */
+/** The log messages of every package, keyed by the package's folder name. */
 export const LOG_MESSAGES: Readonly<Record<string, LogFacts>> = {
   bridge: BRIDGE_LOG,
   client: CLIENT_LOG,

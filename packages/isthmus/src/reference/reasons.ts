@@ -6,7 +6,7 @@ const NO_NODE = {
   cure: "Run `isthmus status`, which lists what is missing.",
 };
 
-/** What Erlang programs see when a call through a bridge fails. */
+/** The exit reasons and errors that Erlang and Elixir code sees when a call through a bridge fails. */
 export const REASONS = {
   noproc: {
     meaning: "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
@@ -16,7 +16,7 @@ export const REASONS = {
   nodedown: NO_NODE,
   undef: {
     meaning:
-      "The function does not exist, or no route or rule allows it. In that case the bridge logs `signal denied`.",
+      "The function does not exist, or no route or rule allows it. If it is not allowed, the bridge logs `signal denied`.",
     cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"` to see whether the function is allowed.',
   },
   timeout: {

@@ -1,3 +1,5 @@
+// Describes the options of every discovery strategy, for `isthmus explain` and the generated reference.
+
 import { cloudMap } from "@isthmus/strategies/cloud-map";
 import { consul } from "@isthmus/strategies/consul";
 import { custom } from "@isthmus/strategies/custom";
@@ -23,11 +25,11 @@ import type { KeyFact } from "./keys.ts";
 
 /** An option of a strategy. */
 export interface OptionFact {
-  /** In snake_case. */
+  /** The option's name in snake_case, as it is written in YAML. */
   readonly name: string;
   readonly aliases: readonly string[];
   readonly shape: Shape;
-  /** Whether it is required, its meaning, its default, and its other names. */
+  /** Says whether the option is required, what it means, what its default is, and which aliases it has. */
   readonly description: string;
 }
 
@@ -74,7 +76,10 @@ export const STRATEGY_FACTS = [
   options: Object.entries(options).map(([key, spec]) => optionFact(key, schemaOf(spec))),
 }));
 
-/** For `isthmus explain`: `strategy.ecs`, and `strategy.ecs.cluster` within it. */
+/**
+ * Lists the topics for `isthmus explain`: each strategy (`strategy.ecs`) and each of its options
+ * (`strategy.ecs.cluster`).
+ */
 export function strategyKeys(): readonly KeyFact[] {
   return STRATEGY_FACTS.flatMap(({ name, options }) => [
     {

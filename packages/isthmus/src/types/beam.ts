@@ -7,7 +7,10 @@ export interface BeamFunction {
   readonly name: string;
   /** Names of the parameters in the source; undefined for patterns. */
   readonly parameters: readonly (string | undefined)[];
-  /** The positions of the parameters that a caller passes, if the others have default values. */
+  /**
+   * For a shorter arity that Elixir generates from default arguments, the positions of the parameters that the caller
+   * passes.
+   */
   readonly given?: readonly number[];
   /** The clauses of the function's spec, in the compiler's abstract format. Empty if it has no spec. */
   readonly spec: readonly Term[];
@@ -18,7 +21,7 @@ export interface BeamFunction {
 /** A declared type. */
 export interface BeamType {
   readonly body: Term;
-  /** Names of its variables. */
+  /** The names of the type's parameters. */
   readonly variables: readonly string[];
   readonly opaque: boolean;
   readonly exported: boolean;
@@ -26,10 +29,10 @@ export interface BeamType {
 
 /** The type information in a compiled module's debug information. */
 export interface BeamModule {
-  /** `lists`, `Elixir.MyApp.Catalog` */
+  /** The module's atom, such as `lists` or `Elixir.MyApp.Catalog`. */
   readonly name: string;
   readonly functions: readonly BeamFunction[];
-  /** By name and arity, `t/0`. */
+  /** The declared types by name and arity, such as `t/0`. */
   readonly types: ReadonlyMap<string, BeamType>;
 }
 
@@ -77,7 +80,10 @@ function chunksOf(file: Uint8Array): Map<string, Buffer> {
   return chunks;
 }
 
-/** `{attribute, Line, Name, Value}`, which both languages have. */
+/**
+ * Collects specs, types and exports from the `{attribute, Line, Name, Value}` forms, which Erlang and Elixir modules
+ * both have.
+ */
 class Attributes {
   readonly specs = new Map<string, readonly Term[]>();
   readonly types = new Map<string, BeamType>();
@@ -138,7 +144,7 @@ function elixirModule(
     if (kind !== atom("def") || name.startsWith("__")) continue;
     const [, , , body] = partsOf(listOf(clauses)[0]);
     const [call, , args] = partsOf(body);
-    // `def price(title, options \\ [])` makes a price/1 that calls price/2, which has the specification
+    // `def price(title, options \\ [])` generates a price/1 that calls price/2, and only price/2 has a spec.
     if (call === atom("super") && Array.isArray(args) && !specs.has(id)) {
       const given = args.flatMap((argument, index) => (variableOf(argument) === undefined ? [] : index));
       shorter.push([`${name}/${args.length}`, given]);

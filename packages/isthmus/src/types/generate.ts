@@ -7,7 +7,7 @@ import type { CallNode } from "../running-node.ts";
 import { type BeamModule, listOf, partsOf, readBeam } from "./beam.ts";
 import { type Profile, TypeWriter } from "./typescript.ts";
 
-/** Where compiled modules are. */
+/** Provides compiled modules, from files or from a running node. */
 export interface BeamSource {
   /** The modules to generate function types for. */
   readonly modules: readonly string[];
@@ -37,7 +37,7 @@ export async function generateTypes(
       throw isthmusError(
         "DEBUG_INFO_MISSING",
         "The modules have no debug information, which releases remove. Use the .beam files from your build, " +
-          'such as _build/dev/lib/shop/ebin, or keep it in the release: strip_beams: [keep: ["Dbgi"]].',
+          'such as _build/dev/lib/shop/ebin, or keep the debug information in the release with strip_beams: [keep: ["Dbgi"]].',
       );
     }
     const writer = new TypeWriter(known, profile);
@@ -60,7 +60,7 @@ export function beamFiles(paths: readonly string[], libraries: readonly string[]
     const isFolder = existsSync(path) && statSync(path).isDirectory();
     const found = isFolder ? beamsIn(path) : existsSync(path) && path.endsWith(".beam") ? [path] : [];
     if (found.length > 0) return found;
-    const message = `There is no .beam file at ${path}. Compile the project, and give its folder ebin, such as _build/dev/lib/shop/ebin.`;
+    const message = `There is no .beam file at ${path}. Compile the project, and give its ebin folder, such as _build/dev/lib/shop/ebin.`;
     throw isthmusError("BEAM_MISSING", message);
   });
   const builds = new Set(wanted.map((file) => resolve(dirname(file), "..", "..")));
@@ -86,7 +86,7 @@ function beamsIn(folder: string): string[] {
 
 /**
  * Reads modules from a running node, by asking it for their `.beam` files.
- * @param names applications, and modules as Elixir writes them
+ * @param names application names, or module names such as `MyApp.Catalog`
  * @throws IsthmusError `BEAM_MISSING`, and the codes of calls
  */
 export async function beamsOfNode(names: readonly string[], call: CallNode): Promise<BeamSource> {
@@ -102,7 +102,7 @@ export async function beamsOfNode(names: readonly string[], call: CallNode): Pro
     if (members === undefined && (await read(String(found[0]))) === undefined)
       throw isthmusError(
         "BEAM_MISSING",
-        `The node has no file of a module or application ${name}. Check the name.`,
+        `The node has no application or .beam file named ${name}. Check the name.`,
       );
   }
   return { modules: [...modules].sort(), read };

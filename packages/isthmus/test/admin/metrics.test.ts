@@ -82,7 +82,7 @@ describe("the metrics", () => {
     metrics.close();
   });
 
-  it("have no values of removed clusters", async () => {
+  it("drop the series of removed clusters", async () => {
     const metrics = new Metrics();
     await collect(metrics, RUNNING);
     const { bridge } = RUNNING;
@@ -114,7 +114,7 @@ describe("readiness", () => {
   const of = (status: Partial<DaemonStatus>, clusters = CLUSTERS) =>
     readiness(clusters, { ...RUNNING, ...status });
 
-  it("requires one cluster in order, and reports what is missing in others", () => {
+  it("requires one healthy cluster, and reports what is missing in the others", () => {
     expect(of({})).toEqual({
       ready: true,
       state: "running",
@@ -143,7 +143,7 @@ describe("readiness", () => {
     expect(of({ bridge: { ...bridge, clusters: lost } }, unregistered).reasons.length).toBe(1);
   });
 
-  it("holds in standby, and not during the start or the shutdown", () => {
+  it("is ready in standby, but not while starting or shutting down", () => {
     expect(of({ state: "standby", bridge: undefined }).ready).toBe(true);
     expect(of({ state: "starting", bridge: undefined }).reasons).toEqual([{ reason: "is starting" }]);
     expect(of({ state: "stopping" }).ready).toBe(false);

@@ -1,4 +1,4 @@
-// What monitoring/ has for Prometheus and Grafana, judged by promtool.
+// Checks the Prometheus alerts and the Grafana dashboard in monitoring/ with promtool.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -30,7 +30,7 @@ async function metrics(): Promise<string> {
   return text;
 }
 
-it("the alert rules are valid, and raise what their tests expect", () => {
+it("the alert rules are valid, and fire as their tests expect", () => {
   expect(promtool(["check", "rules", `${folder}alerts.yaml`])).toContain("SUCCESS");
   const tests = fileURLToPath(new URL("alerts.test.yaml", import.meta.url));
   promtool(["test", "rules", tests]);
@@ -43,11 +43,11 @@ it("the queries of the dashboard are valid", () => {
   const queries = dashboard.panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
   expect(queries.length).toBeGreaterThan(10);
   const rules = queries.map((expr, i) => ({
-    ...{ record: `query:${i}` },
+    record: `query:${i}`,
     expr: expr.replaceAll("$__rate_interval", "1m"),
   }));
   const work = mkdtempSync(join(tmpdir(), "isthmus-"));
-  // JSON is YAML
+  // promtool reads YAML, and JSON is valid YAML.
   writeFileSync(join(work, "rules.yaml"), JSON.stringify({ groups: [{ name: "dashboard", rules }] }));
   expect(promtool(["check", "rules", join(work, "rules.yaml")])).toContain(`${queries.length} rules found`);
   rmSync(work, { recursive: true });

@@ -15,11 +15,13 @@ it("names what cannot be reached, and what will fail", () => {
   ]);
 });
 
-it("is silent about a bridge in order", () => {
+it("reports nothing for a healthy bridge", () => {
   const { bridge, configuration } = RUNNING;
   const names = bridge!.names.map((one) => ({ ...one, unknown: ["erl_interface@h"], nowhereMs: undefined }));
   const status = {
-    ...{ ...RUNNING, lostLogLines: 0, bridge: { ...bridge!, names } },
+    ...RUNNING,
+    lostLogLines: 0,
+    bridge: { ...bridge!, names },
     configuration: { ...configuration, refused: undefined },
   };
   expect(problemsOf(status, 0)).toEqual([]);
@@ -36,8 +38,8 @@ it("reports silent nodes, and functions that no node can run", () => {
   ];
   const problems = problemsOf({ ...RUNNING, bridge: { ...bridge, names: [], clusters, targets } }, 0);
   expect(problems.slice(0, 3)).toEqual([
-    "shop cannot call Billing.Api.* in billing: no connected node matches its nodes.",
-    "shop cannot call invoices:create/2 in billing: no node has registered the name given in ready.",
+    "shop cannot call Billing.Api.* in billing: no connected node matches its nodes key.",
+    "shop cannot call invoices:create/2 in billing: no node has registered the name given in the route's ready key.",
     "Connected in shop, but not answering: shop1@10.0.0.11.",
   ]);
 });

@@ -1,8 +1,15 @@
 import type { DaemonStatus } from "../../src/admin/status.ts";
 
 const NO_USAGE = {
-  ...{ identities: 0, relations: 0, waiting: 0, fragments: 0 },
-  ...{ backlog: 0, message: 0, strangers: 0, atoms: 0, functions: 0 },
+  identities: 0,
+  relations: 0,
+  waiting: 0,
+  fragments: 0,
+  backlog: 0,
+  message: 0,
+  strangers: 0,
+  atoms: 0,
+  functions: 0,
 };
 
 const TARGET = { from: "shop", to: "billing", kind: "name", balance: "first_up", priority: 0, weight: 1 };
@@ -10,13 +17,17 @@ const NODE = { node: "billing1@h", state: "up", inFlight: 1, answered: 5, failur
 
 const LEDGER = { under: "routes", entry: "  - from: shop\n    to: billing\n    name: ledger" };
 
-/** A bridge with a cluster of this site and one of another, with a value for every metric. */
+/** The status of a bridge with one local and one remote cluster. It has a value for every metric. */
 export const RUNNING: DaemonStatus = {
   version: "1.2.3",
   state: "running",
   uptimeSeconds: 93_784,
   availability: {
-    ...{ lease: "consul", name: "berlin", state: "active", activations: 2, losses: 1 },
+    lease: "consul",
+    name: "berlin",
+    state: "active",
+    activations: 2,
+    losses: 1,
     lastReason: { code: "LEASE_LOST", message: "The lease berlin is lost." },
   },
   configuration: {
@@ -68,7 +79,10 @@ export const RUNNING: DaemonStatus = {
         ],
       },
       {
-        ...{ id: "billing", node: "isthmus-shop@north", port: undefined, registered: false },
+        id: "billing",
+        node: "isthmus-shop@north",
+        port: undefined,
+        registered: false,
         ...{
           connected: [],
           identities: 0,
@@ -82,9 +96,15 @@ export const RUNNING: DaemonStatus = {
     ],
     sites: [
       {
-        ...{ site: "north", peer: "south", link: "shop billing" },
-        ...{ state: "suspended", wire: "wss://south.example/trunk" },
-        ...{ resumptions: 4, losses: 1, outgoingBytes: 512, incomingBytes: 0 },
+        site: "north",
+        peer: "south",
+        link: "shop billing",
+        state: "suspended",
+        wire: "wss://south.example/trunk",
+        resumptions: 4,
+        losses: 1,
+        outgoingBytes: 512,
+        incomingBytes: 0,
         counters: { bytesSent: 300, bytesReceived: 400, resent: 5, repeated: 6 },
         lastReason: { code: "TRUNK_DENIED", message: "The server forbids it." },
       },
@@ -114,8 +134,15 @@ export const RUNNING: DaemonStatus = {
     ],
     groups: [
       {
-        ...{ from: "shop", to: "billing", scope: "pg", groups: ["{room,*}"], mode: "fan_out" },
-        ...{ shared: 2, members: 11, leftOut: 1, withoutScope: ["billing"] },
+        from: "shop",
+        to: "billing",
+        scope: "pg",
+        groups: ["{room,*}"],
+        mode: "fan_out",
+        shared: 2,
+        members: 11,
+        leftOut: 1,
+        withoutScope: ["billing"],
       },
     ],
     directConnections: [
@@ -123,7 +150,11 @@ export const RUNNING: DaemonStatus = {
     ],
     mirrors: [
       {
-        ...{ from: "shop", to: "audit", name: "a1@10.0.0.5", of: "a1@10.0.2.1", port: 9200 },
+        from: "shop",
+        to: "audit",
+        name: "a1@10.0.0.5",
+        of: "a1@10.0.2.1",
+        port: 9200,
         missing: [{ node: "shop1@10.0.0.11", error: "HANDSHAKE_NOT_ALLOWED" }],
       },
       { from: "shop", to: "audit", name: "a2@10.0.0.5", of: "a2@10.0.2.2", port: undefined, missing: [] },
@@ -140,27 +171,58 @@ export const RUNNING: DaemonStatus = {
     deniedBy: [{ cluster: "shop", name: "orders", reason: "more than rate", count: 5 }],
     denials: [
       {
-        ...{ cluster: "shop", to: "billing", node: "shop1@10.0.0.11", operation: "cast", target: "orders" },
-        ...{ rule: "policy[0]", reason: "more than rate", count: 5, secondsAgo: 3 },
+        cluster: "shop",
+        to: "billing",
+        node: "shop1@10.0.0.11",
+        operation: "cast",
+        target: "orders",
+        rule: "policy[0]",
+        reason: "more than rate",
+        count: 5,
+        secondsAgo: 3,
       },
       {
-        ...{ cluster: "shop", node: "shop1@10.0.0.11", operation: "call", target: "ledger" },
-        ...{ count: 1, secondsAgo: 65, allow: LEDGER },
+        cluster: "shop",
+        node: "shop1@10.0.0.11",
+        operation: "call",
+        target: "ledger",
+        count: 1,
+        secondsAgo: 65,
+        allow: LEDGER,
       },
       {
-        ...{ cluster: "shop", node: "shop1@10.0.0.11", operation: "monitor", target: "ledger" },
-        ...{ count: 1, secondsAgo: 65, allow: LEDGER },
+        cluster: "shop",
+        node: "shop1@10.0.0.11",
+        operation: "monitor",
+        target: "ledger",
+        count: 1,
+        secondsAgo: 65,
+        allow: LEDGER,
       },
       {
-        ...{ cluster: "shop", to: "billing", node: "shop1@10.0.0.11", operation: "call", target: "stock" },
-        ...{ rule: "policy[1]", count: 2, secondsAgo: 65, forwarded: true },
+        cluster: "shop",
+        to: "billing",
+        node: "shop1@10.0.0.11",
+        operation: "call",
+        target: "stock",
+        rule: "policy[1]",
+        count: 2,
+        secondsAgo: 65,
+        forwarded: true,
       },
     ],
     durationBounds: [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000],
     traffic: [
       {
-        ...{ from: "shop", to: "billing", name: "orders", messages: 12, bytes: 3000, answerBytes: 800 },
-        ...{ failures: 2, durations: [1, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1], durationMs: 6010 },
+        from: "shop",
+        to: "billing",
+        name: "orders",
+        messages: 12,
+        bytes: 3000,
+        answerBytes: 800,
+        failures: 2,
+        durations: [1, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1],
+        durationMs: 6010,
       },
     ],
     wouldBeDenied: 6,

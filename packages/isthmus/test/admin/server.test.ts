@@ -24,14 +24,17 @@ afterEach(async () => {
 
 async function start(readiness: Readiness = READY, status: DaemonStatus = RUNNING): Promise<string> {
   admin = await startAdmin({
-    ...{ host: "127.0.0.1", port: 0, hosts: ["bridge.internal"], logger: silentLogger },
+    host: "127.0.0.1",
+    port: 0,
+    hosts: ["bridge.internal"],
+    logger: silentLogger,
     status: () => status,
     readiness: () => readiness,
   });
   return `http://127.0.0.1:${admin.port}`;
 }
 
-/** What comes back for raw bytes, until the server ends the connection. */
+/** Sends raw bytes, and returns everything that the server sends until it closes the connection. */
 async function raw(text: string): Promise<string> {
   const socket = connect(admin!.port, "127.0.0.1");
   const chunks: Buffer[] = [];
@@ -82,7 +85,7 @@ describe("the admin server", () => {
       expect(await statusOf(host), host).toBe("200");
     for (const host of ["evil.example", "127.0.0.1.evil.example:4390", "localhost.evil.example", ""])
       expect(await statusOf(host), host).toBe("421");
-    // probes may leave the host out; browsers never do
+    // Health probes may omit the Host header, but browsers never do.
     expect(await raw("GET /livez HTTP/1.0\r\n\r\n")).toContain(" 200 ");
   });
 
@@ -92,7 +95,7 @@ describe("the admin server", () => {
     expect([post.status, post.headers.get("allow")]).toEqual([405, "GET, HEAD"]);
     const other = await fetch(`${url}/../etc/passwd`);
     expect(other.status).toBe(404);
-    expect(await other.text()).toBe("Use one of /, /livez, /readyz, /metrics, /status, /tap.\n");
+    expect(await other.text()).toBe("Not found. Use one of /, /livez, /readyz, /metrics, /status, /tap.\n");
   });
 
   it("serves the console, which may load nothing from elsewhere and run nothing inline", async () => {
@@ -115,19 +118,22 @@ describe("the admin server", () => {
     );
   });
 
-  it("answers one request of each connection, however many have arrived", async () => {
+  it("answers only the first of a connection's pipelined requests", async () => {
     await start();
     const answer = await raw("GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(1000));
     expect(answer.match(/HTTP\/1\.1 200/g)).toHaveLength(1);
     expect(answer.toLowerCase()).toContain("connection: close");
   });
 
-  it("makes a slow report once for many requests", async () => {
+  it("computes a slow report only once for many requests", async () => {
     let now = performance.now();
     vi.spyOn(performance, "now").mockImplementation(() => now);
     let made = 0;
     admin = await startAdmin({
-      ...{ host: "127.0.0.1", port: 0, logger: silentLogger, readiness: () => READY },
+      host: "127.0.0.1",
+      port: 0,
+      logger: silentLogger,
+      readiness: () => READY,
       status: () => {
         made++;
         now += 60_000;
@@ -143,7 +149,7 @@ describe("the admin server", () => {
     const url = await start();
     const idle = Array.from({ length: 1000 }, () => connect(admin!.port, "127.0.0.1"));
     for (const socket of idle) socket.on("error", () => undefined).resume();
-    // also while they are being opened
+    // Probes must also succeed while the idle connections are still being opened.
     const probes = Array.from({ length: 20 }, async () => (await fetch(`${url}/livez`)).status);
     expect(await Promise.all(probes)).toEqual(probes.map(() => 200));
     await expect.poll(() => idle.filter(({ closed }) => closed).length).toBeGreaterThanOrEqual(900);
@@ -155,7 +161,9 @@ describe("the admin server", () => {
     await start();
     await expect(
       startAdmin({
-        ...{ host: "127.0.0.1", port: admin!.port, logger: silentLogger },
+        host: "127.0.0.1",
+        port: admin!.port,
+        logger: silentLogger,
         status: () => RUNNING,
         readiness: () => READY,
       }),
@@ -211,7 +219,7 @@ trunk to south (shop billing)
 pool default, 2 bridges
   shop        other bridges: bridge@10.0.0.6; listed on 1 node, 2 seats
 between clusters
-  DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, past the bridge
+  DIRECT      shop1@10.0.0.1 is connected with billing1@10.0.1.1 of billing, bypassing the bridge
   route       shop -> billing orders: billing1@h
   route       shop -> billing stock: on no connected node
   route       shop -> billing Billing.Api.* (weight 9): billing1@h, billing2@h (starting)
@@ -226,7 +234,7 @@ between clusters
   });
 
   it("exits with status 1 and the reasons when the bridge is not ready", async () => {
-    // as a bridge of an earlier release reports it
+    // This is the status format of an older version of the bridge.
     const { version, state, uptimeSeconds } = RUNNING;
     const url = await start(UNREADY, { version, state, uptimeSeconds } as DaemonStatus);
     const { status, text } = await said(() => showStatus({ url }));
@@ -242,7 +250,7 @@ between clusters
     expect(JSON.parse(text)).toMatchObject({ version: "1.2.3", readiness: UNREADY });
   });
 
-  it("escapes control characters of a peer", async () => {
+  it("escapes control characters that come from a peer", async () => {
     const url = await start({ ...UNREADY, reasons: [{ reason: "\u001b[2J" }] });
     const { text } = await said(() => showStatus({ url }));
     expect(text).not.toContain("\u001b");

@@ -18,7 +18,7 @@ let clusters: TestClusters;
 let admin: Admin;
 let folder: string;
 let printed: string[];
-/** What went to stderr. */
+/** The output that was written to stderr. */
 let notes: string[];
 
 beforeEach(async () => {
@@ -43,7 +43,10 @@ afterEach(async () => {
 
 function start(): Promise<Admin> {
   return startAdmin({
-    ...{ host: "127.0.0.1", port: 0, logger: silentLogger, socket: join(folder, "admin.sock") },
+    host: "127.0.0.1",
+    port: 0,
+    logger: silentLogger,
+    socket: join(folder, "admin.sock"),
     status: () => ({ ...RUNNING, bridge: clusters.bridge.status() }),
     readiness: () => ({ ready: true, state: "running", reasons: [] }),
     tap: (options) => clusters.bridge.tap(options),
@@ -52,7 +55,7 @@ function start(): Promise<Admin> {
 
 const url = () => `http://127.0.0.1:${admin.port}`;
 
-/** Calls until the tap has printed the answer. */
+/** Repeats a call until the tap has printed its answer. */
 async function callUntilPrinted(): Promise<void> {
   const orders = { name: "orders", node: clusters.bridgeNode };
   await expect
@@ -63,7 +66,7 @@ async function callUntilPrinted(): Promise<void> {
     .toBeGreaterThan(1);
 }
 
-it("isthmus tap prints the form of messages over HTTP", async () => {
+it("isthmus tap prints only the shape of messages over HTTP", async () => {
   const done = tap(["shop", "->", "billing", "orders"], { url: url() });
   await expect.poll(() => notes).toEqual(["waiting for messages of shop -> billing orders; Ctrl-C stops"]);
   await callUntilPrinted();
@@ -77,7 +80,7 @@ it("isthmus tap prints the form of messages over HTTP", async () => {
   await expect(done).rejects.toMatchObject({ code: "STATUS_UNREACHABLE" });
 });
 
-it("the content of messages is for the owner of the Unix socket alone", async () => {
+it("shows message contents only on the Unix socket", async () => {
   const socket = join(folder, "admin.sock");
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   const done = tap(["shop billing"], { url: url(), socket, elixir: true });
@@ -88,12 +91,12 @@ it("the content of messages is for the owner of the Unix socket alone", async ()
   expect(existsSync(socket)).toBe(false);
 });
 
-it("a page of another site cannot open taps", async () => {
+it("a web page from another origin cannot open taps", async () => {
   const path = `${url()}/tap?from=shop&to=billing`;
   const refused = await fetch(path);
   expect(refused.status).toBe(403);
   expect(await refused.text()).toContain("x-isthmus: tap");
-  // a browser asks first whether it may send the header
+  // A browser first sends a CORS preflight request for the header.
   const preflight = await fetch(path, { method: "OPTIONS", headers: { origin: "http://evil.example" } });
   expect(preflight.headers.get("access-control-allow-headers")).toBeNull();
   const own = await fetch(path, { headers: { "x-isthmus": "tap" } });
@@ -101,7 +104,7 @@ it("a page of another site cannot open taps", async () => {
   await own.body!.cancel();
 });
 
-it("a client that leaves makes room for another tap", async () => {
+it("a client that disconnects frees its tap", async () => {
   for (let i = 0; i < 6; i++) {
     const open = () => fetch(`${url()}/tap?from=shop&to=billing`, { headers: { "x-isthmus": "tap" } });
     let response = await open();
@@ -110,7 +113,7 @@ it("a client that leaves makes room for another tap", async () => {
   }
 });
 
-it("a socket file that a crash has left is replaced, but not one in use, nor any other file", async () => {
+it("replaces a stale socket file, but not a socket in use or any other file", async () => {
   const socket = join(folder, "admin.sock");
   await expect(start()).rejects.toMatchObject({ code: "ADMIN_LISTEN_FAILED" });
   await admin.close();
@@ -125,7 +128,7 @@ it("a socket file that a crash has left is replaced, but not one in use, nor any
   await once(connect(socket), "connect");
 });
 
-it("a wrong route is explained, with the names that there are", async () => {
+it("rejects an unknown route, and lists the known names", async () => {
   const fails = (...words: string[]) => tap(words, { url: url() });
   await expect(fails("shop -> stock")).rejects.toThrow('no cluster "stock". Use shop, billing.');
   await expect(fails("shop -> billing order")).rejects.toThrow(

@@ -85,11 +85,11 @@ it.each([
   [`name: String, node: ${TWO}`, 'write function: "String.*" instead of name.'],
   [
     `name: "{:global, :ledger}", as: ledger, node: ${ONE}`,
-    `It runs on ${TWO}, which the route's nodes do not include.`,
+    `The process runs on ${TWO}, which is not one of the route's nodes.`,
   ],
   [
     `name: '{:via, Registry, {Billing.Other, 1}}', as: other, node: ${TWO}`,
-    "Check that its registry is running.",
+    "Check that the route's registry is running.",
   ],
 ])("fails for the route %s", async (route, said) => {
   const { status, stdout, stderr } = await check(routes(route));
@@ -121,7 +121,7 @@ it("tries the lease service without taking the lease", async () => {
   expect((await lease(`http://127.0.0.1:${await freePort()}`)).status).toBe(1);
 });
 
-it.each(["WebSocket", "NATS"])("tries a site over %s, and leaves its running trunk alone", async (way) => {
+it.each(["WebSocket", "NATS"])("tests a site over %s without disturbing its running trunk", async (way) => {
   const secret = "0123456789abcdef0123456789abcdef";
   const port = await freePort();
   const nats = way === "NATS" ? await startNats({ token: "biscuit" }) : undefined;

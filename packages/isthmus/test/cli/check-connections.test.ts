@@ -2,7 +2,7 @@ import { IsthmusError } from "@isthmus/wire";
 import { expect, it } from "vitest";
 import { missingScopes, reasonOf } from "../../src/cli/check-connections.ts";
 
-it("reports scopes of pg that no node of a cluster runs, where nodes have answered", () => {
+it("reports pg scopes that none of a cluster's reachable nodes runs", () => {
   const asked = [
     { cluster: "shop", node: "shop1@h", names: new IsthmusError("NODE_NOT_REGISTERED", "No.") },
     { cluster: "billing", node: "billing1@h", names: ["kernel_sup"] },
@@ -19,7 +19,7 @@ it("reports scopes of pg that no node of a cluster runs, where nodes have answer
   ]);
 });
 
-it("says that a node allows only certain names, which the name of the check is not", () => {
+it("explains that a node's allow list rejects the check's temporary node name", () => {
   const clusters = { shop: { node: "to_billing@10.0.0.5", cookie: "c" } };
   const said = (code: string) => reasonOf(new IsthmusError(code, "Refused."), { clusters }, "shop");
   expect(said("HANDSHAKE_NOT_ALLOWED")).toMatch(

@@ -41,7 +41,7 @@ it.each([
   expect(await run(doubtful, { strict: true })).toEqual({ status: 3, output: warning });
 });
 
-it("check reports the problems of a form.yaml, and can do without its secrets", async () => {
+it("check reports the problems of a form.yaml, and works without its secrets", async () => {
   await expect(run(FORM.replace("query", "qeury"))).rejects.toThrow(/file\.yaml:2:\d+: .*Did you mean query/);
   const text = FORM.replace("shop-cookie-12345", "{ file: missing }");
   await expect(run(text)).rejects.toThrow(/node\.cookie cannot be used/);

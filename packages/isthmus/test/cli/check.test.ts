@@ -67,7 +67,7 @@ routes:
 
 cluster shop
   is           bridge@10.0.0.5, a hidden node, on all addresses, any free port
-  is counted   as a member by libring and Swarm. If you use them, choose a name that starts with remsh
+  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
   registers    with the epmd at 127.0.0.1:4400, or starts one if none runs
   dials        shop1@10.0.0.11, shop2@10.0.0.12
   may use      Billing.Orders of billing, on billing1@10.0.1.21, billing2@10.0.1.22, the first that is up
@@ -79,14 +79,14 @@ cluster shop
 
 cluster billing
   is           bridge@10.0.0.5, a hidden node, on 10.0.0.5, port 9200
-  is counted   as a member by libring and Swarm. If you use them, choose a name that starts with remsh
+  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
   registers    with the epmd at 127.0.0.1:4370
   dials        billing1@10.0.1.21, billing2@10.0.1.22
   may use      nothing of the other clusters
 
 cluster audit
   is           bridge@hosta, a hidden node, on all addresses, any free port
-  is counted   as a member by libring and Swarm. If you use them, choose a name that starts with remsh
+  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
   registers    with no epmd: nodes of the cluster cannot look up its port
   dials        no node: nodes of the cluster must connect to it
   may use      nothing of the other clusters
@@ -165,7 +165,7 @@ policy:
 `;
 const config = (text: string) => parseConfig(text, { file: "isthmus.yaml", env: {} });
 
-describe("isthmus check, of a policy", () => {
+describe("isthmus check with a policy", () => {
   it("lists the rules in their order, and warns of names that give access to a node", async () => {
     const text = describeConfig(await config(BASE + RULES));
     expect(text).toContain("  dials        billing1@10.0.1.21, billing2@10.0.1.22");
@@ -173,7 +173,7 @@ describe("isthmus check, of a policy", () => {
   no-casts: deny shop -> any cluster; names ord*; operations cast
   policy[1]: allow shop -> billing; processes by pid; operations exit; from nodes admin@*
   policy[2]: allow any cluster -> billing; functions orders:lookup/1; run on billing2@10.0.1.22; at most 100 bytes; at most 5 per second, in bursts of up to 5
-  policy[3]: allow any cluster -> any cluster; names logger; funs too; logged
+  policy[3]: allow any cluster -> any cluster; names logger; funs allowed; logged
 
 warnings
   isthmus.yaml:10:46: policy[1].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name. Use tls with check_names there.
@@ -186,7 +186,7 @@ warnings
 
   const answer = async (question: string, more = "") => explain(await config(BASE + RULES + more), question);
 
-  it("explains which rule decides about a signal", async () => {
+  it("explains which rule allows or denies a signal", async () => {
     expect(await answer("shop -> billing call billing_orders")).toEqual({
       allowed: true,
       text: `shop -> billing call billing_orders: allowed

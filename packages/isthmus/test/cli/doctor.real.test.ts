@@ -29,7 +29,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it("calls a GenServer in the language of the request", async () => {
+it("calls a GenServer, and prints the reply in the request's syntax", async () => {
   const cookie = { ...env, ISTHMUS_COOKIE: "billing_biscuit" };
   const call = (request: string) => isthmus(["call", billing.node, "MyApp.Orders", request], cookie);
   expect(await call("{:echo, %Shop.Order{a: [1, nil]}}")).toEqual({
@@ -73,7 +73,7 @@ it("forms a cluster without a file, from the environment of a release", async ()
   expect(failed).toMatchObject({ status: 1, stderr: expect.stringContaining("HANDSHAKE_COOKIE_REJECTED") });
 });
 
-it("stops without a word when no one reads its output any more", async () => {
+it("exits silently when its output is closed", async () => {
   const { child, ended } = start(["--help"]);
   child.stdout!.destroy();
   expect((await ended).stderr).toBe("");
@@ -86,7 +86,7 @@ it("completes commands in zsh and fish", async () => {
     return execFileSync(shell, ["-c", code, file], { encoding: "utf8" });
   };
   expect(await complete("fish", 'source $argv[1]; complete -C "isthmus check --ex"')).toMatch(/^--explain\t/);
-  // zsh completes only where someone types
+  // zsh completes only in an interactive shell.
   const calls = "_arguments() { print -r -- $* }; words=(isthmus check) CURRENT=3; _isthmus";
   const code = `compdef() { print $* }; source $0; ${calls}`;
   expect(await complete("zsh", code)).toMatch(/^_isthmus isthmus\n.*--explain\[/);
@@ -105,7 +105,7 @@ it("pings a node, and says why another one does not answer", async () => {
   expect((await isthmus(["ping", "shop2@127.0.0.1"], cookie)).stderr).toContain("NODE_NOT_REGISTERED");
 });
 
-it("makes a configuration of what nodes run and know, and finds the processes of its routes", async () => {
+it("generates a configuration from running nodes, and finds the processes of its routes", async () => {
   const other = await startBeam({ name: "shop2@127.0.0.1", cookie: "shop_biscuit", epmdPort: epmd.port });
   expect(await other.eval("net_kernel:connect_node('shop1@127.0.0.1')")).toBe("true");
   for (const beam of [shop, other]) await beam.eval("isthmus_probe:orders(carts)");
@@ -129,7 +129,7 @@ it("makes a configuration of what nodes run and know, and finds the processes of
   expect(found.stdout).toContain("shop -> billing MyApp.Orders: runs on billing1@127.0.0.1");
   expect(found.status).toBe(0);
 
-  // nodes that a strategy discovers are asked, too
+  // The check also connects to nodes that a strategy discovers.
   const strategy = "discovery: { strategy: local-epmd }";
   writeFileSync(
     file,

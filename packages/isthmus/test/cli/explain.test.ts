@@ -40,7 +40,7 @@ it.each([
   expect(Math.max(...text.split("\n").map((line) => line.length))).toBeLessThan(140);
 });
 
-it("asks what a misspelt topic means", () => {
+it("suggests a correction for a misspelt topic", () => {
   expect(explained("NO_PROCES")).toMatchObject({
     status: 2,
     text: expect.stringContaining("mean no_process?"),

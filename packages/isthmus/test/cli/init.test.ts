@@ -63,6 +63,6 @@ it("leaves out names that would be read as a pattern or a tuple, and says so", a
     skipped: [NODES[1]],
   });
   expect((await loadUncommented(text)).routes.map(({ name }) => name)).toEqual(["orders"]);
-  expect(text).toContain('plain names: ["*", "{:global, :x}"]');
+  expect(text).toContain('patterns or tuples: ["*", "{:global, :x}"]');
   expect(text).toContain("could not be listed: [billing2@127.0.0.1]");
 });

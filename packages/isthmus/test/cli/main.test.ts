@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { isthmus } from "./support/isthmus.ts";
 
-describe("the command", () => {
+describe("the CLI", () => {
   it("prints its version and nothing else", async () => {
     const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
     for (const flag of ["--version", "-V"]) {
@@ -80,7 +80,7 @@ describe("the command", () => {
     );
   });
 
-  it("says with each failure where its explanation is, and prints it", async () => {
+  it("points to isthmus explain after each failure, and that explanation exists", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-explain-"));
     const file = join(folder, "isthmus.yaml");
     writeFileSync(file, "clusters: { shop: { cookie: a } }\nroutes: [{ from: shop }]\n");
@@ -114,7 +114,7 @@ describe("the command", () => {
         encoding: "utf8",
       });
       expect(status).toBe(1);
-      expect(stderr).toMatch(/^isthmus: it is not compiled yet\. Run `npm start` or `pnpm build`/);
+      expect(stderr).toMatch(/^isthmus: the source is not compiled yet\. Run `npm start` or `pnpm build`/);
     } finally {
       rmSync(folder, { recursive: true });
     }

@@ -7,7 +7,7 @@ import { isthmus } from "./support/isthmus.ts";
 
 const NODE = "shop1@127.0.0.1";
 
-/** Starts a node. Its port is known, and the epmd that the commands would ask does not exist. */
+/** Starts a node on a known port. The commands are pointed at an epmd that does not exist. */
 async function startShop(args: string[] = []) {
   const epmd = await startEpmd();
   onTestFinished(() => epmd.stop());
@@ -42,7 +42,7 @@ it("pings and calls a node over TLS", async () => {
   const { port, run } = await startShop(["-proto_dist", "inet_tls", "-ssl_dist_optfile", options]);
   const tls = ["--port", port, "--tls-ca", ca.certFile, "--tls-cert", certFile, "--tls-key", keyFile];
   const named = [...tls, "--tls-server-name", "shop.example"];
-  // A BEAM loads much code for its first TLS connection, which on a busy machine takes longer than a handshake may.
+  // A BEAM loads a lot of code for its first TLS connection, which can exceed the handshake timeout on a busy machine.
   await expect.poll(async () => (await run("ping", NODE, ...named)).stdout).toContain("answered after");
   expect((await run("call", NODE, "lists:max([1, 2])", ...named)).stdout).toBe("2\n");
   expect(await run("ping", NODE, ...tls)).toMatchObject({

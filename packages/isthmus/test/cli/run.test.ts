@@ -21,7 +21,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Starts a bridge with an epmd of its own in each cluster, without any peers. */
+/** Starts a bridge that runs its own epmd in each cluster and has no peers. */
 async function run(args: readonly string[] = [], listen = 0, stdout?: number) {
   const ports = await freePorts(2);
   const file = join(folder, "isthmus.yaml");
@@ -64,11 +64,12 @@ describe("isthmus run", () => {
       await expect(listNames({ port })).rejects.toMatchObject({ code: "EPMD_UNREACHABLE" });
   });
 
-  // each signal goes to any thread: on a busy machine that of the second may run only after the shutdown
+  // Retried, because any thread may receive a signal. On a busy machine the second signal can be handled after the
+  // shutdown.
   it("shuts down on SIGINT, too; a second signal forces the exit with status 1", { retry: 3 }, async () => {
     const { child, printed, ended } = await run();
     await printed("isthmus started");
-    // both signals are pending when the process continues: the first shutdown is fast
+    // The shutdown is fast, so both signals must already be pending when the process resumes.
     for (const signal of ["SIGSTOP", "SIGINT", "SIGTERM", "SIGCONT"] as const) child.kill(signal);
     const { status, stdout } = await ended;
     expect(entries(stdout).at(-1)).toMatchObject({
@@ -78,7 +79,7 @@ describe("isthmus run", () => {
     expect(status).toBe(1);
   });
 
-  it("lets the command line override the log", async () => {
+  it("lets flags override the log settings", async () => {
     const { child, printed, ended } = await run(["--log-format", "pretty", "--log-level", "debug"]);
     await printed("isthmus started");
     child.kill("SIGTERM");
@@ -99,7 +100,7 @@ describe("isthmus run", () => {
     expect(await ended).toMatchObject({ status: 0, stderr: "" });
   });
 
-  it("runs when the reader of its log has ended", async () => {
+  it("keeps running after the reader of its log has exited", async () => {
     const { child, printed, ended, ports } = await run();
     await printed("bridge node started");
     child.stdout!.destroy();

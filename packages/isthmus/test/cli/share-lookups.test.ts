@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { shareLookups } from "../../src/cli/share-lookups.ts";
 
-it("is asked by connections that name no lookup, for names and not for addresses", async () => {
+it("resolves host names, but not IP addresses, for connections without their own lookup function", async () => {
   const asked: string[] = [];
   onTestFinished(
     shareLookups((host, { all }, callback) => {

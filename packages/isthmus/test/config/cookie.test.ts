@@ -115,7 +115,7 @@ it("a command that asks a node names the variable for its cookie, when there is 
   vi.stubEnv("HOME", folder);
   const missing = expect.objectContaining({ code: "COOKIE_FILE_UNREADABLE" });
   expect(() => userCookie()).toThrow(missing);
-  expect(() => userCookie()).toThrow("Set ISTHMUS_COOKIE to the cookie of the node.");
+  expect(() => userCookie()).toThrow("Set ISTHMUS_COOKIE to the node's cookie.");
   expect(() => userCookie(undefined, "SHOP_COOKIE")).toThrow("SHOP_COOKIE is not set");
   vi.unstubAllEnvs();
 });

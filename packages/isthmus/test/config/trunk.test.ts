@@ -60,7 +60,9 @@ describe("a cluster of another site", () => {
   may use      nothing of the other clusters`);
     expect(text).toContain(`site north
   connects to  south at wss://south.example/trunk, authenticated by a secret`);
-    expect(text).toContain("  may use      orders of billing, where the other bridge says\n");
+    expect(text).toContain(
+      "  may use      orders of billing, on a node that the other site's bridge chooses\n",
+    );
     expect(text).not.toContain("s3cret");
   });
 

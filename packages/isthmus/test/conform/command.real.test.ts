@@ -67,7 +67,7 @@ it.each([...page.matchAll(/^isthmus conform (.*)/gm)].map(([, line]) => line!))(
   },
 );
 
-it("prints what a node did wrong with its bytes, but no digest, and fails", async () => {
+it("fails with the reason and the exchanged bytes, and masks digests", async () => {
   const { status, stdout } = await conform(`${MINE} --process narrow --only 1.2,4.1 --bytes`);
   expect(status).toBe(1);
   expect(stdout).toMatch(
@@ -98,10 +98,10 @@ it("writes a table, also without epmd", async () => {
   expect(stdout.replace(/ +/g, " ")).toContain("| 3 creations | 8/8 |\n| 11 dialling | - |");
 });
 
-it("asks a BEAM over TLS, in both directions, while another run does", async () => {
+it("tests a BEAM over TLS in both directions, next to another run", async () => {
   const tls = `--tls-ca ${file("ca.pem")} --tls-cert ${file("node.pem")} --tls-key ${file("node.key")}`;
   const run = (cases: string) => launch(`${beam.node} ${tls} --only ${cases}`);
-  // it waits for the node's timer
+  // This run stays connected while it waits for the node's timer.
   const other = run("1.15 --slow");
   await other.printed("started by rpc");
   const { stdout, stderr } = await run("1.4,7.1,11.1,12.2 --bytes").ended;
@@ -114,7 +114,7 @@ it("asks a BEAM over TLS, in both directions, while another run does", async () 
 describe("what stops a run", () => {
   it.each([
     [`${MINE} --only 4.99`, 2, 'no case or section "4.99"'],
-    ["", 2, "give a node, or --list"],
+    ["", 2, "give a node to test, or use --list"],
     [`${MINE} --tls-cert x`, 2, "TLS needs --tls-ca"],
     [`${MINE} --tls-ca /missing`, 1, "The file given to --tls-ca cannot be read"],
     [`${MINE} --process missing --timeout 1`, 1, 'The process "missing" must answer'],
@@ -130,7 +130,7 @@ describe("what stops a run", () => {
     expect(stderr).toMatch(/kit > node {2}reply.*Check the cookie.*CONFORM_UNREACHABLE/s);
   });
 
-  it("a server that is no node", async () => {
+  it("a server that is not a node", async () => {
     const server = createServer((socket) => socket.on("error", () => {}).end("\0\x05s\x1b[2J"));
     await once(server.listen(0, "127.0.0.1"), "listening");
     const { status, stderr } = await conform(`${MINE} --port ${(server.address() as AddressInfo).port}`);
@@ -141,7 +141,7 @@ describe("what stops a run", () => {
   });
 });
 
-it("knows a fault by all parts of the version", () => {
+it("compares all parts of the version to recognize a known bug", () => {
   const has = (version: string) => hasFault({ erts: [["16.0", "17.0.6"]], fixed: "" }, version);
   expect(["15.2.7", "16.0", "16.10", "17.0", "17.0.6", "17.0.10"].filter(has)).toEqual([
     "16.0",

@@ -16,7 +16,7 @@ topologies:
   main: { strategy: epmd, config: { hosts: [app@10.0.0.6] } }
 `;
 
-/** The messages about a file, each with its place. */
+/** The problems of a file, each with its position. */
 const problems = (text: string, env: Readonly<Record<string, string>> = {}): Promise<string> =>
   refusalOf(parse(text, env));
 
@@ -35,7 +35,7 @@ describe("the configuration of isthmus form", () => {
     });
   });
 
-  it("needs no file where the environment of a release says it all", async () => {
+  it("needs no file if a release's environment has all settings", async () => {
     const env = { RELEASE_NODE: "app", RELEASE_COOKIE: "release_biscuit", LIBCLUSTER_STRATEGY: "gossip" };
     const more = { LIBCLUSTER_MULTICAST_ADDR: "230.1.1.2", LIBCLUSTER_MULTICAST_PORT: "45000" };
     const { node, topologies } = await loadFormConfig(undefined, { ...env, ...more });
@@ -118,7 +118,7 @@ topologies:
     ["node: { nam: app@h, cookie: c }", 'node.nam is not a key here. Did you mean "name"?'],
     ["clusters: {}\nrest:", "This is a file for `isthmus run`. To check it, run: isthmus check isthmus.yaml"],
     ["node: { name: app@h }", "node lacks the key cookie"],
-    ["node: { name: app@h, cookie: c, as: app@h }", "node.as is the name of the local node"],
+    ["node: { name: app@h, cookie: c, as: app@h }", "node.as is the same as node.name"],
     ["node: { name: app@h, cookie: c, port: 1, epmd: { port: 1 } }", "Remove one of them"],
   ])("reports the problem of %s", async (node, message) => {
     expect(await problems(`${node}\n${MINIMAL.slice(MINIMAL.indexOf("topologies"))}`)).toContain(message);
@@ -147,7 +147,7 @@ topologies:
     expect(await problems(`node: { name: app@h, cookie: c }\ntopologies: ${topologies}`)).toContain(message);
   });
 
-  it("finds all problems of the parts at once, then all of what they name, and shows no secret", async () => {
+  it("reports all schema problems at once, then all problems with their values, and shows no secret", async () => {
     const topologies = `topologies:
   a: { strategy: gosip, config: { secret: my_secret } }
   b: { strategy: epmd, config: { hosts: ["\${PEER:-b@h}"], passwort: my_password } }`;

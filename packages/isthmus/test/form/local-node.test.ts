@@ -9,14 +9,14 @@ import { removeNode } from "../../src/form/removal.ts";
 
 const NAME = "app@host";
 
-/** A BEAM as its functions show it, and a connection to it. */
+/** A fake BEAM node that answers our rpc calls, and a fake connection to it. */
 class FakeBeam {
   readonly clock = new FakeClock();
   readonly calls: string[] = [];
   connected = ["a@host"];
   otp = "27";
   kernel: Term = [];
-  /** What `rpc:call(Peer, erlang, nodes, [])` gives. */
+  /** The result of `rpc:call(Peer, erlang, nodes, [])`. */
   connectedNodes: Term = [];
   canWatch = true;
   #listeners = new Set<(event: NodeEvent) => void>();
@@ -63,7 +63,7 @@ class FakeBeam {
     for (const reject of this.#watchers.splice(0)) reject(new IsthmusError("NO_CONNECTION", "gone"));
   }
 
-  /** A connection of the BEAM came or went. */
+  /** Simulates a `nodeup` or `nodedown` event on the BEAM. */
   changed(connected: string[]): void {
     this.connected = connected;
     for (const reject of this.#watchers.splice(0)) reject(failed(tuple(atom("signal"), atom("changed"))));
@@ -106,7 +106,7 @@ function failed(reason: Tuple): IsthmusError {
   return new IsthmusError("RPC_FAILED", "failed", { context: { class: "exit", reason } });
 }
 
-/** A local node that follows `beam`, and what it reported. */
+/** Creates a `LocalNode` that tracks `beam`, and records its events. */
 function follow(beam: FakeBeam) {
   const reported: string[] = [];
   const facts: BeamFacts[] = [];
@@ -211,7 +211,7 @@ it.each<[string, Term, boolean]>([
   local.stop();
 });
 
-/** Removals on a BEAM that is up. */
+/** Sets up node removal against a running fake BEAM. */
 async function removing(beam: FakeBeam, wanted: string[] = []) {
   const { local } = follow(beam);
   beam.up();

@@ -6,13 +6,17 @@ const { signal } = new AbortController();
 
 describe("a connection that fails because of a name", () => {
   it.each([
-    ["shop@10.0.0.5", "shop@web1", "shop@10.0.0.5 is a long name and shop@web1 a short one"],
-    ["shop@web1", "shop@web2.example", "shop@web2.example is a long name and shop@web1 a short one"],
+    ["shop@10.0.0.5", "shop@web1", "long name (shop@10.0.0.5) to a node with a short name (shop@web1)"],
+    [
+      "shop@web1",
+      "shop@web2.example",
+      "long name (shop@web2.example) to a node with a short name (shop@web1)",
+    ],
   ])("from %s to %s: one is short", async (node, peer, message) => {
     expect(await nameProblem(node, peer, signal)).toContain(message);
   });
 
-  it("says which names epmd has there", async () => {
+  it("lists the names that the peer's epmd knows", async () => {
     const server = await startEpmdServer({ port: 0 });
     vi.stubEnv("ERL_EPMD_PORT", String(server.port));
     onTestFinished(async () => {
@@ -20,14 +24,18 @@ describe("a connection that fails because of a name", () => {
       await server.close();
     });
     const why = (peer: string) => nameProblem("me@127.0.0.1", peer, signal);
-    expect(await why("shop@127.0.0.1")).toContain("epmd on 127.0.0.1 lists no node, and not shop");
+    expect(await why("shop@127.0.0.1")).toContain(
+      "shop is not registered with epmd on 127.0.0.1. It lists no nodes.",
+    );
     const shop = await register({
       name: "shop2",
       port: 5000,
       keep: false,
       epmd: { host: "127.0.0.1", port: server.port },
     });
-    expect(await why("shop@127.0.0.1")).toContain("epmd on 127.0.0.1 lists shop2, and not shop");
+    expect(await why("shop@127.0.0.1")).toContain(
+      "shop is not registered with epmd on 127.0.0.1. It lists shop2.",
+    );
     expect(await why("shop2@127.0.0.1"), "the name is right").toBeUndefined();
     await shop.close();
     await server.close();

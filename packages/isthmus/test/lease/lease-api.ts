@@ -6,21 +6,21 @@ interface Lease {
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** What happens to one request. */
+/** The delays and losses to simulate for one request. */
 export interface Fate {
-  /** Until it is carried out, and from then until it is answered. Milliseconds. */
+  /** Milliseconds until the request is executed, and from then until it is answered. */
   readonly there: number;
   readonly back: number;
-  /** Whether it arrives, and whether its answer does. */
+  /** Whether the request arrives, and whether its response does. */
   readonly lost: "not" | "there" | "back";
 }
 
-/** Nothing happens to it. */
+/** A request without delays or losses. */
 export const AT_ONCE: Fate = { there: 0, back: 0, lost: "not" };
 
 /**
- * The API of Kubernetes for one Lease, without a network: what the real one, in test/trunk/lease-kubernetes.test.ts, was
- * seen to answer. Requests take the time of a fake clock.
+ * An in-memory Kubernetes API for one Lease, driven by a fake clock. It answers like the real API that
+ * test/trunk/lease-kubernetes.test.ts runs against.
  */
 export class LeaseApi {
   lease: Lease | undefined;
@@ -32,7 +32,7 @@ export class LeaseApi {
   }
 
   /**
-   * One way to it.
+   * Creates a client of this API.
    * @param deliver runs the effects of an answer in the process that asked
    * @param fate what happens to the next request
    */
@@ -69,7 +69,7 @@ export class LeaseApi {
     };
   }
 
-  /** As `kubectl delete lease`. */
+  /** Deletes the Lease, like `kubectl delete lease`. */
   remove(): void {
     this.lease = undefined;
   }
@@ -96,10 +96,10 @@ export class LeaseApi {
       this.lease = { metadata: { ...metadata, uid: `uid-${resourceVersion}`, resourceVersion }, spec };
       return this.lease;
     }
-    // one that was deleted has another uid than any
+    // A write based on a deleted object is rejected, because its uid no longer matches.
     if (metadata["uid"] !== lease?.metadata["uid"]) throw refusal(409);
     if (metadata["resourceVersion"] !== lease?.metadata["resourceVersion"]) throw refusal(409);
-    // a write that changes nothing makes no version
+    // A write that changes nothing does not create a new version.
     if (JSON.stringify(spec) !== JSON.stringify(lease?.spec)) {
       this.lease = { metadata: { ...metadata, resourceVersion: String(++this.#version) }, spec };
     }

@@ -8,10 +8,10 @@ import { RecordStore } from "../../src/lease/record-store.ts";
 import { AT_ONCE, type Fate, LeaseApi } from "./lease-api.ts";
 
 const TTL = 9_000;
-const SERVICE = { name: "Kubernetes", todo: {} };
+const SERVICE = { name: "Kubernetes", advice: {} };
 const STEP = 250;
 
-/** The clock of a process that can be stopped, as by SIGSTOP: time passes, and nothing runs. */
+/** The clock of a process that can be paused, as with SIGSTOP. While it is paused, time passes but no timer runs. */
 class StoppableClock implements Clock {
   readonly #base: FakeClock;
   #waiting: (() => void)[] | undefined;
@@ -57,7 +57,7 @@ class Contender {
   readonly clock: StoppableClock;
   readonly lost: string[] = [];
   fate = AT_ONCE;
-  /** What happens to the next requests, before {@link Contender.fate} does. */
+  /** The faults for the next requests. When they are used up, {@link Contender.fate} applies. */
   readonly next: Fate[] = [];
   #wanting = false;
 
@@ -113,7 +113,7 @@ async function microtasks(): Promise<void> {
   for (let i = 0; i < 40; i++) await Promise.resolve();
 }
 
-/** Two, of which the first has it. */
+/** Creates two contenders, of which the first holds the lease. */
 async function pair(): Promise<[Contest, Contender, Contender]> {
   const contest = new Contest(2);
   const [first, second] = contest.all as [Contender, Contender];
@@ -155,7 +155,7 @@ describe("a lease in Kubernetes", () => {
     expect(contest.clock.pending).toBe(0);
   });
 
-  it("counts for the first holder only after the holder of a deleted Lease would have stopped", async () => {
+  it("makes its creator wait until the holder of a deleted Lease would have stopped", async () => {
     const contest = new Contest(1);
     contest.all[0]!.want();
     await contest.pass(TTL - STEP);
@@ -164,7 +164,7 @@ describe("a lease in Kubernetes", () => {
     expect(contest.held).toEqual([true]);
   });
 
-  it("the same when the answer to the creation is lost", async () => {
+  it("makes its creator wait even if the response to the creation is lost", async () => {
     const contest = new Contest(1);
     contest.all[0]!.next.push(AT_ONCE, { ...AT_ONCE, lost: "back" });
     contest.all[0]!.want();
@@ -174,7 +174,7 @@ describe("a lease in Kubernetes", () => {
     expect(contest.held).toEqual([true]);
   });
 
-  it("keeps the fields of others in the object", async () => {
+  it("preserves fields that others have written", async () => {
     const [contest, first] = await pair();
     const { metadata, spec } = contest.api.lease!;
     contest.api.lease = {
@@ -222,9 +222,9 @@ describe("a lease in Kubernetes", () => {
     },
   );
 
-  it("only the clock of the contender counts", async () => {
+  it("measures expiry on the contender's own clock", async () => {
     vi.useFakeTimers({ toFake: ["Date"], now: new Date("1990-01-01T00:00:00Z") });
-    // the clock of the holder stands still
+    // The holder's clock stands still.
     const [contest, first] = await pair();
     for (const year of [1970, 2050, 2050, 1990]) {
       vi.setSystemTime(new Date(`${year}-01-01T00:00:00Z`));
@@ -239,7 +239,7 @@ describe("a lease in Kubernetes", () => {
     expect(contest.held).toEqual([false, true]);
   });
 
-  it("the time to live of the holder counts, not that of the contenders", async () => {
+  it("uses the holder's time to live, not the contender's", async () => {
     const contest = new Contest(1);
     const long = new Contender(contest.clock, contest.api, 60_000);
     long.want();
@@ -302,7 +302,7 @@ describe("a lease in Kubernetes", () => {
     expect(contest.spec["leaseTransitions"]).toBe(1);
   });
 
-  it("is never held by three at once, whatever fails", {
+  it("never has more than one holder among three contenders, whatever fails", {
     timeout: 120_000,
   }, async () => {
     const fate = fc.record({
@@ -343,7 +343,7 @@ describe("a lease in Kubernetes", () => {
           one.fate = AT_ONCE;
           one.clock.goOn();
         }
-        // what is under way arrives; one of them gets it then, and only one
+        // Requests in flight arrive, and then exactly one contender gets the lease.
         await contest.pass(3 * TTL, check);
         for (const one of contest.all) one.want();
         await contest.pass(5 * TTL, check);

@@ -7,12 +7,12 @@ import { postgresLease } from "../../src/lease/postgres.ts";
 
 const TTL = 9_000;
 
-/** A service that keeps one lease; it forgets a holder that is silent, or, as services do, out of the blue. */
+/** A fake service that keeps one lease. It drops a silent holder, and can also drop a holder without warning. */
 class Service {
   readonly clock: FakeClock;
   holder: Contender | undefined;
   heardAt = 0;
-  /** The last holder released it. */
+  /** Whether the last holder released the lease. */
   orderly = false;
 
   constructor(clock: FakeClock) {
@@ -30,7 +30,7 @@ class Contender implements LeaseStore {
   events: LeaseStoreEvents | undefined;
   state: string | undefined;
   readonly lease: KeptLease;
-  /** What it logged of the lease. */
+  /** The messages that the lease has logged. */
   readonly said: string[] = [];
   reachable = true;
   readonly #service: Service;
@@ -166,7 +166,7 @@ describe("a lease", () => {
     void contender.lease.acquire();
     await pass(clock, TTL);
     expect(contender.lease.held).toBe(true);
-    // what a process sees that was stopped for long
+    // This is what a process sees after it was paused for a long time.
     let seen: boolean | undefined;
     clock.after(1, () => {
       seen = contender.lease.held;
@@ -202,7 +202,7 @@ describe("a lease", () => {
     await expect(contender.lease.acquire(AbortSignal.abort(new Error("already")))).rejects.toThrow("already");
   });
 
-  it("is never held by two, whatever fails", async () => {
+  it("never has two holders, whatever fails", async () => {
     const step = fc.oneof(
       fc.record({ do: fc.constantFrom("cut", "join", "want", "release"), who: fc.nat({ max: 2 }) }),
       fc.record({ do: fc.constant("forget"), who: fc.constant(0) }),
@@ -231,7 +231,7 @@ describe("a lease", () => {
           else if (what === "join") one.reachable = true;
           else if (what === "want") want(one);
           else if (what === "release") await one.lease.release();
-          // the server is replaced by a standby, which knows of no locks
+          // The server fails over to a standby, which has no locks.
           else {
             service.holder = undefined;
             service.orderly = false;

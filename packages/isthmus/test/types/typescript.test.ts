@@ -10,7 +10,7 @@ function typesFor(value: Term): string {
   return new TypeWriter(new Map(), "erlang").write([{ name: "m", functions, types: new Map() }]);
 }
 
-it("a module of a hostile node brings no code into its types", () => {
+it("a hostile module cannot inject code into the generated types", () => {
   expect(typesFor(42)).toContain("42");
   expect(typesFor(2n ** 70n)).toContain(`${2n ** 70n}n`);
   const evil = "1 } }\nrun();\ninterface Rest {";

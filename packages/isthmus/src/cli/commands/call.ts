@@ -6,7 +6,7 @@ import { userCookie, withNode } from "../../running-node.ts";
 import { EXIT, usage } from "../exit-status.ts";
 import { type AccessOptions, resolverOf, tlsOf } from "../node-access.ts";
 
-/** The timeout is longer than anyone would wait for a call at the command line. */
+/** A generous timeout, because the user can always press Ctrl+C. */
 const WITHIN = { timeoutMs: 60_000 };
 
 type Syntax = "elixir" | "erlang";
@@ -49,7 +49,7 @@ function functionCall(text: string): Call | undefined {
   const [, module, name] = /^([^:]+):([^:]+)$/.exec(functionName(head)) ?? [];
   if (module === undefined || name === undefined) return undefined;
   const syntax = head.lastIndexOf(":") > 0 ? "erlang" : "elixir";
-  // The padding keeps the column numbers of a syntax error right.
+  // Spaces replace the function name, so that a syntax error reports the right column.
   const args = (parseTerm(`${" ".repeat(head.length)}{${inner}}`, { syntax }) as Tuple).elements;
   const moduleAtom = atom(module.replace(/^'(.*)'$/s, "$1"));
   return { syntax, send: (hidden, node) => hidden.processes.erpc.call(node, moduleAtom, name, args, WITHIN) };

@@ -9,7 +9,7 @@ import { describeConfig } from "../describe.ts";
 import { EXIT } from "../exit-status.ts";
 
 export interface CheckOptions {
-  /** A question about one signal; see {@link explain}. */
+  /** The question given to `--explain`, such as `shop -> billing call orders`. See {@link explain}. */
   readonly explain?: string;
   /** Whether to connect to the nodes. */
   readonly connect?: boolean;
@@ -68,7 +68,7 @@ async function checkForm(
 ): Promise<number> {
   if (options.explain !== undefined) {
     console.error(
-      `isthmus: ${file} is a file for isthmus form, which has no rules for --explain to explain.`,
+      `isthmus: --explain needs a bridge configuration, but ${file} is a file for isthmus form, which has no rules.`,
     );
     return EXIT.USAGE;
   }

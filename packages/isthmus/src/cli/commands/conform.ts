@@ -40,11 +40,11 @@ export async function conform(nodes: readonly string[], options: ConformOptions)
   const [only, skip] = [options.only, options.skip].map((words) => words?.flatMap((word) => word.split(",")));
   const unknown = [...(only ?? []), ...(skip ?? [])].find((word) => numbersOf(word).length === 0);
   if (unknown !== undefined)
-    return usage(`there is no case or section "${printable(unknown)}": --list shows them`);
+    return usage(`there is no case or section "${printable(unknown)}". Use --list to see them all.`);
   const sections = pick(only?.flatMap(numbersOf), skip?.flatMap(numbersOf));
-  if (sections.length === 0) return usage("--only and --skip leave no case");
+  if (sections.length === 0) return usage("--only and --skip leave no case to run");
   if (options.list) return list(sections, options);
-  if (nodes.length === 0) return usage("give a node, or --list");
+  if (nodes.length === 0) return usage("give a node to test, or use --list to see the cases");
 
   const reports: Report[] = [];
   for (const node of nodes) reports.push(await ask(node, sections, options));

@@ -3,11 +3,14 @@ import { convert as toYaml } from "../../convert/convert.ts";
 import { ask, evaluate } from "../../convert/settings.ts";
 import { EXIT } from "../exit-status.ts";
 
-/** Options of the command line. */
+/** The flags of `isthmus convert`. */
 export interface ConvertOptions {
   /** The file to write, which must not exist. @default standard output */
   readonly out?: string;
-  /** Values for the environment variables that the project reads: `NAME=VALUE`, or `NAME` for one that is not set. */
+  /**
+   * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME` declares it
+   * unset.
+   */
   readonly env: readonly string[];
   /** The node to ask instead of reading a file, and the file with its cookie. */
   readonly node?: string;

@@ -9,7 +9,7 @@ import { REASONS } from "../../reference/reasons.ts";
 import { STRATEGY_FACTS, strategyKeys } from "../../reference/strategies.ts";
 import { EXIT } from "../exit-status.ts";
 
-/** Width of a terminal. */
+/** Explanations are wrapped at this column. */
 const WIDTH = 100;
 
 /** The explanations of error codes, log messages, metrics and exit reasons, by their name in lower case. */
@@ -85,7 +85,10 @@ export function explainTopic(words: readonly string[]): number {
   return EXIT.USAGE;
 }
 
-/** A line that says how to read more about these error codes and keys; empty when there is nothing. */
+/**
+ * Returns a line that suggests `isthmus explain` for these error codes and keys, or "" if none of them has an
+ * explanation.
+ */
 export function readMore(topics: readonly string[]): string {
   const words = new Set(topics.map((topic) => topic.split(/[.[]/)[0]!));
   const named = namedTopics();

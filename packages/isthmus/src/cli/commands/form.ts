@@ -25,21 +25,22 @@ export interface FormOptions extends LogChoice {
 const DEFAULT_TIMEOUT_SECONDS = 30;
 
 /**
- * `isthmus form`: runs until a signal shuts it down, and resolves with the exit status. The status is 1 when a node is not
- * connected (`--once`), or too few are (`--wait-for`), or when discovery failed (`--dry-run`).
- * @throws IsthmusError when the configuration is not valid; with `--dry-run` also when the local node does not answer
+ * `isthmus form`: runs until a signal shuts it down, and resolves with the exit status. The status is 1 if a node stays
+ * disconnected with `--once`, if too few nodes connect with `--wait-for`, or if discovery fails with `--dry-run`.
+ * @throws IsthmusError if the configuration is invalid, or if the local node does not answer during `--dry-run`
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
   const runsOnce = options.dryRun || options.once || options.waitFor !== undefined;
-  // env.sh runs for every release command, so each `bin/shop rpc` would otherwise leave another process behind
+  // A release's env.sh runs for every command. Without this check, each `bin/shop rpc` would leave another process
+  // behind.
   if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
   if (runsOnce) logWarnings(warnings(options), config);
   const { as } = config.node;
-  // another `isthmus form` may be running, and two nodes cannot share a name
+  // Add our OS pid to the node name, because a long-running `isthmus form` may already be using the plain name.
   const beside = { ...config, node: { ...config.node, as: as.replace("@", `-${process.pid}@`) } };
   const timeoutMs = (options.timeout ?? DEFAULT_TIMEOUT_SECONDS) * 1000;
-  // without an open connection the process would exit
+  // Keeps the process alive while no connection is open.
   const keepAlive = setInterval(() => undefined, 60_000);
   const endSharing = shareLookups();
   try {
@@ -93,7 +94,8 @@ async function run(
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
-    // a process left over from the release's previous start is still running, so this one is not needed
+    // If an `isthmus form` from the release's previous start is still running, this process exits and leaves the work
+    // to it.
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);
@@ -101,7 +103,7 @@ async function run(
   };
   const reload = async (onRead: (path: string) => void) => {
     const next = await loadFormConfig(file, process.env, { onRead });
-    // the local node keeps its connections meanwhile
+    // Restarting the formation is safe, because the local node keeps its connections.
     await formation?.stop();
     try {
       await start(next);
@@ -138,7 +140,7 @@ async function shutDown(formation: Formation, { shutdown }: FormConfig): Promise
 }
 
 /** The output of `--dry-run`. */
-export function describePlan({ node, release, topologies, others }: Plan): string {
+function describePlan({ node, release, topologies, others }: Plan): string {
   const lines = [`${printable(node)} is up, OTP ${release}`];
   for (const { name, strategy, connected, missing, error } of topologies) {
     lines.push(`topology ${name} (${strategy})`);
@@ -147,7 +149,7 @@ export function describePlan({ node, release, topologies, others }: Plan): strin
     for (const peer of connected) lines.push(`  connected      ${printable(peer)}`);
     for (const peer of missing) lines.push(`  would connect  ${printable(peer)}`);
   }
-  if (others.length > 0) lines.push("in no topology, not changed");
+  if (others.length > 0) lines.push("nodes outside these topologies, which stay connected");
   for (const peer of others) lines.push(`  connected      ${printable(peer)}`);
   return lines.join("\n");
 }

@@ -32,7 +32,7 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
   if (clusters.size < 2)
     throw isthmusError(
       "CLUSTERS_MISSING",
-      "Give nodes of two clusters. If their names are alike, say which cluster each belongs to: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
+      "Give nodes of two clusters. If the node names are similar, put a cluster name before each: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
     );
   console.log(await starterConfig([...clusters.values()], options.port));
   return EXIT.OK;

@@ -9,7 +9,7 @@ const ANSWER_MS = 5_000;
  * loads as little code as possible.
  * @throws IsthmusError `STATUS_UNREACHABLE`
  */
-export async function showLife({ url }: { readonly url: string }): Promise<number> {
+export async function checkLiveness({ url }: { readonly url: string }): Promise<number> {
   try {
     const status = await new Promise<number | undefined>((resolve, reject) => {
       const signal = AbortSignal.timeout(ANSWER_MS);

@@ -1,6 +1,6 @@
 import { loadConfig } from "../../config/config.ts";
 import { type Daemon, startDaemon } from "../../daemon.ts";
-import { leaveRoomForBuffers } from "../heap-growth.ts";
+import { raiseHeapGrowth } from "../heap-growth.ts";
 import { type LogChoice, serviceLogger } from "../service-logger.ts";
 import { shareLookups } from "../share-lookups.ts";
 import { exitSoon, waitForShutdownSignal } from "../shutdown-signal.ts";
@@ -21,7 +21,7 @@ export async function run(file: string, options: LogChoice): Promise<number> {
       onReload: ({ log }) => logger.configure(log),
       lostLogLines: logger.lost,
     });
-    if (config.trunk !== undefined) leaveRoomForBuffers();
+    if (config.trunk !== undefined) raiseHeapGrowth();
     const status = await stopped;
     exitSoon(status);
     return status;

@@ -13,7 +13,7 @@ import { unreachable } from "./status.ts";
 export interface TapCommandOptions {
   /** The address of the bridge's admin server, `http://host:port`. */
   readonly url: string;
-  /** The path of its Unix socket, which also shows the content of messages. */
+  /** The path of the admin server's Unix socket. Message contents are available only through this socket. */
   readonly socket?: string;
   readonly elixir?: boolean;
   readonly json?: boolean;
@@ -28,7 +28,7 @@ const ROUTE = /^([\w.-]+?)\s*(?:->|\s)\s*([\w.-]+)(?:\s+(\S+))?$/;
 export async function tap(words: readonly string[], options: TapCommandOptions): Promise<never> {
   const { url, socket, elixir = false, json = false } = options;
   const route = ROUTE.exec(words.join(" ").trim());
-  // the arrow was not quoted, so the shell treated `>` and the next word as a redirection
+  // A lone `-` means that the arrow was not quoted, and the shell took `>` for a redirection.
   if (route === null || words.includes("-"))
     throw isthmusError("TAP_INVALID", 'Write the route in quotes: isthmus tap "shop -> billing orders".');
   const [, from, to, name] = route as unknown as [string, string, string, string | undefined];
@@ -61,7 +61,10 @@ async function request(url: URL, socketPath: string | undefined): Promise<Incomi
   }
 }
 
-/** `12:00:00.000 shop1@a -> billing1@b  call orders  52 B  {place, 42}`. Names and terms come from peers. */
+/**
+ * Formats a message as `12:00:00.000 shop1@a -> billing1@b call orders 52 B {place, 42}`. Names and terms come from
+ * peers, so control characters are escaped.
+ */
 function describeMessage(message: TappedMessage): string {
   const { time, node, to, name, operation, bytes, ms, term = "", leftOut } = message;
   const missed = leftOut === 0 ? "" : `... ${leftOut} messages left out\n`;

@@ -101,10 +101,16 @@ export function describeTop(
     `isthmus ${version}, ${state}, ${ready ? "ready" : "not ready"}`,
     ...reasons.map(({ cluster, reason }) => `  ${cluster === undefined ? "" : `${cluster} `}${reason}`),
     ...indented(problems),
-    ...["", line(heads), ...rows.map(line), "", ...clusters, ...sites],
+    "",
+    line(heads),
+    ...rows.map(line),
+    "",
+    ...clusters,
+    ...sites,
     ...(bridge === undefined ? [] : describeShared(bridge).map((one) => one.trim())),
     ...(bridge === undefined ? [] : describePool(bridge)),
-    ...["", ...denials],
+    "",
+    ...denials,
     ...describeSlowest(bridge?.tracing?.slowest ?? []),
   ]
     .map(printable)

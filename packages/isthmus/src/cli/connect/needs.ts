@@ -1,4 +1,5 @@
-// What the routes and rules of a configuration need from the nodes, and how to look for each need on one node.
+// A "need" is a process or function that must exist for a route or rule to work. This file lists the needs of a
+// configuration for `isthmus check --connect`, and looks for each of them on a node.
 import { type AnyRouteOptions, isRemote, type PolicyRule, type RouteOptions } from "@isthmus/bridge";
 import { ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
 import { type Pattern, pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
@@ -7,7 +8,7 @@ import { isIsthmusError, nearest, registeredName, writtenName } from "@isthmus/w
 import type { BridgeConfig } from "../../config/config.ts";
 import type { CallNode } from "../../running-node.ts";
 
-/** A connected node. */
+/** What we know about a connected node, and how to ask it for more. */
 export interface NodeView {
   readonly node: string;
   readonly names: readonly string[];
@@ -55,7 +56,7 @@ function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean): Need[] {
   return [main, { ...process, title: `${title}, ready: ${route.ready}`, find: localName(route.ready) }];
 }
 
-/** A deny rule may well name something that does not exist, so only allow rules have needs. */
+/** Only allow rules have needs, because a deny rule can name a function that does not exist. */
 function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string[]): Need[] {
   if (rule.action !== "allow") return [];
   return (rule.rpc ?? []).map((text) => ({
@@ -63,7 +64,7 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
     clusters: rule.to ?? allClusters,
     nodes: (rule.nodes ?? rule.toNodes)?.map(pattern),
     kind: "function",
-    // Without `nodes` the rule is for mirrors, where the caller chooses the node.
+    // A rule without `nodes` applies to mirrors, where the caller chooses the node.
     onEveryNode: rule.nodes !== undefined,
     find: exported(text),
   }));
@@ -80,7 +81,9 @@ function localName(name: string): Need["find"] {
       !functions.some((one) => /^(start_link|child_spec|init)$/.test(one.name))
     ) {
       const all = wanted.text.startsWith("Elixir.") ? `${name}.*` : `${name}:*`;
-      return { hint: `It is a module. To export its functions, write function: "${all}" instead of name.` };
+      return {
+        hint: `That name is a module, not a process. To export its functions, write function: "${all}" instead of name.`,
+      };
     }
     return { hint: didYouMean(name, open.map(writtenName)) };
   };
@@ -100,10 +103,10 @@ function viaName(
       const on = pid.node.text;
       return covers(place, on)
         ? { on }
-        : { hint: `It runs on ${on}, which the route's nodes do not include.` };
+        : { hint: `The process runs on ${on}, which is not one of the route's nodes.` };
     } catch (error) {
       if (!isIsthmusError(error)) throw error;
-      return { hint: `Check that its registry is running. ${error.message}` };
+      return { hint: `Check that the route's registry is running. ${error.message}` };
     }
   };
 }

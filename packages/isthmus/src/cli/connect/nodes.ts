@@ -1,4 +1,5 @@
-// Discovers the nodes of one cluster, connects to them, and looks for every need on each.
+// For `isthmus check --connect`: discovers the nodes of one cluster, connects to them, and looks on each for the
+// processes and functions that the configuration needs (see needs.ts).
 import { dialledNodes, type OwnClusterOptions } from "@isthmus/bridge";
 import { epmdResolver, type NodeResolver, staticResolver } from "@isthmus/epmd-client";
 import { atom, type Term, type Tuple } from "@isthmus/etf";
@@ -9,13 +10,13 @@ import { firewallProblem } from "../../one-way-firewall.ts";
 import { type CallNode, registeredNames, withNode } from "../../running-node.ts";
 import { covers, type Finding, type Need, type NodeView } from "./needs.ts";
 
-/** What a node answered. A topology whose discovery failed is listed like a node that cannot be reached. */
+/** The result of checking one node. A topology whose discovery failed is reported as if it were an unreachable node. */
 export interface Asked {
   readonly cluster: string;
   readonly node: string;
-  /** Its registered names, or why it could not be asked. */
+  /** The node's registered names, or the error that kept us from listing them. */
   readonly names: readonly string[] | IsthmusError;
-  /** The nodes that it is connected to. */
+  /** The other nodes that this node is connected to. */
   readonly peers?: readonly string[];
   readonly findings?: ReadonlyMap<Need, Finding>;
   readonly warning?: string | undefined;
@@ -23,7 +24,7 @@ export interface Asked {
 
 export interface ClusterReport {
   readonly id: string;
-  /** Every node that the bridge would connect to, including those that were not asked. */
+  /** Every node that the bridge would connect to, including the nodes that were not checked. */
   readonly nodes: readonly string[];
   readonly asked: readonly Asked[];
 }

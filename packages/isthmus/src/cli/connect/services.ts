@@ -1,4 +1,4 @@
-// Tries the other sites and the lease service, without disturbing a bridge that is using them.
+// Tests the connections to the other sites and to the lease service, without disturbing a running bridge.
 import type { SiteOptions } from "@isthmus/bridge";
 import { dialTrunk, type OpenWire } from "@isthmus/trunk";
 import { isIsthmusError, silentLogger, systemClock } from "@isthmus/wire";
@@ -13,8 +13,9 @@ export interface Line {
 }
 
 /**
- * A handshake for a real link would replace the running bridge's session. Real link names contain a space, so no site has this one.
- * A site says that a link is unknown only after it has accepted our credentials, so that refusal proves the address, TLS and secret.
+ * The check asks the other site for a trunk link that cannot exist, because a handshake for a real link would replace
+ * the running bridge's session. (Real link names contain a space.) A site answers "unknown link" only after it has
+ * accepted our credentials, so that answer proves that the address, TLS and secret are correct.
  */
 const UNKNOWN_LINK = "check";
 const HARMLESS: ReadonlyMap<string, string> = new Map([

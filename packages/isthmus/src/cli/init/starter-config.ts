@@ -1,5 +1,6 @@
-// Writes the YAML that `isthmus init` prints. Every route is commented out, so nothing crosses until the user decides.
-// Names come from remote nodes and are untrusted: each must mean exactly itself when the bridge reads the file.
+// Writes the YAML that `isthmus init` prints. Every route is commented out, so nothing is exported until the user
+// decides. Names come from remote nodes and are untrusted, so they must never be read back as patterns, variables or
+// YAML syntax.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { hostname } from "node:os";
@@ -9,7 +10,7 @@ import { printable } from "../../log.ts";
 import { nameAfter } from "../../one-way-firewall.ts";
 import { type FoundCluster, type FoundProcess, PG_SCOPES, PUBSUB_WORKER } from "./survey.ts";
 
-/** The limit per cluster. Nobody would read a longer list. */
+/** How many processes are proposed for each cluster, to keep the file readable. */
 const MAX_PROPOSALS = 50;
 
 /** @param port the distribution port of all nodes, if they run without epmd */
@@ -25,7 +26,10 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
     const others = clusters.filter((one) => one.id !== id).map((one) => one.id.replace(/\W/g, "_"));
     const wanted = `to_${others.join("_")}`;
     const name = nameAfter(wanted, nodes);
-    const why = name === wanted ? "" : "; it sorts last so that it can reconnect through a one-way firewall";
+    const why =
+      name === wanted
+        ? ""
+        : "; it sorts after the other node names, so that the bridge can reconnect through a one-way firewall";
     const host = await ownHost(found.find((one) => one.id === id)!.nodes[0]!);
     lines.push(
       `  ${id}:`,
@@ -53,7 +57,7 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
     }
   lines.push(
     "",
-    "# Nothing crosses yet. Uncomment the entries that the other cluster may use, and the key above them.",
+    "# Nothing is exported yet. Uncomment each entry that you want to allow, and the key that it is listed under.",
     "# routes:",
     ...routes,
     "#   # A route can also export a function. Replace this example with one of yours:",
@@ -65,7 +69,10 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
   return lines.join("\n");
 }
 
-/** Leaves out the names that the bridge would read as a pattern or a tuple, and says what is missing. */
+/**
+ * Removes the names that the bridge would read as a pattern or a tuple, and adds notes about everything that was left
+ * out.
+ */
 function withLiteralNames(cluster: FoundCluster): FoundCluster & { readonly notes: readonly string[] } {
   const isLiteral = (name: string): boolean => !/\*|^\s*\{/.test(name);
   const odd = [...cluster.nodes, ...cluster.processes.map(({ name }) => name)].filter(
@@ -75,7 +82,7 @@ function withLiteralNames(cluster: FoundCluster): FoundCluster & { readonly note
     .map((process) => ({ ...process, nodes: process.nodes.filter(isLiteral) }))
     .filter(({ name, nodes }) => isLiteral(name) && nodes.length > 0);
   const notes = [
-    odd.length > 0 && `Left out because they would not be read as plain names: ${list(odd)}`,
+    odd.length > 0 && `These names were left out because they look like patterns or tuples: ${list(odd)}`,
     cluster.skipped.length > 0 &&
       `The processes of these nodes could not be listed: ${list(cluster.skipped)}`,
     processes.length > MAX_PROPOSALS &&
@@ -101,7 +108,7 @@ function moduleNote({ name, runs }: FoundProcess): string {
 const list = (names: readonly string[]): string => `[${names.map(quoted).join(", ")}]`;
 const written = (name: string): string => quoted(writtenName(name));
 
-/** A YAML string that is read back unchanged. `$${` keeps `${NAME}` from becoming an environment variable. */
+/** Quotes a name for YAML if necessary. `${` is escaped as `$${`, so that it is not read as an environment variable. */
 function quoted(name: string): string {
   return /^[A-Za-z][\w.@-]*$/.test(name) && !/^(true|false|null)$/i.test(name)
     ? name

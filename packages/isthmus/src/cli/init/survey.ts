@@ -16,7 +16,7 @@ export interface FoundCluster {
 
 export interface FoundProcess {
   readonly name: string;
-  /** Its callback module, or `proc_lib` for a plain process. */
+  /** The process's callback module, or `proc_lib` for a plain process. */
   readonly runs: string;
   /** Every node on which the name is registered. */
   readonly nodes: string[];
@@ -24,15 +24,17 @@ export interface FoundProcess {
 
 /** The callback module of a `pg` scope is `pg` up to OTP 28, and `data_publisher` from OTP 29. */
 export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
-/** The module behind `MyApp.PubSub.Adapter`, and behind `MyApp.PubSub.Adapter_2` with a `pool_size`. */
+/** The callback module of the process `MyApp.PubSub.Adapter`. A `pool_size` adds `MyApp.PubSub.Adapter_2` and so on. */
 export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
 
 const MAX_NODES = 200;
-/** The limit per node. Nobody would read a longer list. */
+/** How many registered names are examined on each node. */
 const MAX_NAMES = 500;
 const PEER_TIMEOUT_MS = 4000;
 
-/** Anyone who can call a supervisor can run any function, and a Repo gives access to the whole database. */
+/**
+ * Processes that are never proposed. Calling a supervisor can run any function, and a Repo exposes the whole database.
+ */
 const UNSAFE = /^supervisor(_bridge)?$|Supervisor$|\.Repo$|^Elixir\.Phoenix\.PubSub$/;
 /** The applications of OTP, Elixir and common libraries. Their processes are not an application's API. */
 const INFRASTRUCTURE = new RegExp(
@@ -83,7 +85,7 @@ export async function survey(cluster: FoundCluster, node: string, call: CallNode
   }
 }
 
-/** @returns the module that a process runs, or undefined if the process should not be proposed */
+/** @returns the process's callback module, or undefined if no route should be proposed for the process */
 async function examine(name: string, call: CallNode): Promise<string | undefined> {
   const pid = await call("erlang", "whereis", [atom(name)]);
   if (!(pid instanceof Pid)) return undefined;

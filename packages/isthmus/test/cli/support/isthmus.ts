@@ -4,22 +4,22 @@ import { compileCommand } from "../../../../../test/support/command.ts";
 
 const program = await compileCommand();
 
-/** What a command did. */
+/** The exit status and output of a finished command. */
 export interface Outcome {
   readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** A command that runs. */
+/** A running command. */
 export interface Running {
   readonly child: ChildProcess;
   readonly ended: Promise<Outcome>;
-  /** Resolves once standard output has `text`; rejects when the command ends without. */
+  /** Resolves once standard output contains `text`, and rejects if the command exits before that. */
   printed(text: string): Promise<void>;
 }
 
-/** Starts the command `isthmus` as a process of its own. */
+/** Starts the `isthmus` CLI in a child process. */
 export function start(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
@@ -58,7 +58,7 @@ export function start(
   return { child, ended, printed };
 }
 
-/** Runs the command `isthmus` to its end. */
+/** Runs the `isthmus` CLI and waits for it to exit. */
 export function isthmus(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
