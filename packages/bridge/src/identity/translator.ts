@@ -17,6 +17,13 @@ export interface ClusterNames {
   dialUnknown?(node: Atom): Promise<unknown> | undefined;
 }
 
+/** The node that a signal came from, as its connection describes it. */
+interface SourceNode {
+  readonly peer: Atom;
+  readonly peerCreation: number;
+  readonly peerIsBridge: boolean;
+}
+
 /**
  * Translates identifiers from a first cluster to a second. A process in the first cluster becomes a proxy. A
  * proxy for a process in the second cluster becomes that process again. A proxy for a process in a third
@@ -113,10 +120,7 @@ export class Translator implements IdentifierTranslator {
    * Returns the promise that a process's signals must wait for while its node's mirror is starting or
    * stopping.
    */
-  settling(
-    source: { readonly peer: Atom; readonly peerCreation: number },
-    sender: unknown,
-  ): Promise<unknown> | undefined {
+  settling(source: SourceNode, sender: unknown): Promise<unknown> | undefined {
     if (this.#to.map.settlingCount === 0) return undefined;
     const entry =
       sender instanceof Pid
@@ -127,10 +131,10 @@ export class Translator implements IdentifierTranslator {
 
   /**
    * Identifies the sender of a signal that comes from an unknown process on `source`, by the creation of that
-   * node's proxies.
+   * node's proxies. Another bridge relays the signals of many nodes, so the process could be on any of them.
    */
-  unknownSender(source: { readonly peer: Atom; readonly peerCreation: number }): number | undefined {
-    return this.entry(source.peer, source.peerCreation)?.word;
+  unknownSender(source: SourceNode): number | undefined {
+    return source.peerIsBridge ? undefined : this.entry(source.peer, source.peerCreation)?.word;
   }
 
   #find(identifier: RawIdentifier): void {

@@ -3,10 +3,9 @@ import type { Clock } from "@isthmus/wire";
 import type { RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
 import type { MirroredNode } from "../router/cluster.ts";
-import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
-import { retire } from "./retirement.ts";
+import { retire, untilStarted } from "./retirement.ts";
 
 /** The node to announce, and the site to announce it to. */
 export interface AnnouncementContext {
@@ -43,7 +42,7 @@ export class Announcement {
     this.#remote = to.direction(from).translator.export(to, peer, peerCreation);
     this.starting = this.#announce(previous);
     // Hold the node's signals until the other site has received the announcement.
-    from.map.settle(this.#remote, atMost(clock, SETTLE_MS, this.starting));
+    from.map.settle(this.#remote, untilStarted(clock, this.#remote, this.starting));
   }
 
   async leave(): Promise<void> {}

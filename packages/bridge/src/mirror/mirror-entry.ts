@@ -185,7 +185,12 @@ export class MirrorEntry {
       return;
     }
     if (!this.#mirrors.has(node)) return;
-    this.#stop(node, (mirror) => mirror.retire(true));
+    const { from, to } = this.#context;
+    this.#stop(node, async (mirror) => {
+      // With full trust, the pids in the node's last signals keep its name only if its mirror has started.
+      if (from.trusts(to)) await mirror.starting;
+      await mirror.retire(true);
+    });
     // A node that was over the `max` limit may get a mirror now.
     this.#mirrorAll();
   }

@@ -13,11 +13,10 @@ import { bridgeError } from "../errors.ts";
 import { FIRST_INDEX, type RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
 import { NamesAtNode } from "../router/announced-nodes.ts";
-import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 import { MirrorDialler } from "./mirror-dialler.ts";
 import { MirrorRouter } from "./mirror-router.ts";
-import { retire } from "./retirement.ts";
+import { retire, untilStarted } from "./retirement.ts";
 
 /** Delays between attempts to start, in milliseconds. */
 const RETRY = { firstMs: 250, maxMs: 30_000 };
@@ -175,7 +174,7 @@ export class Mirror {
       const started = this.#startNode(remote);
       // Without this, the node's first pids would cross under the bridge's name.
       if (this.#attempts === 0)
-        from.map.settle(remote, atMost(clock, SETTLE_MS, Promise.allSettled([started])));
+        from.map.settle(remote, untilStarted(clock, remote, Promise.allSettled([started])));
       await started;
     } catch (error) {
       if (this.#leaving) return;

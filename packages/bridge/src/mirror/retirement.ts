@@ -8,7 +8,7 @@ import type { Clock } from "@isthmus/wire";
 import type { RemoteNode } from "../identity/creation-map.ts";
 import type { ClusterNames } from "../identity/translator.ts";
 import type { BridgedCluster } from "../router/cluster.ts";
-import { atMost } from "../router/flow/at-most.ts";
+import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 
 /** How long a retirement waits without progress, for example for a frozen node. */
@@ -75,6 +75,18 @@ export function untilRead(
     }
   };
   return atMost(clock, MAX_WAIT_MS, read());
+}
+
+/**
+ * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after its predecessor has retired. With full
+ * trust we wait long enough for a slow retirement, because a pid that crosses too early would later change its node name.
+ */
+export function untilStarted(
+  clock: Clock,
+  remote: RemoteNode<ClusterNames>,
+  starting: Promise<unknown>,
+): Promise<unknown> {
+  return atMost(clock, remote.sealed ? SETTLE_MS : SETTLE_MS + 4 * PATIENCE_MS, starting);
 }
 
 async function whileProgressing(

@@ -52,8 +52,12 @@ export class History {
   /** When the workload ended. */
   endedAt = 0;
 
+  /** Set by `--trace`, which prints each line at once so that it lines up with the output of `ISTHMUS_TRACE`. */
+  static print: ((line: string) => void) | undefined;
+
   /** Adds a line to the trace. A line that is about nobody in particular appears in every failure's trace. @returns its step */
   note(text: () => string, ...about: (Actor | undefined)[]): number {
+    History.print?.(`${now.toFixed(1)} ${text()}`);
     return this.trace.push({ at: now, text, about });
   }
 

@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { DEFAULT_CONNECTION_LIMITS } from "@isthmus/core";
 import { SIZES } from "@isthmus/core/internal";
 import { check } from "./checker.ts";
-import type { Violation } from "./history.ts";
+import { History, type Violation } from "./history.ts";
 import { PoolWorld } from "./pool-world.ts";
 import { seedRandom } from "./random.ts";
 import { simulateTime } from "./time.ts";
@@ -22,7 +22,8 @@ const print = (line: string) => process.stdout.write(`${line}\n`);
 
 simulateTime();
 // Every failed dial makes several errors, and capturing their stacks is slow.
-if (!values.trace) Error.stackTraceLimit = 0;
+if (values.trace) History.print = print;
+else Error.stackTraceLimit = 0;
 Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, writeBytes: 300 });
 Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
 
@@ -36,9 +37,7 @@ function report(seed: number, { rule, text, about, step }: Violation): void {
   const { history, topology } = world;
   const isRelevant = (line) =>
     line.about.length === 0 || line.about.some((one) => one && about.includes(one));
-  const lines = values.trace
-    ? history.trace
-    : history.trace.slice(0, step).filter(isRelevant).slice(-TRACE_LINES);
+  const lines = values.trace ? [] : history.trace.slice(0, step).filter(isRelevant).slice(-TRACE_LINES);
   print(`\nSeed ${seed} violates "${rule}": ${text}\n  ${JSON.stringify(topology)}`);
   for (const line of lines) print(`  ${line.at.toFixed(1).padStart(7)} ms  ${line.text()}`);
 }
@@ -63,8 +62,6 @@ for (let seed = first; seed <= last; seed++) {
     seedsByRule.set(rule, [...(seedsByRule.get(rule) ?? []), seed]);
   }
   if (violations.length > 0) failed++;
-  else if (values.trace)
-    for (const line of world.history.trace) print(`${line.at.toFixed(1)} ${line.text()}`);
   signals += world.history.sent.length;
   if (values.digest) {
     const lines = world.history.trace.map((line) => `${line.at} ${line.text()}`);
