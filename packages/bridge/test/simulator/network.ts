@@ -146,7 +146,10 @@ export function createServer(_options: unknown, accept: (socket: Socket) => void
       after(delay(3), ready);
     },
     address: () => ({ port }),
-    close: () => network.servers.delete(port),
+    close() {
+      network.servers.delete(port);
+      server.emit("close");
+    },
   });
   return server;
 }
