@@ -1,5 +1,6 @@
 import { type Connection, type HiddenNode, type NodeEvent, startNode } from "@isthmus/core";
 import { FLAG } from "@isthmus/dist-handshake";
+import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, isNodeName, type Logger, parseNodeName } from "@isthmus/wire";
 import { BRIDGE_FLAGS, nodeOptions } from "../connections/membership.ts";
@@ -18,6 +19,7 @@ import type { SiteNodes } from "../sites/site-nodes.ts";
 import { Announcement } from "./announcement.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";
 import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
+import { untilStarted } from "./retirement.ts";
 
 /** The state of a mirror. */
 export interface MirrorStatus {
@@ -126,11 +128,8 @@ export class MirrorEntry {
     if (peerIsBridge || to.creationOf(peer) === peerCreation) return;
     try {
       // Wait only until the node connects to the bridge. From then on, its starting mirror holds the signals.
-      const connected = new Promise((resolve) => to.node.whenConnected(peer, resolve));
-      from.map.settle(
-        to.direction(from).translator.export(to, peer, peerCreation),
-        atMost(clock, SETTLE_MS, connected),
-      );
+      const remote = to.direction(from).translator.export(to, peer, peerCreation);
+      from.map.settle(remote, untilStarted(clock, remote, reconnect(to, peer)));
     } catch (error) {
       // The node's signals will hit the same limit and report it.
       if (!isIsthmusError(error)) throw error;
@@ -381,4 +380,14 @@ export class MirrorEntry {
       { context: { ...ports } },
     );
   }
+}
+
+/**
+ * Connects to a node that has just started. We may still have a connection to its previous incarnation. Sending a barrier
+ * on that connection makes it fail at once, instead of at the next missed tick.
+ */
+async function reconnect(cluster: Router, node: Atom): Promise<unknown> {
+  const stale = cluster.node.connection(node);
+  if (stale !== undefined) await cluster.confirmed(stale);
+  return new Promise((resolve) => cluster.node.whenConnected(node, resolve));
 }

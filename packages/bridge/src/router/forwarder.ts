@@ -46,12 +46,12 @@ export class Forwarder {
 
   /** Forwards a signal that has just arrived. `delivery` may be reused afterwards. */
   forward(delivery: Delivery): void {
-    const { queue } = delivery;
-    if (delivery.signal.missingBytes > 0) {
+    const { source, signal, queue } = delivery;
+    if (signal.missingBytes > 0) {
       this.#parts.failed.denyOversized(delivery);
       return;
     }
-    const progress = queue?.delays(delivery.signal.from) === true ? false : this.advance(delivery);
+    const progress = queue?.delays(source, signal.from) === true ? false : this.advance(delivery);
     if (progress !== true && !this.dropIfFull(delivery, progress)) this.#enqueue(delivery.keep(), progress);
   }
 

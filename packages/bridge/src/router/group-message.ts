@@ -46,7 +46,8 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
       continue;
     }
     const step = sendToMembers(context, forwarder, delivery, members);
-    const progress = isTurnOver() || delivery.queue?.delays(signal.from) === true ? false : startNow(step);
+    const progress =
+      isTurnOver() || delivery.queue?.delays(source, signal.from) === true ? false : startNow(step);
     if (progress === true || forwarder.dropIfFull(delivery, progress)) continue;
     kept ??= signal.detach();
     delivery.signal = kept;

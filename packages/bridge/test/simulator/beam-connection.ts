@@ -12,6 +12,8 @@ const HEADER = Buffer.from([131, 68, 0]);
 export class BeamConnection {
   readonly peer: string;
   socket: Socket | undefined;
+  /** The socket of the handshake in progress. As in `net_kernel`, there is only one for each peer. */
+  attempt: Socket | undefined;
   /** When the model node lost it. */
   closedAt: number | undefined;
   /** Each entry holds the frames of one signal. Only the fragments of messages from different senders may be interleaved. */

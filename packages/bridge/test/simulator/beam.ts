@@ -208,6 +208,7 @@ export class Beam {
     const { peer } = connection;
     const port = this.#host.reaches(this.name, peer) ? network.ports.get(peer.split("@")[0]) : undefined;
     const socket = connect({ port });
+    connection.attempt = socket;
     try {
       await new Promise((resolve, reject) => socket.on("connect", resolve).on("error", reject));
       const done = await runInitiator(socket, {
@@ -215,22 +216,34 @@ export class Beam {
         peer,
         onAlive: () => !connection.socket,
       });
-      if (connection.socket === undefined && connection.closedAt === undefined)
+      if (connection.attempt === socket && connection.closedAt === undefined)
         this.#open(connection, socket, done);
       else socket.destroy();
     } catch (error) {
       // After `nok` the peer's own attempt is expected to succeed.
-      after(error.code === "HANDSHAKE_NOK" ? 300 : 0, () => connection.socket ?? this.close(connection));
+      after(error.code === "HANDSHAKE_NOK" ? 300 : 0, () => this.#abandon(connection, socket));
     }
   }
 
   async #accept(socket: Socket): Promise<void> {
+    let pending: BeamConnection | undefined;
     const decide = ({ name }) => {
       const known = this.connections.get(name);
-      return known === undefined ? "ok" : known.socket ? "alive" : simultaneousDecision(this.name, name);
+      if (known?.socket !== undefined) return "alive";
+      const decision = known === undefined ? "ok" : simultaneousDecision(this.name, name);
+      if (decision === "nok") return decision;
+      // From now on, signals to the peer wait for this handshake, and the node does not dial.
+      pending = known ?? new BeamConnection(name);
+      pending.attempt?.destroy();
+      pending.attempt = socket;
+      this.connections.set(name, pending);
+      return decision;
     };
     const done = await runAcceptor(socket, { local: this.#local, decide }).catch(() => undefined);
-    if (done === undefined || !this.isAlive) return void socket.destroy();
+    if (done === undefined || !this.isAlive) {
+      if (pending !== undefined) this.#abandon(pending, socket);
+      return void socket.destroy();
+    }
     const { peer } = done.outcome;
     const old = this.connections.get(peer);
     if (old?.socket !== undefined) this.close(old);
@@ -239,7 +252,13 @@ export class Beam {
     this.#open(connection, socket, done);
   }
 
+  /** Fails a connection whose handshake has failed, unless another handshake has taken its place. */
+  #abandon(connection: BeamConnection, attempt: Socket): void {
+    if (connection.attempt === attempt) this.close(connection);
+  }
+
   #open(connection: BeamConnection, socket: Socket, { outcome, rest }): void {
+    connection.attempt = socket;
     socket.on("end", () => this.close(connection)).on("close", () => this.close(connection));
     connection.open(socket, outcome.flags, rest, (signal, body) => {
       const problem = this.#receive(connection, signal, body);

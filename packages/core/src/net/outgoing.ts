@@ -118,10 +118,7 @@ export class Outgoing {
       this.free();
       // Yield to the event loop between steps, so that other connections can write too.
       if (this.#queuedBytes > 0 || this.signals.frames.pending) setImmediate(proceed);
-      if (!connection.blocked || this.backlog > limits.highWaterBytes) return;
-      connection.blocked = false;
-      this.#countWaiting();
-      parts.sink.writable(connection);
+      if (connection.blocked) this.#unblock();
     });
   }
 
@@ -220,6 +217,17 @@ export class Outgoing {
     if (connection.blocked) this.#countWaiting();
     this.#watch?.start();
     if (this.#receipts.length > 0) this.#confirm();
+    // If the stream took the rest of the backlog without filling up, it will not emit "drain" again.
+    if (connection.blocked && !stream.writableNeedDrain) this.#unblock();
+  }
+
+  /** Tells senders to continue, if the backlog is below the high-water mark again. */
+  #unblock(): void {
+    const { connection, limits, sink } = this.#parts;
+    if (this.backlog > limits.highWaterBytes || connection.closeReason !== undefined) return;
+    connection.blocked = false;
+    this.#countWaiting();
+    sink.writable(connection);
   }
 
   /**

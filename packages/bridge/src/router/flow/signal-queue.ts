@@ -14,7 +14,9 @@
 //
 // A queue is keyed by the two node names rather than by their connections, so it survives a reconnect on either side.
 // Within a queue, each sending process has its own lane (core's `SenderQueues`), so one large message does not delay
-// other processes. A node that is down or slow does not delay signals to other nodes.
+// other processes. A node that is down or slow does not delay signals to other nodes. Two incarnations of the sender's
+// node never wait for each other. The new one may be waiting for its mirror, which starts only after the old one's
+// signals have left.
 //
 // Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
 // (backpressure). While a queue is stalled, a pause could last for seconds and block the sender's other traffic.
@@ -32,8 +34,6 @@ import type { WaitingBudget } from "./waiting-budget.ts";
 const BACKPRESSURE_BYTES = 32 * 1024 * 1024;
 /** The memory that a task needs besides its signal. */
 export const TASK_BYTES = 500;
-/** `SenderQueues` can tell nodes apart, but each of our queues has only one sending node. */
-const NODE = 0;
 
 /** Why a task cannot continue yet. `until` never rejects. */
 export interface Wait {
@@ -123,8 +123,8 @@ export class SignalQueue {
   }
 
   /** Whether a new signal of this sender has to wait. */
-  delays(sender: Sender): boolean {
-    return this.#lanes.delays(NODE, laneOf(sender));
+  delays(source: Connection, sender: Sender): boolean {
+    return this.#lanes.delays(source.peerCreation, laneOf(sender));
   }
 
   /**
@@ -138,7 +138,8 @@ export class SignalQueue {
     const entry: Entry = { tasks: [task], wait: undefined, busyBytes: 0, release };
     // A task that waits for a connection blocks all senders, so that their signals leave in arrival order, as on a
     // BEAM.
-    this.#lanes.add(entry, NODE, laneOf(wait?.reason === "connection" ? undefined : task.sender));
+    const lane = laneOf(wait?.reason === "connection" ? undefined : task.sender);
+    this.#lanes.add(entry, task.source.peerCreation, lane);
     if (wait === undefined) this.#schedule();
     else this.#await(entry, wait);
   }
@@ -277,7 +278,7 @@ export class SignalQueues {
   post(to: Atom, task: Task): boolean {
     const queue = this.find(task.source.peer, to);
     if (queue?.follow(task) === true) return false;
-    const progress = queue?.delays(task.sender) === true ? false : stepOf(task);
+    const progress = queue?.delays(task.source, task.sender) === true ? false : stepOf(task);
     if (progress !== true) this.append(to, task, progress);
     return progress === true;
   }
