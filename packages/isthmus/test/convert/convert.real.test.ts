@@ -1,4 +1,4 @@
-// Configurations as projects have them: what is around the topologies, and where their values come from.
+// Tests `isthmus convert` with realistic projects, where other code surrounds the topologies and computes their values.
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +16,7 @@ const EPMD = "strategy: Cluster.Strategy.Epmd, config: [hosts: [:shop@h]]";
 const AS_YAML = "  strategy: epmd\n  config:\n    hosts:\n      - shop@h\n";
 
 describe("configuration files", () => {
-  it("runtime.exs: one statement among many, with variables of the file", async () => {
+  it("runtime.exs: finds the topologies among other statements, and resolves local variables", async () => {
     const { topologies, yaml } = await converted(`
 import Config
 
@@ -52,11 +52,11 @@ fly:
     node_basename: \${FLY_APP_NAME}
     polling_interval: \${POLL:-5000}
 `);
-    expect(yaml).toContain("# debug is log: { level: debug } here.");
+    expect(yaml).toContain("# To replace libcluster's debug: true, add log: { level: debug }.");
     await checkForm(yaml, { FLY_APP_NAME: "shop" });
   });
 
-  it("never writes values of the environment", async () => {
+  it("never writes the values of environment variables", async () => {
     vi.stubEnv("GOSSIP_SECRET", "hush");
     try {
       const { yaml } = await converted(`
@@ -76,7 +76,7 @@ config :libcluster, topologies: [
     }
   });
 
-  it("topologies in a variable, if a variable of the environment is set", async () => {
+  it("finds topologies that exist only if an environment variable is set", async () => {
     const { topologies, notes } = await converted(`
 import Config
 cluster_topologies =
@@ -89,7 +89,7 @@ config :libcluster, topologies: cluster_topologies
     expect(topologies).toBe(
       "shop:\n  strategy: dns-poll\n  config:\n    query: ${CLUSTER_QUERY}\n    node_basename: shop\n",
     );
-    expect(notes).toContain("# CLUSTER_QUERY decides about the topologies. These are for when it is set;");
+    expect(notes).toContain("# The topologies depend on CLUSTER_QUERY. This file assumes that it is set.");
   });
 
   const chosen = `
@@ -120,11 +120,11 @@ config :libcluster, topologies: topologies
   it("a variable in a condition counts as not set, with a comment", async () => {
     const { topologies, notes } = await converted(chosen);
     expect(topologies).toMatch(/^local:\n {2}strategy: local-epmd\n\n# When HOSTS is set:\n/);
-    expect(notes).toMatch(/^# HOSTS decides about the topologies\. .* add --env HOSTS=VALUE\.$/m);
-    expect(notes).toMatch(/^# STRATEGIES decides about the topologies\./m);
+    expect(notes).toMatch(/^# The topologies depend on HOSTS\. .* add --env HOSTS=VALUE\.$/m);
+    expect(notes).toMatch(/^# The topologies depend on STRATEGIES\./m);
   });
 
-  it("a variable in a condition can be given to the command", async () => {
+  it("a variable in a condition can be set with --env", async () => {
     const { topologies, notes } = await converted({ "runtime.exs": chosen, ...mixLock("3.5.0") }, [
       "HOSTS=shop@h,till@h",
       "STRATEGIES=lan",
@@ -182,10 +182,10 @@ three:
 #   three:
 #     strategy: local-epmd
 `);
-    expect(notes).toContain("KIND decides");
+    expect(notes).toContain("depend on KIND");
   });
 
-  it("config.exs, with the file of the environment, and under the application's own key", async () => {
+  it("config.exs: follows the import for the environment, and finds topologies under the application's own key", async () => {
     const files = {
       "config/config.exs": `use Mix.Config\nconfig :shop, port: 1\nimport_config "#{Mix.env()}.exs"`,
       "config/prod.exs": `use Mix.Config\nconfig :shop, Shop.Cluster, topologies: [shop: [${EPMD}]]`,
@@ -198,7 +198,7 @@ three:
     );
   });
 
-  it("comments on values that only the application has, and on unknown options and strategies", async () => {
+  it("comments on values that only the running application can compute, and on unknown options and strategies", async () => {
     const { topologies } = await converted(`
 config :libcluster, topologies: [
   names: [
@@ -210,12 +210,12 @@ config :libcluster, topologies: [
   own: [strategy: Shop.Strategy, config: [token: Shop.Secrets.token(), a: 1]],
   gossip: [strategy: Cluster.Strategy.Gossip]
 ]`);
-    // without the lists of what there is
+    // Remove the lists of valid options and strategies from the messages.
     expect(topologies.replace(/ Use one of .*/g, "")).toBe(`\
-# Not converted: only the application has node_basename: Application.get_env(:shop, :name)
+# Not converted: only the running application can compute node_basename: Application.get_env(:shop, :name)
 # Not converted: nonsense is not an option of dns-poll.
 # Not converted: polling_interval of dns-poll must be a whole number of milliseconds from 100 to 86400000, not "fast".
-# Not converted: only the application has list_nodes: fn -> Shop.nodes() end
+# Not converted: only the running application can compute list_nodes: fn -> Shop.nodes() end
 names:
   strategy: dns-poll
   config:
@@ -228,12 +228,12 @@ names:
       - 5
       - text
 # There is no strategy "Shop.Strategy".
-# Not converted: only the application has token: Shop.Secrets.token()
+# Not converted: only the running application can compute token: Shop.Secrets.token()
 own:
   strategy: Shop.Strategy
   config:
     a: 1
-# For libcluster before 3.3 set multicast_addr: 230.1.1.251
+# If your libcluster is older than 3.3, set multicast_addr: 230.1.1.251
 gossip:
   strategy: gossip
 `);
@@ -285,7 +285,7 @@ end`,
   });
 });
 
-it("reads a module as Elixir does: attributes where they stand, defaults, guards, delegates, structs, inner modules", async () => {
+it("evaluates a module like Elixir: attribute order, defaults, guards, delegates, structs and nested modules", async () => {
   const { topologies } = await converted(`
 defmodule Shop do
   defmodule Host do
@@ -309,15 +309,15 @@ it.each([`topologies = [shop: [${EPMD}]]`, `[shop: [${EPMD}]]`])(
   async (piece) => {
     const { topologies, notes } = await converted(piece);
     expect(topologies).toBe(`shop:\n${AS_YAML}`);
-    expect(notes).toContain("No call was found that starts these");
+    expect(notes).toContain("No code was found that starts these topologies");
   },
 );
 
-describe("what the application does with it", () => {
+describe("the application's code", () => {
   const pods =
     '[shop: [strategy: Cluster.Strategy.Kubernetes.DNS, config: [service: "shop", application_name: "shop"]]]';
 
-  it("a branch that only the application can decide has both sides as comments", async () => {
+  it("writes both sides of a branch as comments if only the application can decide it", async () => {
     const { topologies, notes } = await converted({
       "lib/shop/application.ex": `
 defmodule Shop.Application do
@@ -336,7 +336,7 @@ defmodule Shop.Application do
   defp supervisor(topologies), do: [{Cluster.Supervisor, [topologies, [name: Shop.Cluster]]}]
 end`,
     });
-    expect(notes).toContain("# application.ex:9: Shop.Settings.kind() decides about the topologies.");
+    expect(notes).toContain("# application.ex:9: The topologies depend on Shop.Settings.kind().");
     expect(notes).toContain("# No topology is chosen.");
     expect(topologies).toBe(`\
 
@@ -396,12 +396,12 @@ dns_cluster:
     await checkForm(yaml);
   });
 
-  it("two topologies of one name are two", async () => {
+  it("keeps two topologies that have the same name", async () => {
     const { topologies } = await converted(`config :libcluster, topologies: [a: [${EPMD}], a: [${EPMD}]]`);
     expect(topologies).toBe(`a:\n${AS_YAML}a_2:\n${AS_YAML}`);
   });
 
-  it("the endpoints of Consul are modules, with options or without", async () => {
+  it("converts Consul's endpoint modules, with or without options", async () => {
     const { yaml } =
       await converted(`config :libcluster, topologies: [a: [strategy: Cluster.Strategy.Consul, config: [
       service: [name: "shop"], list_using: [Cluster.Strategy.Consul.Agent, {Cluster.Strategy.Consul.Health, [passing: true]}]]]]`);
@@ -409,7 +409,7 @@ dns_cluster:
     expect(Object.keys(topologies)).toEqual(["a"]);
   });
 
-  it("a variable takes the place of another one", async () => {
+  it("one environment variable can be the default of another", async () => {
     const { yaml } = await converted(`
 name = System.get_env("NAME") || System.get_env("FLY_APP_NAME") || "shop"
 config :libcluster, topologies: [a: [strategy: Cluster.Strategy.DNSPoll, config: [query: "shop.example", node_basename: name]]]`);
@@ -419,7 +419,7 @@ config :libcluster, topologies: [a: [strategy: Cluster.Strategy.DNSPoll, config:
 });
 
 describe("an application as a whole", () => {
-  it("is followed from its folder: children in other files, clauses, defaults, aliases, and nothing that is not called", async () => {
+  it("is evaluated from its folder, including children in other files, clauses, defaults and aliases, but no uncalled code", async () => {
     const { topologies } = await converted({
       "mix.exs": "",
       "lib/application.ex": `
@@ -446,7 +446,7 @@ end`,
     expect(topologies).toBe(`shop:\n${AS_YAML}`);
   });
 
-  it("has a branch that needs two variables as a comment, and hosts with commas as one variable", async () => {
+  it("writes a branch that needs two variables as a comment, and keeps comma-separated hosts as one variable", async () => {
     const { topologies, yaml } = await converted(`
 hosts = System.get_env("HOSTS", "") |> String.split(",") |> Enum.map(&String.to_atom(String.trim(&1)))
 with "dns" <- String.downcase(System.get_env("KIND", "Fixed")), {:ok, query} <- System.fetch_env("QUERY") do
@@ -459,7 +459,7 @@ end`);
     expect(form.topologies["a"]?.config).toEqual({ hosts: "shop@h, till@h" });
   });
 
-  it("follows functions that configure, and shows each branch, and the file that a release may read", async () => {
+  it("follows functions that set configuration, and shows each branch and each file that a release may read", async () => {
     const { topologies } = await converted({
       "config/runtime.exs": "import Config\nShop.Settings.apply()",
       "mix.exs": "",
@@ -499,7 +499,7 @@ end`,
     );
   });
 
-  it("cannot reach files or programs, and cannot run without an end", async () => {
+  it("cannot access files or programs, and cannot loop forever", async () => {
     const folder = mkdtempSync(join(tmpdir(), "isthmus-convert-"));
     try {
       const { topologies } = await converted(`
@@ -508,7 +508,7 @@ again = fn again -> again.(again) end
 config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
   a: module.touch(path), b: apply(File, :touch, [path]), c: Enum.map([path], &File.touch/1), d: System.cmd("touch", [path]),
   e: Enum.into(["x"], %{__struct__: File.Stream, path: path, modes: [], raw: true, line_or_bytes: :line}), f: again.(again)]]]`);
-      expect(topologies.match(/only the application has/g)).toHaveLength(6);
+      expect(topologies.match(/only the running application can compute/g)).toHaveLength(6);
       expect(readdirSync(folder)).toEqual([]);
     } finally {
       rmSync(folder, { recursive: true });
@@ -528,11 +528,13 @@ config :libcluster, topologies: [a: [strategy: Shop.Strategy, config: [
       nomad: { strategy: "nomad", config: { service_name: "shop" } },
       etcd: { strategy: "etcd", config: { directory: "shop" } },
     });
-    expect(yaml).toContain("# Not converted: only the application has config: Shop.Repo.config()");
+    expect(yaml).toContain(
+      "# Not converted: only the running application can compute config: Shop.Repo.config()",
+    );
   });
 });
 
-it("has the values that Elixir has, where no variable is set", async () => {
+it("computes the same values as Elixir when no variable is set", async () => {
   const expressions = String.raw`[
     (for {n, _} <- [a: 1], do: n), Enum.map(3..1//-1, & &1), (case 1.0 do 1 -> 1; _ -> 2 end), 1 == 1.0, 1 in [1.0],
     (unless match?({_, 1}, {0, 1}), do: 1, else: 2), ~W(a@h b@h)a, ~s(a\tb), List.to_atom(~c"a" ++ ~c"@h"), <<"a", 45>>,
@@ -557,16 +559,16 @@ it("has the values that Elixir has, where no variable is set", async () => {
   expect(ours).toEqual(elixir);
 });
 
-it("what is not understood is named with its line, and has no value", async () => {
+it("reports each expression that it cannot evaluate, with its line", async () => {
   const { topologies, notes } =
     await converted(`Config.config :libcluster, topologies: [a: [strategy: Shop, config: [
     a: File.cwd!(), b: %Shop.Host{}, c: (receive do n -> n end),
     d: "a" <> Shop.name()]]]`);
   expect(parse(topologies)).toEqual({ a: { strategy: "Shop" } });
-  expect(notes.match(/^# runtime.exs:[23]: .* has no value here/gm)).toHaveLength(4);
+  expect(notes.match(/^# runtime.exs:[23]: .* could not be evaluated/gm)).toHaveLength(4);
 });
 
-it("a question that only another side asks leaves the choice as it is", async () => {
+it("a condition inside a branch that was not chosen does not change the choice", async () => {
   const { topologies } = await converted(`kind = System.get_env("KIND", "")
     strategy = if byte_size(kind) > 0, do: Cluster.Strategy.Gossip, else: Cluster.Strategy.LocalEpmd
     config :libcluster, topologies: [a: [strategy: strategy]]`);
@@ -586,7 +588,7 @@ end`,
   const cluster = (hosts: string) =>
     `{Cluster.Supervisor, [[a: [strategy: Cluster.Strategy.Epmd, config: [hosts: ${hosts}]]]]}`;
 
-  it("has in attributes what was configured when it was compiled", async () => {
+  it("uses the compile-time configuration in module attributes", async () => {
     const attributes =
       "@a Application.get_env(:shop, :hosts)\n@b Application.compile_env(:shop, :more, [:c@h])";
     const { topologies, notes } = await converted({
@@ -595,10 +597,10 @@ end`,
       "config/runtime.exs": "config :shop, hosts: [:b@h], more: [:d@h]",
     });
     expect(parse(topologies).a.config.hosts).toEqual(["a@h", "c@h", "b@h"]);
-    expect(notes).toContain("application.ex:3: Application.get_env(:shop, :hosts) is compiled in");
+    expect(notes).toContain("application.ex:3: Application.get_env(:shop, :hosts) is read at compile time");
   });
 
-  it("has its name, and the variables of its script", async () => {
+  it("knows its own name, and reports the variables that env.sh sets", async () => {
     const hosts = `if(System.get_env("RELEASE_NAME"), do: [System.get_env("SEED")], else: [:dev@h])`;
     const { topologies, notes } = await converted({
       ...application(`[${cluster(hosts)}]`),
@@ -606,29 +608,29 @@ end`,
         "export RELEASE_NODE=shop@$IP\r\n  export SEED=a@h\nexport OTHER=1\n# export RELEASE_COOKIE=c",
     });
     expect(topologies).toBe("a:\n  strategy: epmd\n  config:\n    hosts:\n      - ${SEED}\n");
-    expect(notes).toContain("rel/env.sh.eex sets RELEASE_NODE, SEED: ");
+    expect(notes).toContain("rel/env.sh.eex sets RELEASE_NODE, SEED. ");
   });
 
-  it("needs no query of dns_cluster, if the application does not", async () => {
+  it("needs no dns_cluster query if the application needs none", async () => {
     const dns = '{DNSCluster, query: System.get_env("QUERY") || :ignore}';
     const { yaml } = await converted(application(`[${dns}, ${cluster("[:a@h]")}]`));
     expect(Object.keys((await checkForm(yaml)).topologies)).toEqual(["dns_cluster", "a"]);
   });
 
-  it("does not start what is only configured", async () => {
+  it("comments out topologies that are configured but never started", async () => {
     const { topologies, notes } = await converted({
       ...application("[{Cluster.Supervisor, [Application.get_env(:libcluster, :topologies, [])]}]"),
       "config/runtime.exs": 'config :shop, dns_cluster_query: System.get_env("QUERY")',
       "config/dev.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
     });
-    expect(notes).toContain("No call was found that starts these with MIX_ENV=prod.");
+    expect(notes).toContain("No code was found that starts these topologies with MIX_ENV=prod.");
     expect(topologies.match(/^(# When .*|[^#\n].*)/gm)).toEqual([
-      "# When something starts these:",
+      "# When the application starts these topologies:",
       "# When MIX_ENV is dev:",
     ]);
   });
 
-  it("without hosts says so, and offers those for development", async () => {
+  it("reports missing hosts, and offers the development hosts", async () => {
     const { topologies } = await converted({
       ...application(`[${cluster("Application.get_env(:shop, :peers)")}]`),
       "config/config.exs": 'config :shop, peers: []\nif config_env() == :dev, do: import_config("dev.exs")',
@@ -637,7 +639,7 @@ end`,
     expect(topologies).toMatch(/^# The strategy has no hosts.*# When MIX_ENV is dev:.*- b@h/s);
   });
 
-  it("may choose a key of its configuration by a variable", async () => {
+  it("can choose a configuration key with an environment variable", async () => {
     const chosen = 'Application.fetch_env!(:shop, String.to_atom(System.get_env("KIND", "listed")))';
     const { topologies, notes } = await converted({
       ...application(`[{Cluster.Supervisor, [${chosen}]}]`),
@@ -645,7 +647,7 @@ end`,
     });
     expect(Object.keys(parse(topologies))).toEqual(["shop"]);
     expect(topologies).toMatch(/^# +near:$/m);
-    expect(notes).toContain("KIND decides about the topologies.");
+    expect(notes).toContain("The topologies depend on KIND.");
   });
 
   it.each([
@@ -660,7 +662,9 @@ end`,
       ),
     );
     expect(parse(topologies).a.config).toEqual({ ec2_tagname: "role", ip_type: type });
-    expect(topologies.includes("only the application has ip_to_nodename: &names/2")).toBe(type === undefined);
+    expect(topologies.includes("only the running application can compute ip_to_nodename: &names/2")).toBe(
+      type === undefined,
+    );
   });
 
   it("has no topologies with variables that turn its cluster off", async () => {
@@ -669,7 +673,9 @@ end`,
       ...application(`if(System.get_env("ALONE"), do: [], else: [${supervisor}])`),
       "config/config.exs": `config :libcluster, topologies: [shop: [${EPMD}]]`,
     };
-    await expect(converted(files, ["ALONE=1"])).rejects.toThrow("With these variables it starts none.");
+    await expect(converted(files, ["ALONE=1"])).rejects.toThrow(
+      "With these --env values, the application starts no topology.",
+    );
   });
 });
 
@@ -683,7 +689,7 @@ it("offers the topologies of dev.exs if there are no others", async () => {
   expect(topologies).toMatch(/^\n# When MIX_ENV is dev:\n# {3}shop:\n/);
 });
 
-it("a variable that is given as itself is set, and stays a variable", async () => {
+it("--env NAME=${NAME} marks a variable as set, and keeps it as a variable", async () => {
   const elixir = `given = Enum.filter([secret: System.get_env("A"), port: System.get_env("B")], &(elem(&1, 1) != nil))
     config :libcluster, topologies: [a: [strategy: Cluster.Strategy.Gossip, config: given]]`;
   const { topologies } = await converted(elixir, ["A=${A}", "B=${B}"]);
@@ -692,20 +698,20 @@ it("a variable that is given as itself is set, and stays a variable", async () =
 
 describe("errors", () => {
   it.each([
-    [
-      "config :shop, name: 1",
-      "TOPOLOGIES_MISSING",
-      "has no topologies of libcluster and no query of dns_cluster",
-    ],
-    ["# config :libcluster, topologies: [a: []]", "TOPOLOGIES_MISSING", "has no topologies"],
-    ['config :shop, text: "topologies: [a: []]"', "TOPOLOGIES_MISSING", "has no topologies"],
+    ["config :shop, name: 1", "TOPOLOGIES_MISSING", "has no libcluster topologies and no dns_cluster query"],
+    ["# config :libcluster, topologies: [a: []]", "TOPOLOGIES_MISSING", "has no libcluster topologies"],
+    ['config :shop, text: "topologies: [a: []]"', "TOPOLOGIES_MISSING", "has no libcluster topologies"],
     [
       "def start(_, _), do: {Cluster.Supervisor, [Application.get_env(:libcluster, :topologies), []]}",
       "TOPOLOGIES_MISSING",
-      "Application.get_env(:libcluster, :topologies) has no value here",
+      "Application.get_env(:libcluster, :topologies) could not be evaluated",
     ],
     ["config :libcluster, topologies: [a: [", "ELIXIR_INVALID", "runtime.exs:1:"],
-    ["def start(_, args) do\ntopologies = args[:topologies]\nend", "TOPOLOGIES_MISSING", "has no topologies"],
+    [
+      "def start(_, args) do\ntopologies = args[:topologies]\nend",
+      "TOPOLOGIES_MISSING",
+      "has no libcluster topologies",
+    ],
   ])("%s", async (elixir, code, message) => {
     const text = elixir.startsWith("def ") ? `defmodule Shop do\n${elixir}\nend` : elixir;
     await expect(converted(text)).rejects.toMatchObject({ code, message: expect.stringContaining(message) });
@@ -724,7 +730,7 @@ describe("errors", () => {
   });
 });
 
-it("a running node is asked for the values that it has", async () => {
+it("reads the configuration from a running node", async () => {
   const epmd = await startEpmd();
   vi.stubEnv("ERL_EPMD_PORT", String(epmd.port));
   const name = "shop1@127.0.0.1";
@@ -736,7 +742,7 @@ it("a running node is asked for the values that it has", async () => {
     await beam.eval(`application:load({application, libcluster, [{vsn, "3.2.2"}]})`);
     await beam.eval(`application:set_env(libcluster, topologies, [{lan, ${topology}}])`);
     const yaml = await convert(await ask(name, join(folder, "cookie")), name);
-    expect(yaml).toContain("# These are the values of a running node: there may be secrets among them.");
+    expect(yaml).toContain("# These values come from a running node, so they may include secrets.");
     expect(yaml).toMatch(
       /strategy: gossip\n +config:\n +secret: hush\n +if_addr: 0.0.0.0\n +multicast_addr: 230.1.1.251\n$/,
     );
@@ -748,7 +754,7 @@ it("a running node is asked for the values that it has", async () => {
   }
 });
 
-it("converts the example to the file beside it", async () => {
+it("converts the example to the checked-in result", async () => {
   const example = (name: string) => new URL(`../../../../examples/form/${name}`, import.meta.url);
   const yaml = await convert(await evaluate(example("config.exs").pathname, []), "examples/form/config.exs");
   expect(parse(yaml)).toEqual(parse(readFileSync(example("converted.yaml"), "utf8")));
