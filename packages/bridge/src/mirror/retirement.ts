@@ -86,7 +86,7 @@ export function untilStarted(
   remote: RemoteNode<ClusterNames>,
   starting: Promise<unknown>,
 ): Promise<unknown> {
-  return atMost(clock, remote.sealed ? SETTLE_MS : SETTLE_MS + 4 * PATIENCE_MS, starting);
+  return atMost(clock, remote.sealed ? SETTLE_MS : SETTLE_MS + 4 * MAX_WAIT_MS, starting);
 }
 
 async function whileProgressing(
