@@ -35,19 +35,19 @@ beforeEach(async () => {
 });
 afterEach(() => bridge.close());
 
-/** What a reload replaces. */
+/** The options that a reload replaces. */
 function rules() {
   const { routes, groups, mirrors, policyMode } = bridge.status();
   return { routes, groups, mirrors, policyMode, nodes: nodes() };
 }
 
-/** The nodes that each cluster is to be connected to. */
+/** The nodes that the bridge is configured to dial in each cluster. */
 const nodes = (): string[][] =>
   bridge
     .status()
     .clusters.map(({ topologies }) => topologies.flatMap(({ nodes: all }) => all.map((one) => one.node)));
 
-/** Resolves when these are they: a topology is notified in the next turn. */
+/** Waits until the bridge dials exactly these nodes. A topology is updated asynchronously. */
 const dialled = (shop: readonly string[], billing: readonly string[]) =>
   expect.poll(nodes, { interval: 5 }).toEqual([shop, billing]);
 
@@ -97,13 +97,13 @@ describe("a reload", () => {
     ]);
   });
 
-  it("keeps the clusters when it has none", async () => {
+  it("keeps the clusters if the new options list none", async () => {
     await bridge.reload(AFTER);
     await bridge.reload({ routes: [] });
     await dialled([], ["billing3@127.0.0.1"]);
   });
 
-  it("restarts only the node that needs it, and starts and stops those of new and old clusters", async () => {
+  it("restarts only the nodes that changed, starts those of added clusters and stops those of removed ones", async () => {
     const ports = () => bridge.status().clusters.map(({ id, node, port }) => [id, node, port] as const);
     const [shop] = ports();
     const clusters = {
@@ -136,11 +136,11 @@ describe("a reload", () => {
     expect(bridge.status().clusters).toMatchObject([{ port: shop!.port }, { node: billing!.node }]);
   });
 
-  it("lets no node of a new cluster in before the routes of an old one with the same id are gone", async () => {
+  it("accepts no node of a new cluster until the routes of an old cluster with the same id are gone", async () => {
     const epmd = createServer().listen(0, "127.0.0.1");
     await once(epmd, "listening");
     const { port } = epmd.address() as AddressInfo;
-    // its node waits for epmd, which does not answer
+    // The new cluster's node waits for an epmd that never answers.
     const slow = { ...own("slow@127.0.0.1"), epmd: { host: "127.0.0.1", port } };
     const shop = { ...own("other_bridge@127.0.0.1"), cookie: "other" };
     const reloaded = bridge.reload({ routes: [], clusters: { ...OPTIONS.clusters, shop, slow } });
@@ -158,14 +158,14 @@ describe("a reload", () => {
   it.each<[string, string, Partial<ReloadOptions>]>([
     ["a route to nowhere", "BRIDGE_OPTIONS_INVALID", { routes: [{ from: "shop", to: "crm", name: "x" }] }],
     [
-      "a route to what is no node",
+      "a route to an invalid node name",
       "BRIDGE_OPTIONS_INVALID",
       { routes: [{ from: "shop", to: "billing", name: "x", nodes: ["billing1"] }] },
     ],
     ["a mirror of itself", "BRIDGE_OPTIONS_INVALID", { mirrors: [{ from: "shop", to: "shop" }] }],
     ["a host that is no node", "BRIDGE_OPTIONS_INVALID", { clusters: withHosts(["shop1"], []) }],
     [
-      "the name of a process as a scope",
+      "a scope named like one of the bridge's processes",
       "NAME_TAKEN",
       {
         groups: [

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 
 const SOURCE = fileURLToPath(new URL("../src/", import.meta.url));
 
-/** From the bottom up. A file may import from its own layer and from those before it, and that includes types. */
+/** The layers, from the bottom up. A file may import values and types only from its own layer and earlier ones. */
 const LAYERS = [
   ["errors.ts"],
   ["plan"],
@@ -33,7 +33,7 @@ it("every source file belongs to a layer", () => {
   expect(files.filter((file) => layerOf(file) < 0)).toEqual([]);
 });
 
-it("no import runs upward", () => {
+it("no file imports from a higher layer", () => {
   const upward = files.flatMap((file) =>
     Array.from(readFileSync(SOURCE + file, "utf8").matchAll(/(?:from |import\(?\s*)"(\.[^"]+)"/g))
       .map(([, path]) => posix.join(posix.dirname(file), path!))

@@ -3,7 +3,7 @@ import { DEFAULT_BRIDGE_LIMITS } from "../src/plan/options.ts";
 import { limitUsage } from "../src/runtime/limit-usage.ts";
 import { startTwoClusters } from "./router/two-clusters.ts";
 
-it("shows the longest message for some minutes, and then the longest since", async () => {
+it("reports the largest message for a few minutes, and then the largest since", async () => {
   await using two = await startTwoClusters();
   const router = two.clusters.bridge.router("shop");
   const usage = (minutes: number): number =>

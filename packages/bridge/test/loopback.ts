@@ -5,10 +5,10 @@ import { silentLogger } from "@isthmus/wire";
 import { type Bridge, type BridgeOptions, startBridge } from "../src/index.ts";
 
 const HOST = "127.0.0.1";
-/** What a node announces that is not hidden. */
+/** The distribution flags of a visible node. */
 const VISIBLE = HIDDEN_FULL | FLAG.PUBLISHED;
 
-/** A visible node needs one. */
+/** A visible node must have a router. */
 const WITHOUT_GLOBAL = {
   route: () => false,
   up: () => undefined,
@@ -19,7 +19,7 @@ const WITHOUT_GLOBAL = {
 /** The bridge's node in a cluster. */
 export const bridgeIn = (cluster: string): string => `${cluster}@${HOST}`;
 
-/** Bridges and nodes on free ports of this machine, for what needs mirrors. They find each other without epmd. */
+/** Starts bridges and nodes on free local ports, for tests that need mirrors. They find each other without epmd. */
 export class Loopback implements AsyncDisposable {
   /** The codes of the errors that the bridges have logged. */
   readonly codes: unknown[] = [];
@@ -32,7 +32,7 @@ export class Loopback implements AsyncDisposable {
     this.#own = { epmd: false, resolver, listen: { host: HOST } } as const;
   }
 
-  /** Starts a bridge between these clusters, and those of other sites in the options. */
+  /** Starts a bridge between these clusters. `options` may add clusters of other sites. */
   async bridge(clusters: readonly string[], options: Partial<BridgeOptions>): Promise<Bridge> {
     const own = clusters.map((id) => [id, { ...this.#own, node: bridgeIn(id), cookie: id }]);
     const bridge = await startBridge({

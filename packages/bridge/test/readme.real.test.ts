@@ -7,7 +7,7 @@ const examples = [...readme.matchAll(/```ts\n([\s\S]*?)```/g)].map(([, example])
 
 afterEach(() => vi.restoreAllMocks());
 
-/** Runs an example on ports that are free here. @returns what it printed */
+/** Runs an example on free ports. @returns its output */
 async function run(example: string, ports: Readonly<Record<number, number>>): Promise<unknown[][]> {
   let text = example;
   for (const [written, free] of Object.entries(ports)) text = text.replace(written, String(free));

@@ -20,12 +20,12 @@ import { type ClusterNames, Translator } from "../src/identity/translator.ts";
 import type { TakeoverOptions } from "../src/plan/options.ts";
 import { StateFile } from "../src/runtime/state-file.ts";
 
-/** Why no file can be written. */
+/** If set, writing any file fails with this error. */
 let trouble: string | undefined;
 let folder: string;
 const { writeFile } = promises;
 beforeEach(() => {
-  // not vi.mock: another test file may have loaded the module already
+  // We cannot use `vi.mock`, because another test file may already have loaded the module.
   vi.spyOn(promises, "writeFile").mockImplementation(async (...args) => {
     if (trouble === undefined) return writeFile(...args);
     throw Object.assign(new Error(`${trouble}: no space left on device, write`), { code: trouble });
@@ -68,7 +68,7 @@ async function run(path: string | undefined, takeover?: TakeoverOptions, clock: 
   };
 }
 
-it("proxies of an earlier run stay valid with a state file, also those of younger processes", async () => {
+it("proxies from an earlier run stay valid with a state file, even those of processes started after the last save", async () => {
   const path = join(folder, "state");
   const first = await run(path);
   const proxy = first.there.pid(OWN);
@@ -76,18 +76,18 @@ it("proxies of an earlier run stay valid with a state file, also those of younge
   const second = await run(path);
   expect(second.back.pid(proxy)).toEqual(OWN);
   expect(second.there.pid(OWN)).toEqual(proxy);
-  // an incarnation that is new has an index of its own
+  // A new incarnation gets its own index.
   expect(second.there.pid(new Pid(OWN.node, 60, 0, 8)).creation).not.toBe(proxy.creation);
   await second.close();
 });
 
-it("without a state file they are dead", async () => {
+it("without a state file, proxies from an earlier run are dead", async () => {
   const proxy = (await run(undefined)).there.pid(OWN);
   const second = await run(undefined);
   expect(second.back.pid(proxy).node).toBe(atom("bridge@shop"));
 });
 
-it("another bridge with the same secret takes them over, and believes no one else", async () => {
+it("another bridge with the same secret takes over the proxies, and ignores state signed by anyone else", async () => {
   const store = { state: undefined as string | undefined };
   const secret = SECRET;
   const first = await run(undefined, { secret, store });
@@ -107,7 +107,7 @@ it("another bridge with the same secret takes them over, and believes no one els
   }
 });
 
-it("an old record of the lease, put back, gives no index to a second node", async () => {
+it("restoring an old lease record does not give one index to two nodes", async () => {
   const store = { state: undefined as string | undefined };
   await (await run(undefined, { secret: SECRET, store })).close();
   const indexes = new Set<number>();
@@ -125,7 +125,7 @@ function mention(there: Translator, count: number, node = "evil@h"): Pid[] {
   return Array.from({ length: count }, (_, i) => there.pid(new Pid(atom(node), 75, 0, 1000 + i)));
 }
 
-it("invented nodes do not use up the indexes that are reserved for the time until a crash", async () => {
+it("made-up nodes do not use up the indexes that are reserved in case of a crash", async () => {
   const store = { state: undefined as string | undefined };
   const first = await run(undefined, { secret: SECRET, store });
   const crashed = { ...store };
@@ -136,7 +136,7 @@ it("invented nodes do not use up the indexes that are reserved for the time unti
   await first.close();
 });
 
-it("invented nodes do not push real ones out of the state for a takeover, nor make it too long for a lease", async () => {
+it("made-up nodes do not push real ones out of the takeover state, or make it too large for a lease", async () => {
   const store = { state: undefined as string | undefined };
   const clock = new FakeClock();
   const first = await run(undefined, { secret: SECRET, store }, clock);
@@ -194,7 +194,7 @@ it("writes the file after a change, and leaves it alone otherwise", async () => 
     clock.advance(10_000);
     await expect.poll(written).not.toBe(before);
     const after = written();
-    // the next save begins after this one
+    // The next save starts only after this one.
     await new Promise((resolve) => setTimeout(resolve, 20));
     clock.advance(10_000);
     await new Promise((resolve) => setTimeout(resolve, 20));
@@ -223,7 +223,7 @@ it("lets other work run while it saves many entries", async () => {
   await (await run(path)).close();
 });
 
-it("a full disk stops neither the start nor the bridge, keeps the old file, and is the reason that is given", async () => {
+it("a full disk stops neither startup nor the bridge, keeps the old file, and is reported as the reason", async () => {
   const path = join(folder, "state");
   const first = await run(path);
   first.there.pid(OWN);
@@ -238,7 +238,7 @@ it("a full disk stops neither the start nor the bridge, keeps the old file, and 
     );
     indexes.add(there.pid(new Pid(atom(`shop${i}@h`), 75, 0, 1000)).creation);
   }
-  // no index was given twice, although all began with the same file
+  // No index was assigned twice, although all runs started from the same file.
   expect(indexes.size).toBe(3);
   expect(readFileSync(path, "utf8")).toBe(old);
   const clock = new FakeClock();

@@ -24,7 +24,7 @@ async function join(host?: string) {
   return use!;
 }
 
-/** The last numbers of the addresses from 127.0.0.1 to 127.0.0.3 on which epmd answers. */
+/** The last octets of the addresses between 127.0.0.1 and 127.0.0.3 on which epmd answers. */
 async function reachable() {
   const asked = [1, 2, 3].map((n) =>
     listNames({ host: `127.0.0.${n}`, port }).then(

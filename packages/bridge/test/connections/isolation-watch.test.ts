@@ -14,7 +14,7 @@ const cluster = (id: string, own: Atom, peers: () => Atom[]) => ({
   node: { connection: () => ({ isBeam: true }), processes: { erpc: { call: async () => peers() } } },
 });
 
-it("reports a direct connection only when it is still there at the next turn", async () => {
+it("reports a direct connection only if it is still there in the next round", async () => {
   let peers: Atom[] = [];
   const clusters = [cluster("shop", SHOP, () => peers), cluster("billing", BILLING, () => [])];
   const clock = new FakeClock();

@@ -14,7 +14,7 @@ it.each([
   expect(mirrorNameProblem(name)).toBeUndefined();
 });
 
-it("a mirror name that Erlang cannot use is a problem", () => {
+it("rejects a mirror name that Erlang cannot use", () => {
   expect(mirrorNameProblem("app.mirror@10.0.0.5")).toContain('does not allow "."');
   expect(mirrorNameProblem(`${"a".repeat(255)}@h`)).toContain("longer than 255");
 });

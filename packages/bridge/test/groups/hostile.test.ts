@@ -19,7 +19,7 @@ async function withScopes(
   return Object.assign(two, { shop, billing });
 }
 
-it("names of groups that nodes cannot read, or that have pids, do not cross; those beside them do", async () => {
+it("does not export groups whose names are undecodable or contain pids, but exports the others", async () => {
   await using two = await withScopes([ROOM]);
   const { shop, billing, billing1 } = two;
   const member = billing1.spawn();
@@ -33,7 +33,7 @@ it("names of groups that nodes cannot read, or that have pids, do not cross; tho
   await vi.waitFor(() => expect(shop.groups()).toEqual([room(7), atom("prices")]));
 });
 
-it("a node has a few members in a named group, so each broadcast has a few copies", async () => {
+it("limits a node's members in a named group, and so the copies of each broadcast", async () => {
   await using two = await withScopes([{ ...ROOM, mode: "fan_out", named: true }]);
   const { shop, billing, billing1, shop1 } = two;
   const prices = atom("prices");

@@ -17,7 +17,7 @@ const ORDERS: GroupOptions = { from: "a", to: "b", groups: ["orders", "{room,*}"
 const member = (id: number, { node = NODE, serial = 1, creation = 5 } = {}): Pid =>
   new Pid(atom(node), id, serial, creation);
 
-/** One cluster that sees the groups of another, with the scopes and routers as far as they matter here. */
+/** Sets up a cluster that sees another cluster's groups, with minimal scopes and routers. */
 function setUp({
   entries = [ORDERS],
   isFromSite = false,
@@ -45,7 +45,7 @@ function setUp({
       },
     },
   };
-  /** The name under which processes of the node appear. */
+  /** The node name that the proxy pids carry. */
   let exportedAs = "bridge@h";
   let full = false;
   let translated = 0;
@@ -100,7 +100,7 @@ function setUp({
       pids: readonly Pid[],
       { node = NODE, group = atom("orders") as Term } = {},
     ) => changed({ type, group, pids, node }),
-    /** @returns how many pids were translated for it */
+    /** @returns how many pids were translated as a result */
     rename: (name: string, node = NODE) => {
       exportedAs = name;
       translated = 0;
@@ -153,7 +153,7 @@ describe("members", () => {
     ["a node announces that is gone", { node: "b3@h" }, member(1, { node: "b3@h" })],
     ["are in a group that no entry fits", { node: NODE, group: atom("bills") }, member(1)],
     [
-      "are in a group with a name without end",
+      "are in a group with an overlong name",
       { node: NODE, group: tuple(atom("room"), "x".repeat(1100)) },
       member(1),
     ],
@@ -174,7 +174,7 @@ describe("members", () => {
     expect(take()).toEqual([]);
   });
 
-  it("of a cluster of another site are those that its bridge announces", () => {
+  it("at another site are the ones that its bridge announces", () => {
     const { share, ready, change, take } = setUp({ isFromSite: true });
     share.configure(ready);
     change("join", [member(1, { node: BRIDGE, creation: 77 })], { node: BRIDGE });
@@ -216,7 +216,7 @@ describe("members", () => {
     expect(take()).toEqual(["- orders 1 of mirror@h", "- orders 1 of mirror@h"]);
   });
 
-  it("are not looked at when another node gets a mirror, which it can do as often as it likes", () => {
+  it("are not translated again when an unrelated node gets a mirror", () => {
     const { share, ready, change, rename } = setUp();
     share.configure(ready);
     change("join", [member(1), member(2)]);

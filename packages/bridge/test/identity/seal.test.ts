@@ -10,7 +10,7 @@ function identifier(fields: Partial<RawIdentifier>): RawIdentifier {
   return Object.assign(new RawIdentifier(), fields);
 }
 
-it("encrypts the test vector of the cipher's authors", () => {
+it("matches the test vector published by the cipher's authors", () => {
   const speck = new Speck(Buffer.from("1b1a1918131211100b0a090803020100", "hex"));
   speck.encrypt(0x3b726574, 0x7475432d);
   expect([speck.high >>> 0, speck.low >>> 0]).toEqual([0x8c6fa548, 0x454e028b]);
@@ -18,7 +18,7 @@ it("encrypts the test vector of the cipher's authors", () => {
   expect([speck.high >>> 0, speck.low >>> 0]).toEqual([0x3b726574, 0x7475432d]);
 });
 
-it("opens to what was sealed, for every kind and any numbers", () => {
+it("decrypts to the original, for every kind of identifier and any numbers", () => {
   const seal = new Seal(KEY);
   fc.assert(
     fc.property(
@@ -46,7 +46,7 @@ it.each([
   ["another number", { low: 1 }, IDENTIFIER.PID],
   ["another first word of a reference", { first: 8 }, IDENTIFIER.REFERENCE],
   ["more words of a reference", { words: 5 }, IDENTIFIER.REFERENCE],
-])("opens to other numbers with %s", (_what, change, kind) => {
+])("decrypts to different numbers with %s", (_what, change, kind) => {
   const seal = new Seal(KEY);
   const words = kind === IDENTIFIER.REFERENCE ? 3 : 0;
   const one = identifier({ kind, creation: 5, high: 60, low: 0, first: 7, words });
@@ -58,7 +58,7 @@ it.each([
   expect([one.high, one.low]).not.toEqual([60, 0]);
 });
 
-it("differs with the key", () => {
+it("gives different results for different keys", () => {
   const [one, other] = [identifier({ creation: 5, high: 60 }), identifier({ creation: 5, high: 60 })];
   new Seal(KEY).close(one);
   new Seal(Buffer.from(KEY).reverse()).close(other);

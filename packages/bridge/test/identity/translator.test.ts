@@ -5,7 +5,7 @@ import { type ClusterNames, openProxy, Translator } from "../../src/identity/tra
 
 const LIMIT = 10;
 
-/** A cluster with the nodes `a1@h` ..., in which the bridge is `bridge@NAME` with the creation 9. */
+/** A cluster with the nodes `a1@h` and so on. The bridge's node there is `bridge@NAME`, with creation 9. */
 function cluster(name: string, trusted: readonly string[] = []): ClusterNames & { readonly name: string } {
   const self = atom(`bridge@${name}`);
   return {
@@ -34,12 +34,12 @@ describe("a pid", () => {
     expect(back.pid(proxy)).toEqual(own);
   });
 
-  it("has another creation for each incarnation of its node", () => {
+  it("has a different creation for each incarnation of its node", () => {
     const creations = [7, 8].map((creation) => there.pid(pid("shop1@h", 60, creation)).creation);
     expect(new Set(creations).size).toBe(2);
   });
 
-  it("of creation 0 is one of the present incarnation", () => {
+  it("with creation 0 belongs to the node's current incarnation", () => {
     expect(there.pid(pid("shop1@h", 60, 0))).toEqual(there.pid(pid("shop1@h", 60, 7)));
   });
 
@@ -65,7 +65,7 @@ describe("a pid", () => {
     for (const forged of forgeries) {
       const remote = billing.map.get(forged.node, forged.creation);
       expect(remote && openProxy(billing.map, forged, remote)).toBeUndefined();
-      // within a message it becomes a process that does not exist
+      // Inside a message, the forgery becomes a pid that belongs to no process.
       expect(back.pid(forged).node).toBe(shop.self);
     }
   });
@@ -85,7 +85,7 @@ it("an alias keeps its first word, which is part of the seal", () => {
   );
 });
 
-it("a reference of two words, as AtomVM makes them, comes back with two", () => {
+it("a two-word reference, as AtomVM creates them, comes back with two words", () => {
   const [shop, billing] = [cluster("shop"), cluster("billing")];
   const own = new Reference(atom("board@h"), 7, [0, 4000]);
   const proxy = new Translator(shop, billing).reference(own);
@@ -97,7 +97,7 @@ it("keeps its numbers between clusters with full trust, but not for a third one"
   const [shop, next, stock] = [cluster("shop", ["next"]), cluster("next", ["shop"]), cluster("stock")];
   const proxy = new Translator(shop, next).pid(pid("shop1@h", 60));
   expect([proxy.id, proxy.serial]).toEqual([60, 0]);
-  // also one that never crossed by itself: it may have been in a binary
+  // This includes a pid that was never translated, because it may have crossed inside a binary.
   const inBinary = new Pid(proxy.node, 61, 0, proxy.creation);
   expect(new Translator(next, shop).pid(inBinary)).toEqual(pid("shop1@h", 61));
   expect(new Translator(next, stock).pid(proxy).id).not.toBe(60);
@@ -127,14 +127,14 @@ it("a node can have the name of a former mirror", () => {
   expect(there.pid(back.pid(own))).toEqual(own);
 });
 
-it("there is a limit to the node incarnations that a cluster knows", () => {
+it("limits the number of node incarnations that a cluster knows", () => {
   const [shop, billing] = [cluster("shop"), cluster("billing")];
   const there = new Translator(shop, billing);
   for (let i = 0; i < LIMIT; i++) there.pid(pid(`made_up${i}@h`, 1));
   expect(() => there.pid(pid("one_more@h", 1))).toThrow(expect.objectContaining({ code: "IDENTITY_LIMIT" }));
 });
 
-it("a connected node finds room, however many are mentioned", () => {
+it("a connected node gets an entry, however many other nodes are mentioned", () => {
   const [shop, billing] = [cluster("shop"), cluster("billing")];
   const there = new Translator(shop, billing);
   const mention = () => {
@@ -149,7 +149,7 @@ it("a connected node finds room, however many are mentioned", () => {
   expect(mention).toThrow(expect.objectContaining({ code: "IDENTITY_LIMIT" }));
 });
 
-it("nodes that come and go push out none of another cluster", () => {
+it("nodes that come and go evict no entries of another cluster", () => {
   let present = atom("orders1@h");
   const creationOf = (node: Atom) => (node === present ? 7 : 0);
   const [shop, orders] = ["shop", "orders"].map((name) => ({ ...cluster(name), creationOf }));
@@ -164,7 +164,7 @@ it("nodes that come and go push out none of another cluster", () => {
   expect(new Translator(billing, orders!).pid(proxy)).toEqual(own);
 });
 
-it("a node that makes up others leaves room for what the others mention", () => {
+it("a node that makes up node names cannot use up the share of other nodes", () => {
   const [shop, billing] = [cluster("shop"), cluster("billing")];
   const there = new Translator(shop, billing);
   const mention = (sender: string) => {

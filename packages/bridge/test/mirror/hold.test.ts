@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { holdForOthers } from "../../src/mirror/hold.ts";
 
-it("a node is not silenced by others that come and go", () => {
+it("a node is not paused for long by other nodes that come and go", () => {
   const clock = new FakeClock();
   let pauses = 0;
   const connection = { pause: () => pauses++, resume: () => pauses-- } as unknown as Connection;
@@ -16,7 +16,7 @@ it("a node is not silenced by others that come and go", () => {
   expect(paused).toBe(200);
   clock.advance(200);
   expect([pauses, waited]).toEqual([0, 200]);
-  // the next ones keep the order of signals again
+  // In the next period, the connection may be paused again.
   holdForOthers(connection, clock, () => undefined);
   expect(pauses).toBe(1);
 });

@@ -1,4 +1,5 @@
-// A node chooses its own name, and the bridge mirrors it under that name in another cluster, where others may have it.
+// A node chooses its own name, and the bridge mirrors it under that name in another cluster. These tests cover names
+// that clash with nodes there.
 import { HIDDEN_FULL } from "@isthmus/dist-handshake";
 import { atom, Pid } from "@isthmus/etf";
 import { expect, it, vi } from "vitest";
@@ -7,21 +8,21 @@ import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 
 const OWN_NAMES = "{name}@{host}";
 
-it("a name that is too long for a mirror stops no others", async () => {
+it("a name that is too long for a mirror does not stop other mirrors", async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     mirrors: [{ from: "shop", to: "billing", max: 1 }],
   });
   const first = await all.node("billing", "billing1@127.0.0.1");
   await all.node("billing", `${"x".repeat(250)}@h`);
-  // its turn comes when the first one leaves
+  // The node gets its mirror when the first one leaves.
   await first.close();
   await expect.poll(() => all.codes).toContain("NODE_NAME_INVALID");
   await all.node("billing", "billing2@127.0.0.1");
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(["billing2@127.0.0.1 of billing"]);
 });
 
-it("a node cannot take the connections of a hidden node of the other cluster by its name", async () => {
+it("a node cannot take over a hidden node's connections in the other cluster by using its name", async () => {
   await using all = new Loopback();
   await all.bridge(["shop", "billing"], { mirrors: [{ from: "shop", to: "billing", as: OWN_NAMES }] });
   const shop1 = await all.node("shop", "shop1@127.0.0.1");
@@ -30,7 +31,7 @@ it("a node cannot take the connections of a hidden node of the other cluster by 
   tool.onNodeEvent(({ type }) => events.push(type));
   const hidden = () => shop1.nodes().flatMap((node) => (node.hidden ? [atom(node.node)] : []));
   shop1.processes.expose({
-    // the bridge asks after each attempt that was refused
+    // The bridge checks the existing connection after each refused attempt.
     "erlang:nodes/0": () => {
       events.push("refused");
       return [];
@@ -59,7 +60,7 @@ it("while a node is down, its name stays with its cluster", async () => {
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual(["next1@127.0.0.1 of next"]);
 });
 
-it("a node gets its name back from the mirror of another that has taken it", async () => {
+it("a real node gets its name back from a mirror that has taken it", async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     mirrors: [{ from: "billing", to: "shop", as: OWN_NAMES }],
@@ -87,14 +88,14 @@ it("a node cannot take the name of a mirror whose node the bridge has found", as
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual([`${name} of billing`]);
   await expect(all.node("shop", name)).rejects.toMatchObject({ code: "HANDSHAKE_NOT_ALLOWED" });
   expect(mirroredIn("shop", bridge)).toEqual([`${name} of billing`]);
-  // it may have moved to the shop
+  // The node may have moved to the shop cluster.
   await billing1.close();
   await expect.poll(() => mirroredIn("shop", bridge)).toEqual([]);
   await all.node("shop", name);
   expect(bridge.node("shop").nodes()).toMatchObject([{ node: name }]);
 });
 
-it("a node cannot lead those of the other cluster to a host where it is not", async () => {
+it("a node cannot make the other cluster's nodes dial a host that it does not run on", async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     mirrors: [{ from: "billing", to: "shop", as: OWN_NAMES }],
@@ -105,7 +106,7 @@ it("a node cannot lead those of the other cluster to a host where it is not", as
   expect(all.codes).toEqual(["MIRROR_HOST_INVALID"]);
 });
 
-it("nodes that come and go do not pause those of the other cluster", async () => {
+it("nodes that come and go do not pause the other cluster's nodes", async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "billing"], {
     mirrors: [{ from: "billing", to: "shop", as: OWN_NAMES }],
@@ -120,7 +121,7 @@ it("nodes that come and go do not pause those of the other cluster", async () =>
   expect(pause).not.toHaveBeenCalled();
 });
 
-it("after the end of full trust, no node can make pids of another from its own", async () => {
+it("after full trust is removed, a node cannot derive another node's pids from its own", async () => {
   await using all = new Loopback();
   const bridge = await all.bridge(["shop", "next"], {
     pairs: [{ clusters: ["shop", "next"], trust: "full" }],
@@ -137,14 +138,14 @@ it("after the end of full trust, no node can make pids of another from its own",
   const [next1, evil] = nodes.map(({ name, creation }) => new Pid(atom(name), 42, 0, creation));
   const [shop, next] = [bridge.router("shop"), bridge.router("next")];
   const [there, back] = [next.direction(shop).translator, shop.direction(next).translator];
-  // only pids between those that it has sent are believed to be of next1
+  // The bridge accepts a pid of next1 only within the range of pids that next1 has sent.
   for (const id of [10, 100]) there.pid(new Pid(next1!.node, id, 0, next1!.creation));
   const { id, serial, creation, node } = there.pid(evil!);
   expect(back.pid(new Pid(node, id, serial, creation))).toEqual(evil);
   expect(back.pid(new Pid(next1!.node, id, serial, creation))).not.toEqual(next1);
 });
 
-it("a node without a mirror that another site withdraws costs no search for others", () => {
+it("withdrawing a node that has no mirror does not rescan the other site's nodes", () => {
   const names = vi.fn(() => []);
   let withdraw = (_type: "down", _name: string): void => undefined;
   const onNode = (listener: typeof withdraw): void => {

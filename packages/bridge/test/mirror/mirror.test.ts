@@ -11,11 +11,11 @@ import type { Router } from "../../src/router/router.ts";
 const NODE = atom("billing1@h");
 
 let clock: FakeClock;
-/** What was asked of the mirror's node, in order. */
+/** The calls made on the mirror's node, in order. */
 let done: string[];
 let logged: string[];
 let shop: Router;
-/** Ends the attempt to start that is under way. */
+/** Completes the pending attempt to start. */
 let start: { readonly succeed: () => void; readonly fail: (code?: string) => void };
 
 beforeEach(() => {
@@ -104,7 +104,7 @@ describe("a mirror", () => {
     expect(clock.pending).toBe(0);
   });
 
-  it("proposes another name when a running node has its own", async () => {
+  it("suggests a different name when a running node has the same name", async () => {
     const one = await mirror();
     start.fail("EPMD_NAME_TAKEN");
     await settled();

@@ -1,4 +1,5 @@
-// What a node can try with its own bytes. For each attack there is a legitimate use that looks like it, which works.
+// Attacks that a node can attempt by sending crafted bytes. Each is paired with a similar legitimate use, which must
+// work.
 import type { PolicyRule } from "@isthmus/bridge";
 import type { RawPeer } from "@isthmus/bridge/testing";
 import { startPg } from "@isthmus/core";
@@ -21,7 +22,7 @@ const [LINKED, MONITORED] = [1, 2];
 const send = (peer: RawPeer, to: string, message: Term) =>
   peer.send(tuple(REG_SEND, peer.pid(5), atom(""), atom(to)), encode(message));
 
-it("exit/2 to a name ends no process of the bridge", async () => {
+it("exit/2 to a name cannot kill one of the bridge's processes", async () => {
   await using two = await startTwoClusters({ groups: [{ from: "shop", to: "billing", groups: ["*"] }] });
   const peer = await two.clusters.raw("shop", "raw1");
   const { processes } = two.clusters.bridge.node("shop");
@@ -36,7 +37,7 @@ it("exit/2 to a name ends no process of the bridge", async () => {
   expect(all()).toEqual(before);
 });
 
-it("a node that answers anything does not stop the search for direct connections", async () => {
+it("a node's malformed answer does not stop the search for direct connections", async () => {
   const clock = new FakeClock();
   await using two = await startTwoClusters({ clock });
   const peers = ["x".repeat(300), 1, atom("shop2@shop"), atom("billing1@billing"), atom("billing1@billing")];
@@ -66,7 +67,7 @@ describe("a function that a rule allows", () => {
   const request = async (peer: RawPeer) =>
     (await peer.next(({ control }) => control.elements[0] === SPAWN_REQUEST)).control.elements;
 
-  it("links no process to its caller that did not ask for it", async () => {
+  it("does not link a process to a caller that did not ask for a link", async () => {
     await using two = await startTwoClusters({ policy: [allowed("raw2@billing")] });
     const [caller, callee] = [
       await two.clusters.raw("shop", "raw1"),
@@ -109,7 +110,7 @@ describe("a function that a rule allows", () => {
     expect(callee.connected).toBe(true);
   });
 
-  it("gets the options of a spawn, and no other terms", async () => {
+  it("receives the spawn options, but no other terms", async () => {
     await using two = await startTwoClusters({ policy: [allowed("raw2@billing")] });
     const [caller, callee] = [
       await two.clusters.raw("shop", "raw1"),
@@ -122,7 +123,7 @@ describe("a function that a rule allows", () => {
     }
   });
 
-  it("counts for the node that asks, once for each reference, and not after its answer", async () => {
+  it("counts against the caller's node once per reference, until it is answered", async () => {
     await using two = await startTwoClusters({
       limits: { maxRelations: 40 },
       policy: [allowed("raw2@billing")],
@@ -142,7 +143,7 @@ describe("a function that a rule allows", () => {
     }
     const greedy = await two.clusters.raw("shop", "greedy");
     for (let i = 0; i < 20; i++) ask(greedy, [], i);
-    // the other answers are from the node that was asked
+    // The other answers come from the node that was asked.
     expect((await greedy.next()).control.elements[4]).toBe(atom("system_limit"));
     expect(await two.shop1.call(ORDERS, 1)).toBe(1);
     send(callee, "prices", tuple(atom("$gen_call"), tuple(callee.pid(5), callee.reference(1, 1, 1)), 7));
@@ -164,7 +165,7 @@ describe("a function that a rule allows", () => {
   });
 });
 
-it("a forged pid that comes back has the numbers that its maker gave it, and not what they open to", async () => {
+it("a forged pid comes back with its forged numbers, not the decrypted ones", async () => {
   await using two = await startTwoClusters();
   const { node, id, serial, creation } = await two.give(two.billing1.spawn().pid);
   const forged = new Pid(node, (id ^ 1) >>> 0, serial, creation);
@@ -174,7 +175,7 @@ it("a forged pid that comes back has the numbers that its maker gave it, and not
 });
 
 describe("new atoms are bounded", () => {
-  /** A quarter of what one cluster may bring. */
+  /** A quarter of one cluster's atom budget. */
   const SHARE = 25_000;
 
   it("in names that match a pattern", async () => {
@@ -200,7 +201,7 @@ describe("new atoms are bounded", () => {
   });
 });
 
-it("the exit of a process whose link waits for a node is kept, but no long reason", async () => {
+it("the exit of a process whose link is queued is kept, but a large reason is not", async () => {
   await using two = await startTwoClusters({
     policy: [{ action: "allow", pid: true, operations: ["exit"] }],
     limits: { maxWaitingBytes: 50_000 },
@@ -221,7 +222,7 @@ it("the exit of a process whose link waits for a node is kept, but no long reaso
   }
 });
 
-it("long messages of many nodes are received one after the other, and all arrive", async () => {
+it("large messages from many nodes are received one at a time, and all arrive", async () => {
   await using two = await startTwoClusters({ limits: { maxMessageBytes: 2 ** 20 } });
   const NODES = 12;
   const long = Array.from({ length: 250_000 }, () => tuple(1));
@@ -236,14 +237,14 @@ it("long messages of many nodes are received one after the other, and all arrive
   expect(peers.every(({ connected }) => connected)).toBe(true);
 });
 
-it("a process of the bridge gets no message that takes long to decode, and the connection stays", async () => {
+it("the bridge's own processes get no message that is slow to decode, and the connection stays open", async () => {
   await using two = await startTwoClusters({ groups: [{ from: "shop", to: "billing", groups: ["*"] }] });
   const long = Array.from({ length: 20_000 }, () => 7);
   for (const name of ["net_kernel", "logger_proxy", "pg"]) two.shop1.send({ name, node: BRIDGE }, long);
   await expect
     .poll(() => two.clusters.denied.map(({ target }) => target))
     .toEqual(expect.arrayContaining(["net_kernel", "logger_proxy"]));
-  // a function that does not exist, with long arguments
+  // Call a function that does not exist, with large arguments.
   const call = two.shop1.processes.erpc.call(BRIDGE, "orders", "missing", [long]);
   await expect(call).rejects.toMatchObject({ code: expect.stringMatching(/^(RPC|SPAWN)_/) });
   expect(await failure(two.shop1.call({ name: "net_kernel", node: BRIDGE }, long))).toBe(
@@ -253,7 +254,7 @@ it("a process of the bridge gets no message that takes long to decode, and the c
   expect(two.clusters.log.filter(({ message }) => message === "node disconnected")).toEqual([]);
 });
 
-it("made-up nodes are forgotten, and connected ones never", async () => {
+it("made-up nodes are evicted, but connected nodes never are", async () => {
   await using two = await startTwoClusters();
   const router = two.clusters.bridge.router("shop");
   const hasSeen = (name: string) => router.connected.seen.has(atom(`${name}@shop`));
@@ -261,7 +262,7 @@ it("made-up nodes are forgotten, and connected ones never", async () => {
   expect([hasSeen("shop1"), hasSeen("raw0"), hasSeen("raw999")]).toEqual([true, false, true]);
 });
 
-it("made-up nodes in signals without a body count for their sender", async () => {
+it("made-up nodes in signals without a body count against their sender", async () => {
   const policy = [
     { action: "allow", from: ["shop"], to: ["billing"], pid: true, operations: ["group_leader"] },
   ] as const;

@@ -12,7 +12,7 @@ const EVIL = [
 ] as const;
 const SIGNALS = 3000;
 
-/** Random numbers that a seed decides. */
+/** A seeded random number generator. */
 function random(seed: number) {
   let state = seed;
   const below = (limit: number): number => {
@@ -52,88 +52,91 @@ class Colluder {
   }
 }
 
-it.each([1, 4])("relations of others stay, and none of theirs is left (seed %i)", async (seed) => {
-  const { below, pick } = random(seed * 7919);
-  const nodes = ["billing3@billing"];
-  await using two = await startTwoClusters({
-    routes: [
-      ROUTE,
-      { from: "shop", to: "billing", name: "evil", nodes },
-      { from: "billing", to: "shop", name: "evil", nodes: ["shop3@shop"] },
-    ],
-    policy: [
-      {
-        action: "allow",
-        from: ["shop"],
-        to: ["billing"],
-        rpc: ["m:f/1"],
-        nodes,
-        operations: ["call", "spawn"],
-      },
-    ],
-  });
-  const watcher = two.shop1.spawn({ trapExit: true });
-  const worker = await two.give(two.billing1.spawn({ trapExit: true }).pid);
-  watcher.link(worker);
-  watcher.monitor(worker);
-  await two.settled();
-  const load = () => two.clusters.bridge.status().clusters.map(({ limits }) => limits?.relations);
-  const before = [two.relations, load()];
+it.each([1, 4])(
+  "other nodes' relations survive, and the colluding peers leave none behind (seed %i)",
+  async (seed) => {
+    const { below, pick } = random(seed * 7919);
+    const nodes = ["billing3@billing"];
+    await using two = await startTwoClusters({
+      routes: [
+        ROUTE,
+        { from: "shop", to: "billing", name: "evil", nodes },
+        { from: "billing", to: "shop", name: "evil", nodes: ["shop3@shop"] },
+      ],
+      policy: [
+        {
+          action: "allow",
+          from: ["shop"],
+          to: ["billing"],
+          rpc: ["m:f/1"],
+          nodes,
+          operations: ["call", "spawn"],
+        },
+      ],
+    });
+    const watcher = two.shop1.spawn({ trapExit: true });
+    const worker = await two.give(two.billing1.spawn({ trapExit: true }).pid);
+    watcher.link(worker);
+    watcher.monitor(worker);
+    await two.settled();
+    const load = () => two.clusters.bridge.status().clusters.map(({ limits }) => limits?.relations);
+    const before = [two.relations, load()];
 
-  const connect = async ([cluster, name]: (typeof EVIL)[number]) =>
-    new Colluder(await two.clusters.raw(cluster, name, { creation: 77 + below(3) }));
-  const colluders = await Promise.all(EVIL.map(connect));
-  for (let i = 0; i < SIGNALS; i++) {
-    const at = below(EVIL.length);
-    if (!colluders[at]!.peer.connected || below(300) === 0) {
-      colluders[at]!.peer.close();
-      await new Promise((resolve) => setImmediate(resolve));
-      colluders[at] = await connect(EVIL[at]!);
+    const connect = async ([cluster, name]: (typeof EVIL)[number]) =>
+      new Colluder(await two.clusters.raw(cluster, name, { creation: 77 + below(3) }));
+    const colluders = await Promise.all(EVIL.map(connect));
+    for (let i = 0; i < SIGNALS; i++) {
+      const at = below(EVIL.length);
+      if (!colluders[at]!.peer.connected || below(300) === 0) {
+        colluders[at]!.peer.close();
+        await new Promise((resolve) => setImmediate(resolve));
+        colluders[at] = await connect(EVIL[at]!);
+      }
+      const colluder = colluders[at]!;
+      const { peer } = colluder;
+      colluder.learn();
+      const { pids, references } = colluder;
+      const me = peer.pid(below(4));
+      const other = pids.length > 0 && below(5) > 0 ? pick(pids) : peer.pid(below(4));
+      const ref = references.length > 0 && below(3) > 0 ? pick(references) : peer.reference(below(8), 2, 3);
+      const name = atom(pick(["orders", "evil", "evil", "evil", "net_kernel", "rex"]));
+      const address = pick<Term>([other, name]);
+      const [link, monitor] = [atom("link"), atom("monitor")];
+      const options = pick<Term>([[], [link], [monitor], [link, monitor]]);
+      const message = pick<Term>([
+        tuple(me, ref, other),
+        tuple(atom("$gen_call"), tuple(me, ref), other),
+        tuple(ref, other),
+        atom("kill"),
+      ]);
+      const [control, body] = pick<readonly [Tuple, Term?]>([
+        [tuple(6, me, atom(""), name), message],
+        [tuple(6, me, atom(""), name), message],
+        [tuple(22, me, other), message],
+        [tuple(33, me, ref), message],
+        [tuple(1, me, other)],
+        [tuple(1, me, other)],
+        [tuple(4, me, other)],
+        [tuple(35, 1 + below(5), me, other)],
+        [tuple(36, 1 + below(5), me, other)],
+        [tuple(24, me, other), message],
+        [tuple(26, me, other), message],
+        [tuple(19, me, address, ref)],
+        [tuple(19, me, address, ref)],
+        [tuple(20, me, address, ref)],
+        [tuple(28, pick([me, name]), other, ref), message],
+        [tuple(29, ref, me, other, tuple(atom("m"), atom("f"), 1), options), [1]],
+        [tuple(31, ref, other, below(4), pick<Term>([me, other, atom("badopt")]))],
+        [tuple(31, ref, other, below(4), pick<Term>([me, other, atom("badopt")]))],
+      ]);
+      peer.send(control, body === undefined ? undefined : encode(body));
+      if (below(4) === 0) await new Promise((resolve) => setImmediate(resolve));
     }
-    const colluder = colluders[at]!;
-    const { peer } = colluder;
-    colluder.learn();
-    const { pids, references } = colluder;
-    const me = peer.pid(below(4));
-    const other = pids.length > 0 && below(5) > 0 ? pick(pids) : peer.pid(below(4));
-    const ref = references.length > 0 && below(3) > 0 ? pick(references) : peer.reference(below(8), 2, 3);
-    const name = atom(pick(["orders", "evil", "evil", "evil", "net_kernel", "rex"]));
-    const address = pick<Term>([other, name]);
-    const [link, monitor] = [atom("link"), atom("monitor")];
-    const options = pick<Term>([[], [link], [monitor], [link, monitor]]);
-    const message = pick<Term>([
-      tuple(me, ref, other),
-      tuple(atom("$gen_call"), tuple(me, ref), other),
-      tuple(ref, other),
-      atom("kill"),
-    ]);
-    const [control, body] = pick<readonly [Tuple, Term?]>([
-      [tuple(6, me, atom(""), name), message],
-      [tuple(6, me, atom(""), name), message],
-      [tuple(22, me, other), message],
-      [tuple(33, me, ref), message],
-      [tuple(1, me, other)],
-      [tuple(1, me, other)],
-      [tuple(4, me, other)],
-      [tuple(35, 1 + below(5), me, other)],
-      [tuple(36, 1 + below(5), me, other)],
-      [tuple(24, me, other), message],
-      [tuple(26, me, other), message],
-      [tuple(19, me, address, ref)],
-      [tuple(19, me, address, ref)],
-      [tuple(20, me, address, ref)],
-      [tuple(28, pick([me, name]), other, ref), message],
-      [tuple(29, ref, me, other, tuple(atom("m"), atom("f"), 1), options), [1]],
-      [tuple(31, ref, other, below(4), pick<Term>([me, other, atom("badopt")]))],
-      [tuple(31, ref, other, below(4), pick<Term>([me, other, atom("badopt")]))],
-    ]);
-    peer.send(control, body === undefined ? undefined : encode(body));
-    if (below(4) === 0) await new Promise((resolve) => setImmediate(resolve));
-  }
-  for (const { peer } of colluders) peer.close();
-  await expect.poll(() => [two.relations, load()]).toEqual(before);
-  await two.settled();
-  expect(watcher.mailboxSize).toBe(0);
-  // an error that is not one of the protocol would be a mistake of the bridge
-  expect(two.clusters.log.filter(({ level, fields }) => level === "error" || "err" in fields)).toEqual([]);
-});
+    for (const { peer } of colluders) peer.close();
+    await expect.poll(() => [two.relations, load()]).toEqual(before);
+    await two.settled();
+    expect(watcher.mailboxSize).toBe(0);
+    // Any error other than a protocol error would be a bug in the bridge.
+    expect(two.clusters.log.filter(({ level, fields }) => level === "error" || "err" in fields)).toEqual([]);
+  },
+);

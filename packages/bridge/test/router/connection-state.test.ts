@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import type { BridgedCluster } from "../../src/router/cluster.ts";
 import { checkRelationLimit, type RouterContext } from "../../src/router/context.ts";
 
-it("a node may always have some links and monitors, however many the others of its cluster have", () => {
+it("a node can always have some links and monitors, however many the rest of its cluster has", () => {
   const source = { peer: atom("shop1@shop") } as unknown as Connection;
   const check =
     (size: number, relations: number, isRemote = false) =>
@@ -19,7 +19,7 @@ it("a node may always have some links and monitors, however many the others of i
   expect(check(4, 4096)).toThrow(tooMany);
   expect(check(1023, 4095)).not.toThrow();
   expect(check(1024, 1024)).toThrow(tooMany);
-  // all nodes of another site have one connection
+  // All nodes of another site share one connection.
   expect(check(4095, 4095, true)).not.toThrow();
   expect(check(4096, 4096, true)).toThrow(tooMany);
 });

@@ -23,7 +23,7 @@ it("a name that no route exports looks as if it did not exist, and is logged", a
   );
 });
 
-it("a denied call is recognized although its atoms would be long in full", async () => {
+it("a denied call is recognized even if its atoms would be large when written in full", async () => {
   await using two = await startTwoClusters();
   const request = Array.from({ length: 5000 }, () => atom("a".repeat(200)));
   expect(await failure(two.shop1.call({ name: "secret", node: BRIDGE }, request))).toBe(NOPROC);
@@ -31,7 +31,7 @@ it("a denied call is recognized although its atoms would be long in full", async
   expect(await two.shop1.call(ORDERS, request)).toEqual(request);
 });
 
-it("a route is for one cluster, and one direction", async () => {
+it("a route applies to one cluster and one direction", async () => {
   await using two = await startTwoClusters({
     clusters: { shop: ["shop1"], billing: ["billing1"], stock: ["stock1"] },
   });
@@ -40,7 +40,7 @@ it("a route is for one cluster, and one direction", async () => {
   expect(await failure(two.billing1.call(ORDERS, 1))).toBe(NOPROC);
 });
 
-it("system messages and io requests are not sent by name or pid, and no one waits for an answer", async () => {
+it("system messages and io requests are denied by name and by pid, and the sender is not left waiting", async () => {
   await using two = await startTwoClusters();
   const { sys } = two.shop1.processes;
   const pid = await two.give(two.orders.pid);
@@ -104,7 +104,7 @@ it("a denied answer ends the call with refused", async () => {
 });
 
 describe("limits", () => {
-  it("of size: a longer request ends with system_limit", async () => {
+  it("of size: a larger request ends with system_limit", async () => {
     await using two = await startTwoClusters({
       policy: [{ action: "allow", names: ["orders"], maxBytes: 1000 }],
     });
@@ -113,7 +113,7 @@ describe("limits", () => {
     expect(two.clusters.denied).toMatchObject([{ operation: "call", target: "orders", rule: "policy[0]" }]);
   });
 
-  it("of size: counts what the receiver gets, which is longer without an atom cache", async () => {
+  it("of size: counts the bytes that the receiver gets, which are more without an atom cache", async () => {
     await using two = await startTwoClusters({
       routes: [ROUTE, { ...ROUTE, name: "old", nodes: ["old@billing"] }],
       policy: [{ action: "allow", names: ["orders", "old"], maxBytes: 1000 }],
@@ -134,7 +134,7 @@ describe("limits", () => {
     expect(await failure(two.shop1.call(ORDERS, 4))).toBe(LIMIT);
   });
 
-  it("of the bridge: a message that is too long ends with system_limit, and the next one arrives", async () => {
+  it("of the bridge: an oversized message ends with system_limit, and the next one arrives", async () => {
     await using two = await startTwoClusters({ limits: { maxMessageBytes: 1024 * 1024 } });
     expect(await failure(two.shop1.call(ORDERS, Buffer.alloc(1024 * 1024)))).toBe(LIMIT);
     expect(await two.shop1.call(ORDERS, Buffer.alloc(1000))).toHaveLength(1000);
@@ -142,7 +142,7 @@ describe("limits", () => {
     expect(shop).toBeGreaterThan(1);
   });
 
-  it("of the bridge: an answer that is too long ends the call, also one to the caller's pid", async () => {
+  it("of the bridge: an oversized answer ends the call, even if it is sent to the caller's pid", async () => {
     await using two = await startTwoClusters({ limits: { maxMessageBytes: 1024 * 1024 } });
     two.orders.exit();
     const orders = two.billing1.spawn({ name: "orders" });
@@ -156,7 +156,7 @@ describe("limits", () => {
     expect((await ended).reason).toBe(LIMIT);
   });
 
-  it("of the bridge: also a call of its own processes ends with system_limit", async () => {
+  it("of the bridge: an oversized call to its own processes also ends with system_limit", async () => {
     await using two = await startTwoClusters({
       limits: { maxMessageBytes: 1024 * 1024 },
       groups: [{ from: "shop", to: "billing", groups: ["*"] }],
@@ -170,7 +170,7 @@ describe("limits", () => {
   });
 });
 
-describe("a fun of a shell", () => {
+describe("an interpreted fun", () => {
   const shellFun = (two: Awaited<ReturnType<typeof startTwoClusters>>) =>
     new Fun({
       arity: 0,

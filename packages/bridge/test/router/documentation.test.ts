@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 
-// The second example of the README is a test, and runs here as one.
+// Runs the README's second example, which is itself a test.
 const page = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
 const file = new URL(`documentation-example-${process.pid}.ts`, import.meta.url);
 writeFileSync(file, [...page.matchAll(/```ts\n([\s\S]*?)```/g)][1]![1]!);

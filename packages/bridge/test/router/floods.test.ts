@@ -9,16 +9,19 @@ const toOrders = (peer: RawPeer) => tuple(6, peer.pid(5), atom(""), atom("orders
 it.each([
   { peers: 40, count: 15, bytes: 200_000 },
   { peers: 6, count: 1, bytes: 30 * MIB },
-])("$peers nodes that send $count messages of $bytes bytes disconnect no reading node", async (flood) => {
-  await using two = await startTwoClusters();
-  const watcher = two.shop1.spawn();
-  watcher.monitor(ORDERS);
-  await two.settled();
-  const names = Array.from({ length: flood.peers }, (_, i) => `flood${i}`);
-  const peers = await Promise.all(names.map((name) => two.clusters.raw("shop", name)));
-  const body = encode(Buffer.alloc(flood.bytes));
-  for (let i = 0; i < flood.count; i++) for (const peer of peers) peer.send(toOrders(peer), body);
-  for (let i = 0; i < 100; i++) expect(await two.shop1.call(ORDERS, i)).toBe(i);
-  expect(two.clusters.log.filter(({ message }) => message === "node disconnected")).toEqual([]);
-  expect([watcher.mailboxSize, two.relations]).toEqual([0, 1]);
-});
+])(
+  "$peers nodes that send $count messages of $bytes bytes do not disconnect a node that is reading",
+  async (flood) => {
+    await using two = await startTwoClusters();
+    const watcher = two.shop1.spawn();
+    watcher.monitor(ORDERS);
+    await two.settled();
+    const names = Array.from({ length: flood.peers }, (_, i) => `flood${i}`);
+    const peers = await Promise.all(names.map((name) => two.clusters.raw("shop", name)));
+    const body = encode(Buffer.alloc(flood.bytes));
+    for (let i = 0; i < flood.count; i++) for (const peer of peers) peer.send(toOrders(peer), body);
+    for (let i = 0; i < 100; i++) expect(await two.shop1.call(ORDERS, i)).toBe(i);
+    expect(two.clusters.log.filter(({ message }) => message === "node disconnected")).toEqual([]);
+    expect([watcher.mailboxSize, two.relations]).toEqual([0, 1]);
+  },
+);

@@ -8,7 +8,7 @@ import { FlowControl } from "../../src/router/flow/flow-control.ts";
 
 const MIB = 2 ** 20;
 
-/** The way to a node, the time, and an answer to the barrier. */
+/** A fake connection to a node, with a clock and a way to answer barriers. */
 function start(node: Partial<Connection>, isSite: boolean) {
   let now = 0;
   let timers: { readonly at: number; readonly run: () => void }[] = [];
@@ -57,13 +57,13 @@ function sender() {
 
 type Sender = ReturnType<typeof sender>;
 
-/** A node with a connection, and senders that are read unless they are paused. */
+/** Simulates a receiving node, and senders that the bridge reads from unless they are paused. */
 function startNode(isSite = false) {
   const node = {
     blocked: false,
     backlog: 0,
     sent: 0,
-    // any node can announce this
+    // Any node can claim to be a bridge.
     peerIsBridge: true,
     peer: atom("billing1@b"),
   };
@@ -79,7 +79,7 @@ function startNode(isSite = false) {
     started.flowControl.count(delivery as unknown as Delivery, size);
     node.backlog += size;
   };
-  /** The node takes up to `bytes` in a millisecond. */
+  /** Lets the node read up to `bytes` per millisecond. */
   const take = (bytes: number): void => {
     const taken = Math.min(bytes, node.backlog);
     node.backlog -= taken;
@@ -92,7 +92,7 @@ function startNode(isSite = false) {
   return { ...started, node, send, take };
 }
 
-/** A node that has answered one barrier at once. */
+/** Sets up a node that has answered its first barrier immediately. */
 async function measured(by = sender()) {
   const started = startNode();
   started.send(by, 100_000);
@@ -100,7 +100,7 @@ async function measured(by = sender()) {
   return started;
 }
 
-it("pauses the connection that sends most while a node answers late, and no others", async () => {
+it("pauses only the heaviest sender while a node answers late", async () => {
   const { send, pass, answer } = await measured();
   const [flood, other] = [sender(), sender()];
   const both = (): void => {
@@ -119,7 +119,7 @@ it("pauses the connection that sends most while a node answers late, and no othe
   expect(other.state.pauses).toBe(0);
 });
 
-it("does not take the queue of a flood for a longer way", async () => {
+it("does not mistake a flood's queueing delay for a longer round trip", async () => {
   const { send, pass, answer } = await measured();
   const [flood, other] = [sender(), sender()];
   for (let i = 0; i < 50; i++) {
@@ -136,7 +136,7 @@ it("does not take the queue of a flood for a longer way", async () => {
   expect(flood.state.pauses).toBe(pauses + 1);
 });
 
-it("pauses no connection of a late node when no one else sends to it", async () => {
+it("does not pause the only sender of a late node", async () => {
   const flood = sender();
   const { send, pass } = await measured(flood);
   for (let i = 0; i < 50; i++) {
@@ -146,13 +146,13 @@ it("pauses no connection of a late node when no one else sends to it", async () 
   expect(flood.state.pauses).toBe(0);
 });
 
-it("keeps a reading node far from its limit, when 200 others flood it", () => {
+it("keeps a reading node's backlog far below its limit while 200 nodes flood it", () => {
   const { node, send, take } = startNode();
   const floods = Array.from({ length: 200 }, sender);
   const other = sender();
   let most = 0;
   for (let ms = 0; ms < 5000; ms++) {
-    // the bridge reads 1 GB/s
+    // The bridge reads 1 GB/s.
     const ready = floods.filter(({ state }) => !state.isPaused).slice(0, 5);
     for (const flood of ready) send(flood, 200_000);
     send(other, 100);
@@ -174,11 +174,11 @@ it("does not keep senders waiting for a node that hardly reads", () => {
     if (feed.state.isPaused) paused++;
   }
   expect(paused).toBeLessThan(200);
-  // its connection ends it
+  // The connection's own backlog limit will close it.
   expect(node.backlog).toBeGreaterThan(64 * MIB);
 });
 
-it("pauses a connection that only this node needs until it reads, but not a server whose client is slow", () => {
+it("pauses a connection that serves only this node until it reads, but not a server whose client is slow", () => {
   const { send, take } = startNode();
   const [own, server] = [sender(), sender()];
   for (let ms = 0; ms < 1000; ms++) {
@@ -191,7 +191,7 @@ it("pauses a connection that only this node needs until it reads, but not a serv
   expect(own.state.isPaused).toBe(false);
 });
 
-it("waits a second for a trunk that is broken, and no longer", () => {
+it("waits at most a second for a broken trunk", () => {
   const { send, take } = startNode(true);
   const feed = sender();
   const isPaused = Array.from({ length: 2000 }, () => {
@@ -203,7 +203,7 @@ it("waits a second for a trunk that is broken, and no longer", () => {
   expect(isPaused.slice(1000)).not.toContain(true);
 });
 
-it("pauses no connection for a site that takes next to nothing", () => {
+it("pauses no connection for a site that reads almost nothing", () => {
   const { send, take } = startNode(true);
   const feed = sender();
   const isPaused = Array.from({ length: 3000 }, () => {
@@ -214,7 +214,7 @@ it("pauses no connection for a site that takes next to nothing", () => {
   expect(isPaused.slice(1000)).not.toContain(true);
 });
 
-it("lets a long message wait while the node reads and has no room for it", () => {
+it("delays a large message while the node is reading but its backlog is full", () => {
   const { flowControl, node, send, take } = startNode();
   expect(flowControl.delays(100 * MIB)).toBe(false);
   send(sender(), 40 * MIB);
@@ -222,7 +222,7 @@ it("lets a long message wait while the node reads and has no room for it", () =>
   for (let ms = 0; ms < 300; ms++) take(MIB / 10);
   expect(flowControl.delays(30 * MIB)).toBe(false);
   send(sender(), 60 * MIB);
-  // it stops reading
+  // The node stops reading.
   for (let ms = 0; ms < 300; ms++) {
     flowControl.delays(30 * MIB);
     take(0);
@@ -246,7 +246,7 @@ it("pauses a trunk for less than 200 ms, because other nodes share it", () => {
   expect(node.backlog).toBeLessThan(64 * MIB);
 });
 
-it("pauses no server for one of its clients", () => {
+it("does not pause a server because of one slow client", () => {
   const [client, others] = [startNode(), Array.from({ length: 3 }, () => startNode())];
   const server = sender();
   for (const { send } of others) send(server, 100);

@@ -12,7 +12,7 @@ const RULE: PolicyRule = {
   nodes: ["billing1@billing", "billing2@billing"],
 };
 
-/** Functions of billing that the shop may call, and one that it may not. */
+/** Functions in billing that the shop may call, plus one that it may not. */
 async function start(rule: Partial<PolicyRule> = {}): Promise<TwoClusters> {
   const two = await startTwoClusters({ routes: [], policy: [{ ...RULE, ...rule }] });
   for (const node of [two.billing1, two.clusters.node("billing2")])
@@ -57,14 +57,14 @@ it("other functions do not exist: another name, arity or module, or a nested cal
   );
 });
 
-it("a denied call is logged as a call, also without any rule for functions", async () => {
+it("a denied call is logged as a call, even if there is no rule for functions", async () => {
   await using two = await startTwoClusters();
   const call = two.shop1.processes.erpc.call(BRIDGE, "Billing.Report", "run", []);
   await expect(call).rejects.toMatchObject(UNDEF);
   expect(two.clusters.denied).toMatchObject([{ operation: "call", target: "Elixir.Billing.Report:run/0" }]);
 });
 
-it("a rule is for one direction", async () => {
+it("a rule applies to one direction", async () => {
   await using two = await start();
   two.shop1.processes.expose({ "orders:lookup/1": () => 1 });
   await expect(two.billing1.processes.erpc.call(BRIDGE, "orders", "lookup", [1])).rejects.toMatchObject(
@@ -72,7 +72,7 @@ it("a rule is for one direction", async () => {
   );
 });
 
-it("the next node runs it when the first is lost", async () => {
+it("the next node runs the function when the first one disconnects", async () => {
   await using two = await start();
   await two.billing1.close();
   const lookup = () => two.shop1.processes.erpc.call(BRIDGE, "orders", "lookup", [1]).catch(() => 0);

@@ -8,7 +8,7 @@ const LIMIT = 100_000;
 const SYSTEM_LIMIT = atom("system_limit");
 const [REG_SEND, MONITOR_P] = [6, 19];
 
-/** A process in each cluster, and the pid by which each knows the other. */
+/** A process in each cluster, with the proxy pid by which each knows the other. */
 async function pair(two: TwoClusters) {
   const [near, far] = [two.shop1.spawn({ trapExit: true }), two.billing1.spawn({ trapExit: true })];
   const farHere = await two.give(far.pid);
@@ -101,7 +101,7 @@ it("a third cluster gets no replies from a cluster whose functions another may c
   ] as const;
   const routes = [ROUTE, { from: "stock", to: "shop", name: "relay", nodes: ["shop1@shop"] }];
   await using two = await startTwoClusters({ clusters, policy, routes });
-  // The shop passes a pid of billing on to stock, which has no route to billing.
+  // The shop passes one of billing's pids on to stock, which has no route to billing.
   const far = two.billing1.spawn();
   const farInShop = await two.give(far.pid);
   two.shop1.serve("relay", { call: () => farInShop });
@@ -115,7 +115,7 @@ it("a third cluster gets no replies from a cluster whose functions another may c
   expect(far.mailboxSize).toBe(0);
 });
 
-it("the proxy of one of the bridge's own processes leads nowhere", async () => {
+it("a proxy pid for one of the bridge's own processes reaches no process", async () => {
   await using two = await startTwoClusters();
   const own = two.clusters.bridge.node("billing").spawn();
   const proxy = await two.give(own.pid);

@@ -62,7 +62,7 @@ it("a pid works wherever it is in a message", async () => {
   expect(await two.shop1.call(pids[0]!, 1)).toBe(atom("here"));
 });
 
-it("own pids, references and ports come back as themselves", async () => {
+it("a cluster's own pids, references and ports come back unchanged", async () => {
   await using two = await startTwoClusters();
   const process = two.shop1.spawn();
   const self = atom(two.shop1.name);
@@ -99,7 +99,7 @@ it("a pid can be passed on to another node of the cluster", async () => {
   two.shop1.send({ name: "receiver", node: shop2.name }, await two.give(server.pid));
   const pid = await receiver.receive<Pid>();
   expect(await shop2.call(pid, 7)).toEqual(tuple(atom("from"), 7));
-  // and the same process is known by the same pid there
+  // That node knows the process by the same proxy pid.
   expect(equals(await two.give(server.pid, shop2), pid)).toBe(true);
 });
 
@@ -124,7 +124,7 @@ it("a process has one proxy in each of three clusters", async () => {
   stock1.serve("items", { call: (request) => request });
   const name = { name: "items", node: BRIDGE };
   const customer = two.shop1.serve(undefined, { call: () => atom("customer") });
-  // billing passes the pid of a process of the shop on to stock
+  // Billing passes one of the shop's pids on to stock.
   let inBilling: Term | undefined;
   two.billing1.serve("passes", {
     call: async (pid) => {
@@ -138,7 +138,7 @@ it("a process has one proxy in each of three clusters", async () => {
   const back = await two.shop1.call({ ...ORDERS, name: "passes" }, customer.pid);
   expect(equals(back, customer.pid)).toBe(true);
   expect(await two.billing1.call(inBilling as unknown as Pid, 0)).toBe(atom("customer"));
-  // what stock has from billing, and what it has from the shop, is one process
+  // Stock gets the same proxy pid from billing as it got from the shop.
   const seen: Term[] = [];
   stock1.serve("records", { call: (pid) => seen.push(pid) });
   await two.clusters.bridge.reload({

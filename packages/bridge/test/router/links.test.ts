@@ -11,7 +11,7 @@ const MAY_EXIT = {
   operations: ["exit"],
 } as const;
 
-/** A process of the shop and one of billing, and how each knows the other. */
+/** A process in the shop and one in billing, with the proxy pid by which each knows the other. */
 async function pair(two: TwoClusters, trapExit = false) {
   const near = two.shop1.spawn({ trapExit });
   const far = two.billing1.spawn({ trapExit });
@@ -20,20 +20,20 @@ async function pair(two: TwoClusters, trapExit = false) {
   return { near, far, farHere: await two.give(far.pid), nearThere: await sent(two, near) };
 }
 
-/** How processes of billing know a process of the shop. */
+/** Returns the proxy pid by which billing knows a process of the shop. */
 async function sent(two: TwoClusters, process: Process): Promise<Pid> {
   const receiver = two.billing1.spawn();
   process.send(await two.give(receiver.pid), process.pid);
   return receiver.receive<Pid>();
 }
 
-/** What is sent to `process` after all that came before. */
+/** Returns what `process` receives after all earlier signals have arrived. */
 async function exitOf(process: Process): Promise<unknown> {
   return (await process.receive({ match: (message) => message !== 0 })) as unknown;
 }
 
 describe("a link to a process whose pid was sent", () => {
-  it("ends the linking process, with the true reason", async () => {
+  it("kills the linking process with the original reason", async () => {
     await using two = await startTwoClusters();
     const { near, far, farHere } = await pair(two);
     near.link(farHere);
@@ -82,7 +82,7 @@ describe("a link to a process whose pid was sent", () => {
     expect(two.relations).toBe(0);
   });
 
-  it("ends with noconnection when the node is lost", async () => {
+  it("ends with noconnection when the node disconnects", async () => {
     await using two = await startTwoClusters();
     const { near, farHere } = await pair(two, true);
     near.link(farHere);
@@ -152,8 +152,8 @@ it("a link that is made after a reconnection outlives the end of earlier ones", 
   expect(reasons).toEqual([atom("noconnection"), atom("gone")]);
 });
 
-describe("a link is no way to end a process without a rule:", () => {
-  /** Lets `end` happen to a process that has linked itself to one of billing. @returns what that got of it */
+describe("without a rule, a link cannot kill a process:", () => {
+  /** Applies `end` to a process that has linked to one in billing. @returns what the billing process received */
   async function after(end: (node: HiddenNode, process: Process) => void) {
     await using two = await startTwoClusters();
     const { near, far, farHere } = await pair(two);
@@ -167,11 +167,11 @@ describe("a link is no way to end a process without a rule:", () => {
     return { alive: far.alive, messages: trapping.far.mailboxSize };
   }
 
-  it("the exit of the one that made it does not reach the other", async () => {
+  it("the linking process's exit does not reach the other process", async () => {
     expect(await after((_node, process) => process.exit(atom("boom")))).toEqual({ alive: true, messages: 0 });
   });
 
-  it("nor does the loss of its node", async () => {
+  it("neither does the disconnect of its node", async () => {
     expect(await after((node) => node.disconnect(BRIDGE))).toEqual({ alive: true, messages: 0 });
   });
 });
@@ -278,7 +278,7 @@ it("a link that is made twice is one link", async () => {
 });
 
 it("a link counts once, and only for the node that has made it", async () => {
-  // one node may have four
+  // One node may have four links.
   await using two = await startTwoClusters({ limits: { maxRelations: 16 } });
   const { near, nearThere } = await pair(two);
   for (let i = 0; i < 3; i++) near.link((await pair(two)).farHere);

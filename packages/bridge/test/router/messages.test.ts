@@ -86,7 +86,7 @@ it("terms of every kind come back unchanged", async () => {
     expect(equals(answers[at]!, term), inspectTerm(term).slice(0, 100)).toBe(true);
 });
 
-it("binaries of 2 MiB go there and back", async () => {
+it("binaries of 2 MiB make a round trip", async () => {
   await using two = await startTwoClusters();
   const binary = Buffer.alloc(2 * 1024 * 1024, "isthmus");
   const answer = (await two.shop1.call(ORDERS, binary)) as Buffer;
@@ -106,7 +106,7 @@ it("an answer may come later, and from another process", async () => {
   await two.clusters.bridge.reload({ routes: [{ ...ROUTE, name: "later" }] });
   const answer = two.shop1.call({ ...ORDERS, name: "later" }, atom("when"));
   const { tag } = await asked;
-  // as gen_server:reply does it: {[alias | Alias], Answer} to the alias
+  // Reply as `gen_server:reply` does, by sending `{[alias | Alias], Answer}` to the alias.
   two.billing1.spawn().send((tag as ImproperList).tail as never, tuple(tag, atom("now")));
   expect(await answer).toBe(atom("now"));
 });
@@ -131,7 +131,7 @@ it("a late answer is dropped", async () => {
   expect(two.relations).toBe(0);
 });
 
-it("a server calls its caller back while that waits", async () => {
+it("a server can call its caller back while the caller is waiting", async () => {
   await using two = await startTwoClusters();
   const caller = two.shop1.serve(undefined, { call: (request) => tuple(atom("called"), request) });
   two.billing1.serve("asks", { call: async (pid) => two.billing1.call(pid as never, atom("back")) });

@@ -6,7 +6,7 @@ import { BARRIER } from "../../src/router/flow/barriers.ts";
 import { BRIDGE, down, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 it.each(["normal", "shutdown", "{crashed, [1, 2]}"])(
-  "of a pid ends with the true reason: %s",
+  "of a pid ends with the original reason: %s",
   async (reason) => {
     await using two = await startTwoClusters();
     const worker = two.billing1.spawn();
@@ -28,12 +28,12 @@ it("reports the kind of a crash, and not the state of the process", async () => 
   expect((await ended).reason).toEqual(parseTerm("{badmatch, []}"));
 });
 
-it("has a reason of any length", async () => {
+it("carries a reason of any size", async () => {
   await using two = await startTwoClusters();
   const worker = two.billing1.spawn();
   const ended = down(two.shop1.spawn(), await two.give(worker.pid));
   await two.settled();
-  // as the results of erpc come
+  // This is the shape in which `erpc` returns its results.
   const result = Array.from({ length: 500_000 }, (_, i) => i);
   const reason = tuple(new Reference(atom("shop1@shop"), 0, [1, 2, 3]), atom("return"), result);
   worker.exit(reason);
@@ -134,7 +134,7 @@ it("of a caller reports its exit to the server", async () => {
   await known;
 });
 
-it("ends with noconnection when the node is lost", async () => {
+it("ends with noconnection when the node disconnects", async () => {
   await using two = await startTwoClusters();
   const watcher = two.shop1.spawn();
   const byPid = down(watcher, await two.give(two.orders.pid));
@@ -145,7 +145,7 @@ it("ends with noconnection when the node is lost", async () => {
   expect(two.relations).toBe(0);
 });
 
-it("is removed when the node of the monitoring process is lost", async () => {
+it("is removed when the monitoring process's node disconnects", async () => {
   await using two = await startTwoClusters();
   const watcher = two.shop1.spawn();
   for (let i = 0; i < 100; i++) watcher.monitor(ORDERS);
@@ -175,10 +175,10 @@ it("of another bridge's barrier is answered, and not denied", async () => {
   expect([two.clusters.denied, two.clusters.bridge.status().clusters[0]!.forwarded]).toEqual([[], 0]);
 });
 
-describe("many monitors of a node that leaves end", () => {
+describe("when a node with many monitors leaves, they end", () => {
   const COUNT = 20_000;
 
-  /** Lets a node of the shop monitor `orders` often. */
+  /** Makes a shop node monitor `orders` many times. */
   async function crowded(two: TwoClusters): Promise<RawPeer> {
     const peer = await two.clusters.raw("shop", "crowd");
     for (let i = 0; i < COUNT; i++)
@@ -187,7 +187,7 @@ describe("many monitors of a node that leaves end", () => {
     return peer;
   }
 
-  it("in several turns of the event loop, also when their target leaves in the meantime", async () => {
+  it("over several turns of the event loop, even if their target leaves in the meantime", async () => {
     await using two = await startTwoClusters({ limits: { maxRelations: 4 * COUNT } });
     const peer = await crowded(two);
     peer.close();

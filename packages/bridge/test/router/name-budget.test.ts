@@ -2,7 +2,7 @@ import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { MAX_NAMES, NameBudget } from "../../src/router/name-budget.ts";
 
-/** How many new atoms one connection can bring. */
+/** Counts how many new atoms one connection may send. */
 function atomsFrom(isRemote: boolean): number {
   const budget = new NameBudget();
   for (let i = 0; ; i++)
@@ -14,6 +14,6 @@ function atomsFrom(isRemote: boolean): number {
     }
 }
 
-it("one node can bring a quarter of the atoms of its cluster; another site, which is one connection, all", () => {
+it("one node may use a quarter of its cluster's atom budget, and another site's connection may use all of it", () => {
   expect([atomsFrom(false), atomsFrom(true)]).toEqual([MAX_NAMES[0] / 4, MAX_NAMES[0]]);
 });

@@ -14,7 +14,7 @@ async function start(names: readonly string[], routes: readonly object[]): Promi
   return two;
 }
 
-/** Who answers to `name`; the reason when there is no answer. */
+/** Calls `name`, and returns which server answered or why the call failed. */
 async function ask(two: TwoClusters, name: string, options: object = {}): Promise<Term> {
   const call = two.shop1.processes.call({ name, node: BRIDGE }, 0, options);
   return call.then(
@@ -30,7 +30,7 @@ describe("a name", () => {
     expect(await ask(two, "orders")).toBe(NOPROC);
   });
 
-  it("is written as in Elixir, in routes and rules; in quotes and with a colon it is the atom", async () => {
+  it("is written in Elixir syntax in routes and rules, including quoted atoms and atoms with a colon", async () => {
     const names = ["MyApp.Orders", "MyApp.Secrets", "'Ledger'"];
     await using two = await startTwoClusters({
       routes: [
@@ -74,7 +74,7 @@ describe("a name", () => {
     expect(await ask(two, "code_server")).toBe(NOPROC);
   });
 
-  it("is one among thousands", async () => {
+  it("is found among thousands of routes", async () => {
     const many = Array.from({ length: 5000 }, (_, number) => ({ name: `name${number}` }));
     await using two = await start(["name4999"], many);
     expect(await ask(two, "name4999")).toBe("name4999 billing1");
@@ -83,7 +83,7 @@ describe("a name", () => {
 });
 
 describe("several nodes", () => {
-  it("first_up: the first that is connected, and again when it is back", async () => {
+  it("first_up: uses the first connected node, and returns to it when it reconnects", async () => {
     await using two = await start(["orders"], [{ nodes: BOTH }]);
     expect([await ask(two, "orders"), await ask(two, "orders")]).toEqual([
       "orders billing1",
@@ -96,7 +96,7 @@ describe("several nodes", () => {
     await expect.poll(() => ask(two, "orders")).toBe("back");
   });
 
-  it("round_robin: each in turn, without those that are gone", async () => {
+  it("round_robin: uses each node in turn, and skips disconnected nodes", async () => {
     await using two = await start(["orders"], [{ nodes: BOTH, balance: "round_robin" }]);
     const answers: Term[] = [];
     for (let i = 0; i < 10; i++) answers.push(await ask(two, "orders"));

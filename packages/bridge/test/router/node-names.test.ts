@@ -15,6 +15,6 @@ it("names of nodes that connect and leave do not stay in memory", async () => {
     collect();
     return internedAtomCount() - before;
   };
-  // the bridge remembers what the last 1000 nodes know
+  // The bridge keeps the atom budgets of the last 1000 nodes.
   await expect.poll(left).toBeLessThan(1500);
 });

@@ -14,7 +14,7 @@ it("a call to a node that is down fails at once, and works again when the node i
   expect(await two.shop1.call(ORDERS, 1)).toBe(atom("back"));
 });
 
-it("a call ends when its node is lost", async () => {
+it("a call ends when its node disconnects", async () => {
   await using two = await startTwoClusters({ routes: [{ ...ROUTE, name: "silent" }] });
   const silent = two.billing1.spawn({ name: "silent" });
   const call = failure(two.shop1.call({ ...ORDERS, name: "silent" }, 1, { timeoutMs: 60_000 }));
@@ -24,12 +24,12 @@ it("a call ends when its node is lost", async () => {
   expect(two.relations).toBe(0);
 });
 
-it("processes of an earlier incarnation are dead, and no others", async () => {
+it("only the processes of an earlier incarnation are dead", async () => {
   await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
   const old = await two.give(two.billing1.spawn({ name: "collector" }).pid);
   await two.billing1.close();
   const back = await two.clusters.start("billing1@billing");
-  // the same numbers, another creation
+  // The new pid has the same numbers, but a different creation.
   back.serve("orders", { call: (request) => request });
   const collector = back.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
@@ -93,11 +93,11 @@ it("a node that the bridge was not connected to is reached by the pid of its pro
   const billing2 = two.clusters.node("billing2");
   const server = billing2.serve(undefined, { call: () => atom("second") });
   two.clusters.bridge.node("billing").disconnect(billing2.name);
-  // billing1 mentions a process of billing2
+  // Let billing1 send the pid of a process on billing2.
   expect(await two.shop1.call(await two.give(server.pid), 1)).toBe(atom("second"));
 });
 
-it("a server is notified when the node of its caller is lost", async () => {
+it("a server is notified when its caller's node disconnects", async () => {
   await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
   const server = two.billing1.spawn({ name: "collector" });
   const caller = two.shop1.spawn();
@@ -121,7 +121,7 @@ it("both clusters get noconnection when the bridge stops", async () => {
   for (const { reason } of await Promise.all(ends)) expect(reason).toBe(atom("noconnection"));
 });
 
-it("a caller that was lost while its monitor waited is not bound to a node that is down", async () => {
+it("a caller that disconnected while its monitor was queued is not bound to a node that is down", async () => {
   const nodes = ["billing1@billing", "billing2@billing"];
   await using two = await startTwoClusters({ routes: [{ ...ROUTE, nodes }] });
   const billing2 = two.clusters.node("billing2");
@@ -140,7 +140,7 @@ it("a full queue drops the last messages, and none in between", async () => {
   await using two = await startTwoClusters({ routes: [ROUTE, COLLECT], limits: { maxWaitingBytes: 4000 } });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
-  // all arrive before the node is connected again
+  // All of these arrive before the node has reconnected.
   const clock = vi.spyOn(performance, "now").mockReturnValue(performance.now());
   onTestFinished(() => clock.mockRestore());
   two.clusters.bridge.node("billing").disconnect("billing1@billing");
@@ -154,7 +154,7 @@ it("a full queue drops the last messages, and none in between", async () => {
   expect(numbers.length).toBeLessThan(100);
 });
 
-it("many signals of one node that wait for another leave room for others", async () => {
+it("one node's queued signals do not use up the waiting limit for other nodes", async () => {
   await using two = await startTwoClusters();
   const sender = two.shop1.spawn();
   two.clusters.bridge.node("billing").disconnect("billing1@billing");

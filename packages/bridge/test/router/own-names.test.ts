@@ -14,13 +14,13 @@ it.each(["rex", "net_kernel", "logger_proxy", "pg"])(
   },
 );
 
-it("a program's own server at the bridge answers", async () => {
+it("a server that the application runs on the bridge's node answers calls", async () => {
   await using two = await startTwoClusters();
   two.clusters.bridge.node("shop").serve("status", { call: () => atom("fine") });
   expect(await two.shop1.call({ name: "status", node: BRIDGE }, 1)).toBe(atom("fine"));
 });
 
-it("a call of rex that no one answers ends at once where functions may be called, too", async () => {
+it("an unanswered call to rex ends at once, even where function calls are allowed", async () => {
   const policy = [
     { action: "allow", from: ["shop"], to: ["billing"], rpc: ["lists:*"], nodes: ["billing1@billing"] },
   ] as const;

@@ -47,7 +47,7 @@ it("a malformed body is dropped, and other messages arrive", async () => {
   expect(two.billing1.nodes()).toHaveLength(1);
 });
 
-it("a term that only later releases have costs one message", async () => {
+it("a term that only later releases support drops only its own message", async () => {
   await using two = await startTwoClusters();
   const peer = await two.clusters.raw("shop", "raw1");
   const call = tuple(atom("$gen_call"), tuple(peer.pid(5), peer.reference(1, 2, 3)), 7);
@@ -90,7 +90,7 @@ it("announces the given flags and creation", async () => {
   });
 });
 
-it("no one ends a process of the bridge through a link", async () => {
+it("a link cannot kill one of the bridge's processes", async () => {
   await using two = await startTwoClusters();
   const peer = await two.clusters.raw("shop", "raw1");
   const { name, creation, processes } = two.clusters.bridge.node("shop");

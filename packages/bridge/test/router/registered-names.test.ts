@@ -24,7 +24,7 @@ it.each(["first_up", "round_robin"] as const)(
     two.orders.exit();
     await found(two, "billing2");
     for (let i = 0; i < 4; i++) expect(await two.shop1.call(ORDERS, i)).toBe(atom("billing2"));
-    // both are asked again when it ends there
+    // Both nodes are asked again when the process exits.
     here(two, "billing1");
     second.exit();
     await found(two, "billing1");
@@ -46,7 +46,7 @@ it("round_robin: the calls of a node without the name are shared by all others",
   expect(answers.filter((one) => one === atom("billing3"))).toHaveLength(5);
 });
 
-it("tells for how long a name has been nowhere, and finds it soon", async () => {
+it("reports how long a name has been unregistered, and finds it soon after it is registered", async () => {
   await using two = await startTwoClusters({ routes: [BOTH] });
   await found(two, "billing1");
   expect(names(two)).toEqual([
@@ -67,7 +67,7 @@ it("tells for how long a name has been nowhere, and finds it soon", async () => 
   expect(names(two)[0]!.nowhereMs).toBeUndefined();
 });
 
-it("a caller's noproc counts: the name was unregistered, and its process lives", async () => {
+it("a caller's noproc marks the name as missing when it was unregistered but its process is alive", async () => {
   await using two = await startTwoClusters({ routes: [BOTH] });
   here(two, "billing2");
   await found(two, "billing1", "billing2");
@@ -84,7 +84,7 @@ it("a name that matches a pattern is found by its first call", async () => {
   expect(await failure(two.shop1.call(ORDERS, 1))).toBe(atom("noproc"));
   await expect.poll(() => two.shop1.call(ORDERS, 1).catch(() => 0)).toBe(atom("billing2"));
   expect(names(two)).toEqual([]);
-  // a reload asks no more
+  // After a reload, the name is no longer tracked.
   const { bridge } = two.clusters;
   await bridge.reload({ routes: [] });
   expect(bridge.router("billing").health.names.size).toBe(0);
@@ -114,7 +114,7 @@ it("a request goes to the node of its monitor, although DOWN came before it", as
   expect(second.mailboxSize).toBe(0);
 });
 
-it("a foreign node counts as having the name", async () => {
+it("a non-BEAM node counts as having the name", async () => {
   const foreign = "old@billing";
   await using two = await startTwoClusters({ routes: [{ ...BOTH, nodes: [foreign, ...NODES] }] });
   const old = await two.clusters.raw("billing", "old", {

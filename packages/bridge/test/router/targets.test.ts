@@ -1,4 +1,4 @@
-// Which target and which node get a call. The nodes run in memory; test/e2e/routes.test.ts has the real ones.
+// Tests which target and node get a call. These nodes run in memory, and test/e2e/routes.test.ts uses real ones.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AnyRouteOptions } from "@isthmus/bridge";
@@ -25,7 +25,7 @@ async function start(routes: readonly AnyRouteOptions[], options: Partial<TestCl
     clusters: { shop: ["shop1", "shop2"], billing: ["billing1", "billing2"], canary: ["canary1"] },
     routes,
     clock,
-    // the clock jumps, which would look like silence
+    // The test clock jumps, which would make nodes look silent.
     silentAfterMs: 0,
     ...options,
   });
@@ -75,13 +75,13 @@ describe("a silent node", () => {
     await t.reach("up", "up", "up", "up");
     const connection = t.clusters.node("billing1").connection(atom(BRIDGE))!;
     connection.pause();
-    // from another node, because a caller with a call in flight stays where that call went
+    // Call from another node, because a caller with a call in flight stays with that call's node.
     const waiting = t.call(1, t.clusters.node("shop2"));
     await t.reach("silent", "up", "silent", "up");
     expect([await t.call(2), await t.run(3)]).toEqual(["billing2", "billing2"]);
     const served = () => t.bridge.router("shop").routes.served();
     expect(served().map(({ silent }) => silent)).toEqual([false, false]);
-    // having the name outranks answering
+    // A silent node that has the name is preferred to a responsive node without it.
     t.servers["billing2"]!.exit();
     await t.reach("silent", "missing", "silent", "up");
     expect(served()[0]).toEqual({ group: atom("orders"), silent: true });
@@ -96,7 +96,7 @@ describe("a silent node", () => {
     );
   });
 
-  it("is not one with a slow server, nor any node when the bridge itself stalls", async () => {
+  it("is not reported for a slow server, or when the bridge itself stalls", async () => {
     await using t = await start([NAME], WATCHED);
     await t.reach("up", "up");
     t.call(atom("hang")).catch(() => undefined);
@@ -200,7 +200,7 @@ describe("functions", () => {
     expect(await t.run()).toBe("billing2");
   });
 
-  it("of a rule are measured under its text, and their messages stay under (rpc)", async () => {
+  it("of a rule are measured under the rule's pattern, and their messages are counted under (rpc)", async () => {
     const rule = {
       action: "allow",
       from: ["shop"],
@@ -235,7 +235,7 @@ describe("functions", () => {
 it("counts every timeout, however many other calls follow", async () => {
   await using t = await start([{ ...NAME, nodes: ["billing1@billing"] }]);
   const shop = await t.clusters.raw("shop", "raw");
-  // these references all want the same slot of the meter
+  // These references all hash to the same slot of the meter.
   const refs = Array.from({ length: 20 }, (_, i) => shop.reference(5, i, 0));
   for (const ref of refs) {
     shop.send(tuple(MONITOR_P, shop.pid(5), atom("orders"), ref));
@@ -301,7 +301,7 @@ it("a via name is used only on the node whose own process has it", async () => {
     t.clusters.node(node).processes.expose({ "registry:whereis_name/1": () => found });
   const via = { ...NAME, name: "{via, registry, key}", as: "orders" };
   await t.bridge.reload({ routes: [{ ...via, nodes: ["billing1@billing"] }] });
-  // the local name `orders` of billing1 is not the via name
+  // The local name `orders` on billing1 is not the via name.
   expect(await failure(t.call())).toBe(atom("noproc"));
   await t.bridge.reload({ routes: [via] });
   await t.reach("missing", "up");
@@ -320,7 +320,7 @@ it("names that callers make up for a pattern do not stay in memory", async () =>
   const find = (as: string) => t.bridge.router("shop").routes.find(internWeakly(as))!.targets[0]!.name;
   const name = new WeakRef(find("remote_invented"));
   expect(name.deref()?.text).toBe("orders_invented");
-  // empties the cache of recent names
+  // This empties the cache of recent names.
   await t.bridge.reload({ routes });
   await expect
     .poll(() => {

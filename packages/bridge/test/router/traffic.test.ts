@@ -26,7 +26,7 @@ it("calls are counted by exported name, with their duration and bytes", async ()
   expect(orders).toMatchObject({ from: "shop", to: "billing", messages: 1, failures: 0, durationMs: 0 });
   expect(orders.durations[0]).toBe(1);
   expect(ledger).toMatchObject({ messages: 2, failures: 0, durationMs: 60 });
-  // more than 25 ms, up to 50
+  // This is the bucket for 25 to 50 ms.
   expect(ledger.durations[6]).toBe(2);
   expect(ledger.bytes).toBeGreaterThan(2000);
   expect(ledger.answerBytes).toBeGreaterThan(2000);
@@ -75,7 +75,7 @@ it("names that a node invents do not become counters, and its denials do not hid
       allow: { under: "routes", entry: "  - from: shop\n    to: billing\n    name: ledger" },
     }),
   );
-  // the new rules may allow them
+  // A reload clears the denials, because the new rules may allow those signals.
   await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "ledger" }] });
   expect(two.clusters.bridge.status()).toMatchObject({ denials: [], deniedBy: status.deniedBy });
 });
@@ -112,7 +112,7 @@ it("a proposed route has the nodes of the other cluster", () => {
   });
 });
 
-it("a rule is proposed for functions of an Elixir application, and not for those that can run any code", () => {
+it("a rule is proposed for an Elixir application's functions, but not for functions that can run arbitrary code", () => {
   const clusters = [
     { id: "billing", port: 1, connected: [{ node: "b1@h", hidden: false }] },
     { id: "shop", port: 2, connected: [] },
@@ -142,7 +142,7 @@ it("no route is proposed for a server that starts functions", () => {
   }
 });
 
-it("no rule is proposed for what gives control over a node, nor for what a rule denies", async () => {
+it("no rule is proposed for a function that controls a node, or that a rule denies", async () => {
   await using two = await startTwoClusters({
     policy: [{ action: "deny", names: ["orders"], operations: ["cast"] }],
   });
@@ -163,7 +163,7 @@ it("no rule is proposed for what gives control over a node, nor for what a rule 
   expect(denials.filter(({ allow }) => allow !== undefined)).toEqual([]);
 });
 
-it("what only policy_mode: log lets pass is reported with its rule, and not counted as denied", async () => {
+it("a signal that crosses only because of policy_mode: log is reported with its rule, and not counted as denied", async () => {
   await using two = await startTwoClusters({
     policyMode: "log",
     policy: [{ action: "deny", names: ["orders"], operations: ["call"] }],
@@ -174,7 +174,7 @@ it("what only policy_mode: log lets pass is reported with its rule, and not coun
   expect(deniedBy).toEqual([]);
 });
 
-it("a tap shows the form of messages and answers, or their content, and leaves out what it cannot take", async () => {
+it("a tap shows the shape or content of messages and answers, and counts the ones that its listener refuses", async () => {
   await using two = await startTwoClusters();
   const { bridge } = two.clusters;
   const forms: TappedMessage[] = [];
@@ -231,7 +231,7 @@ it("a call to a name without a process is undeliverable, and a tap shows why; a 
   });
 });
 
-it("a tap takes a bounded number of messages", async () => {
+it("a tap reports a bounded number of messages", async () => {
   await using two = await startTwoClusters();
   let seen = 0;
   let leftOut = 0;
@@ -251,7 +251,7 @@ it("a tap takes a bounded number of messages", async () => {
   expect(leftOut + seen).toBeLessThanOrEqual(20_002);
 });
 
-it("a node that reads slowly is reported with what waits for it", async () => {
+it("a node that reads slowly is reported with its backlog", async () => {
   await using two = await startTwoClusters();
   await two.settled();
   const billing1 = () => {

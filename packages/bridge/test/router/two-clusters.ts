@@ -4,14 +4,14 @@ import { atom, type Term } from "@isthmus/etf";
 
 /** The bridge's node name, in every cluster. */
 export const BRIDGE = "bridge@isthmus";
-/** How the shop addresses `orders` of billing. */
+/** The address by which the shop reaches billing's `orders`. */
 export const ORDERS = { name: "orders", node: BRIDGE } as const;
 /** The default route. */
 export const ROUTE = { from: "shop", to: "billing", name: "orders", nodes: ["billing1@billing"] } as const;
 
 const GIVE = atom("give");
 
-/** A shop, which may use the server `orders` of billing. */
+/** The clusters shop and billing. The shop may call billing's server `orders`. */
 export class TwoClusters implements AsyncDisposable {
   readonly clusters: TestClusters;
   readonly shop1: HiddenNode;
@@ -29,18 +29,21 @@ export class TwoClusters implements AsyncDisposable {
     });
   }
 
-  /** Has billing give a term to the shop. @returns what the shop gets */
+  /** Makes billing send a term to the shop. @returns the term that the shop receives */
   async give<T extends Term>(term: T, to = this.shop1): Promise<T> {
     this.#given = term;
     return (await to.call(ORDERS, GIVE)) as T;
   }
 
-  /** Resolves when all that `node` has sent to billing1 has arrived, and all that billing1 has sent before its answer. */
+  /**
+   * Resolves when billing1 has received everything from `node`, and `node` has received everything that billing1 sent
+   * before then.
+   */
   async settled(node = this.shop1): Promise<void> {
     await node.call(ORDERS, 0);
   }
 
-  /** What the bridge remembers of links, monitors and calls. */
+  /** Counts the bridge's records of links, monitors and calls. */
   get relations(): number {
     return this.clusters.bridge.status().relations;
   }
@@ -56,12 +59,12 @@ export async function startTwoClusters(options: Partial<TestClustersOptions> = {
   return new TwoClusters(await startTestClusters({ clusters, routes: [ROUTE], ...options }));
 }
 
-/** Monitors `target`. @returns its end */
+/** Monitors `target`. @returns its DOWN */
 export function down(process: Process, target: ProcessAddress): Promise<Down> {
   return new Promise((onDown) => process.monitor(target, { onDown }));
 }
 
-/** The reason with which a call ends that is not answered. */
+/** Returns the exit reason of a call that gets no answer. */
 export async function failure(call: Promise<unknown>): Promise<Term> {
   try {
     await call;

@@ -9,13 +9,13 @@ const node = () => ({}) as Connection;
 function start() {
   const room = new WaitingBudget({ limits: { ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT } });
   const taken: (() => void)[] = [];
-  /** @returns false when the message may not wait */
+  /** @returns false if the message may not be queued */
   const send = (source: Connection, bytes: number): boolean =>
     room.accepts(source, bytes) && taken.push(room.take(source, bytes)) > 0;
   return { room, send, taken };
 }
 
-it("leaves room for others, however much one node sends", () => {
+it("leaves space for other nodes, however much one node sends", () => {
   const { room, send, taken } = start();
   const [first, second, third] = [node(), node(), node()];
   while (send(first, 1000));
@@ -28,12 +28,12 @@ it("leaves room for others, however much one node sends", () => {
   expect(send(first, 1000)).toBe(true);
 });
 
-it("accepts one message of any size, and leaves room for others", () => {
+it("accepts one message of any size, and leaves space for others", () => {
   const { send } = start();
   expect([send(node(), LIMIT * 2), send(node(), LIMIT * 2), send(node(), 1000)]).toEqual([true, false, true]);
 });
 
-it("leaves room for everyone, however many nodes send too much", () => {
+it("leaves space for every node, however many nodes send too much", () => {
   const { send } = start();
   for (let i = 0; i < 20; i++) {
     const flood = node();

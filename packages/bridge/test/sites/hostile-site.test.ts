@@ -1,4 +1,4 @@
-// What a node of one site can try at another, whose bridge does not know it.
+// Attacks that a node at one site can attempt on another site, whose bridge does not know that node.
 import { type Duplex, duplexPair } from "node:stream";
 import { type HiddenNode, startNode } from "@isthmus/core";
 import { atom, type Pid, type Term, tuple } from "@isthmus/etf";
@@ -10,7 +10,7 @@ import { SiteNodes } from "../../src/sites/site-nodes.ts";
 import { bridgeIn, Loopback, mirroredIn } from "../loopback.ts";
 import { failure, startTwoClusters } from "../router/two-clusters.ts";
 
-/** A trunk that never connects: the tests connect the bridges. */
+/** A trunk that never connects. The tests connect the bridges themselves. */
 const SITE = { open: [() => new Promise<never>(() => undefined)], secret: "a secret that both sites have" };
 const MIB = 2 ** 20;
 const ROUTE = { from: "shop", to: "billing", name: "*" };
@@ -47,7 +47,7 @@ async function startSites(all: Loopback): Promise<{ north: Bridge; south: Bridge
   return { north, south, shop1 };
 }
 
-/** Connects a bridge's node to that of the other site. */
+/** Connects a bridge's node to the other site's bridge. */
 function adopt(node: HiddenNode, peer: Pick<HiddenNode, "name" | "creation">, stream: Duplex): void {
   const outcome = {
     peer: peer.name,
@@ -73,7 +73,7 @@ async function hostileSite(bridge: Bridge, cluster: string, site: string): Promi
   return node;
 }
 
-/** What a bridge sends to announce its nodes to that of another site. */
+/** Builds the signals with which a bridge announces its nodes to another site. */
 function announcement(from: Pid, names: readonly string[]): Term {
   const groups = names.map((name) => tuple(Buffer.from(name), [from]));
   return tuple(atom("$gen_cast"), tuple(atom("sync"), from, groups));
@@ -84,7 +84,7 @@ it("only the bridge announces the nodes of its site", async () => {
   const { north, south, shop1 } = await startSites(all);
   const { pid } = shop1.spawn();
   shop1.send({ name: "isthmus_nodes", node: bridgeIn("shop") }, announcement(pid, ["invented@127.0.0.1"]));
-  // arrives after it
+  // This call arrives after the announcement.
   expect(await shop1.call({ name: "orders", node: bridgeIn("shop") }, 1)).toBe(atom("orders"));
   expect(mirroredIn("billing", south)).toEqual(["shop1@127.0.0.1 of shop"]);
   const bridge = north.node("billing");
@@ -93,32 +93,32 @@ it("only the bridge announces the nodes of its site", async () => {
   await expect.poll(() => mirroredIn("billing", south)).toContain("shop2@127.0.0.1 of shop");
 });
 
-it("a name with its node is subject to the rules for the name", async () => {
+it("a name with a node appended is checked against the rules for the plain name", async () => {
   await using all = new Loopback();
   const { shop1 } = await startSites(all);
   const call = (name: string, node = bridgeIn("shop")) => shop1.call({ name, node }, 1);
   expect(await call("orders")).toBe(atom("orders"));
   for (const name of ["admin", "admin@billing1@127.0.0.1"])
     expect(await failure(call(name)), name).toBe(atom("noproc"));
-  // the bridges write the names of a mirror like this
+  // This is how bridges address a name on a mirrored node.
   await expect.poll(() => shop1.nodes().map(({ node }) => node)).toContain("billing1@127.0.0.1");
   expect(await call("orders", "billing1@127.0.0.1")).toBe(atom("orders"));
 });
 
-it("another site can announce only so many nodes", async () => {
+it("another site can announce only a limited number of nodes", async () => {
   await using two = await startTwoClusters();
   const { billing1, clusters } = two;
   const siteNodes = new SiteNodes(billing1, new Map(), silentLogger, systemClock);
   const billing2 = clusters.node("billing2");
   const names = Array.from({ length: 5000 }, (_, i) => `invented${i}@127.0.0.1`);
   billing2.send({ name: "isthmus_nodes", node: billing1.name }, announcement(billing2.spawn().pid, names));
-  // arrives after it
+  // This call arrives after the announcements.
   await billing2.call({ name: "orders", node: billing1.name }, 1);
   expect(siteNodes.names()).toContain(names[0]);
   expect(siteNodes.names()).not.toContain(names.at(-1));
 });
 
-it("a site cannot announce nodes under names of ours, or of another site", async () => {
+it("a site cannot announce nodes under our names or under a third site's names", async () => {
   await using all = new Loopback();
   const mirrors = ["shop", "stock"].map((to) => ({ from: "billing", to, as: "{name}@{host}" }));
   const clusters = { shop: { site: "north" }, stock: { site: "west" } };
@@ -139,14 +139,14 @@ it("a site cannot announce nodes under names of ours, or of another site", async
   await expect.poll(() => mirroredIn("billing", south)).toContain("shop1@127.0.0.1 of shop");
   await expect.poll(() => all.codes).toEqual(names.map(() => "MIRROR_NAME_TAKEN"));
   expect(mirroredIn("billing", south)).toHaveLength(2);
-  // also while the other site is away
+  // The names stay reserved while the other site is disconnected.
   south.node("stock").disconnect("isthmus-stock@west");
   await expect.poll(() => mirroredIn("billing", south)).toEqual(["shop1@127.0.0.1 of shop"]);
   north(["stock1@127.0.0.1", "shop2@127.0.0.1"]);
   await expect.poll(() => mirroredIn("billing", south)).toEqual(["shop2@127.0.0.1 of shop"]);
 });
 
-it("a site that takes nothing gets 64 MiB at most, and other clusters do not wait", async () => {
+it("a site that reads nothing is sent at most 64 MiB, and other clusters do not wait", async () => {
   await using all = new Loopback();
   const clusters = { billing: { site: "south", joins: "shop" } };
   const routes = [

@@ -31,7 +31,7 @@ describe("joined clusters", () => {
     expect([linkName(north!, false), linkName(south!, true)]).toEqual(["billing shop", "billing shop"]);
   });
 
-  it("names with anything in them stay apart, and are names of nodes", () => {
+  it("names with special characters stay distinct, and are valid node names", () => {
     const joined = joinedClusters({
       clusters: {
         "a b": own,

@@ -14,7 +14,7 @@ const rights = (site: string, ...not: string[]): Rights => ({
   subscribe: { allow: [`isthmus.trunk.*.${site}.>`] },
 });
 
-it("NATS permissions are given and taken for each pair of clusters: one fails, the other does not", {
+it("NATS permissions are granted and revoked per pair of clusters: one pair fails, and the other does not", {
   timeout: 240_000,
 }, async () => {
   const both = { north: rights("north"), south: rights("south") };
@@ -72,7 +72,7 @@ it("NATS permissions are given and taken for each pair of clusters: one fails, t
   );
   expect(await ask("stock")).toBe("'stock1@127.0.0.1'");
   await nats.change(withoutStock);
-  // it is noticed with the next message
+  // The change is noticed with the next message.
   expect(await ask("stock")).toMatch(/noconnection|nodedown/);
   expect(await shop.beam.eval("receive {'DOWN', M, process, _, R} -> R after 8000 -> nothing end")).toBe(
     "noconnection",

@@ -13,7 +13,7 @@ afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
 });
 
-/** Cluster `own` of `site`, joined with `remote` of `peer`. */
+/** Starts our side of the link between cluster `own` at `site` and cluster `remote` at `peer`. */
 async function start(site: string, cluster: string, peer: string, remote: string, errors: string[] = []) {
   const [joined] = joinedClusters({
     clusters: { [cluster]: own, [remote]: { site: peer } },
@@ -44,7 +44,7 @@ describe("a cluster of another site", () => {
     const connected = () => [shop, billing].map(({ node }) => node.nodes().map(({ node: name }) => name));
     await sites.settle();
     expect(connected()).toEqual([["isthmus-billing@south"], ["isthmus-shop@north"]]);
-    // a connection that ends is a session that ends
+    // Closing the connection also ends the session.
     shop.node.disconnect("isthmus-billing@south");
     await sites.pass(100);
     expect(connected()).toEqual([[], []]);

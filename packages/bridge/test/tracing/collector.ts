@@ -1,5 +1,5 @@
-// A receiver of OTLP over HTTP that takes only what the protocol defines: the messages of trace.proto, common.proto and
-// resource.proto, in the JSON of protobuf with the changes of OTLP (ids in hex, enums as numbers).
+// A strict OTLP/HTTP collector for tests. It accepts only the messages of trace.proto, common.proto and resource.proto,
+// in protobuf's JSON encoding with OTLP's changes (ids in hex, enums as numbers).
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -13,7 +13,10 @@ const traceId = matches(/^(?!0+$)[\da-f]{32}$/i);
 const spanId = matches(/^(?!0+$)[\da-f]{16}$/i);
 const time = matches(/^\d{19}$/);
 
-/** A name with `!` is required. Fields that the bridge does not send are left out, so a wrong name fails. */
+/**
+ * The schema of each message. A field name that ends in `!` is required. Fields that the bridge never sends are left
+ * out, so that a misspelled field fails.
+ */
 const MESSAGES = {
   Request: { "resourceSpans!": ["ResourceSpans"] },
   ResourceSpans: { resource: "Resource", "scopeSpans!": ["ScopeSpans"] },
@@ -60,14 +63,14 @@ function check(value, type, path: string): void {
 const plain = (attributes = []) =>
   Object.fromEntries(attributes.map(({ key, value }) => [key, value.stringValue ?? Number(value.intValue)]));
 
-/** @param keep what is kept of a span, whose attributes and resource are plain objects */
+/** @param keep selects what to store of each span. The span's attributes and resource are plain objects. */
 export async function startCollector(keep = (span) => span) {
   const collector = {
     url: "",
     spans: [] as ReturnType<typeof JSON.parse>[],
     requests: [] as Pick<IncomingMessage, "url" | "headers">[],
     violations: [] as string[],
-    /** Answers in place of the collector, if it returns true. */
+    /** Lets a test send its own response. It returns true if it has done so. */
     intercept: undefined as ((response: ServerResponse) => unknown) | undefined,
     async close() {
       server.closeAllConnections();

@@ -2,7 +2,7 @@ import { atom, Pid } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { OtherWork } from "../../src/tracing/other-work.ts";
 
-it("remembers a server although processes of other nodes with its id, and many workers, answer after it", () => {
+it("remembers a server even after many workers, and processes with the same id on other nodes, have answered", () => {
   const work = new OtherWork();
   const server = new Pid(atom("a@host"), 94, 0, 1);
   work.answered(server);

@@ -62,7 +62,7 @@ it.each([
   expect(JSON.stringify(log)).not.toContain("hush");
 });
 
-it("names the usual mistakes", async () => {
+it("gives advice for common configuration mistakes", async () => {
   await using collector = await startCollector();
   collector.intercept = (response) => response.writeHead(401).end();
   const problemAt = async (url: string) => {
@@ -72,7 +72,7 @@ it("names the usual mistakes", async () => {
   };
   expect(await problemAt(collector.url)).toContain("tracing.headers");
   expect(await problemAt(collector.url.replace("http:", "https:"))).toContain("TLS");
-  // the first frame of a server of HTTP/2
+  // This is the first frame that an HTTP/2 server sends.
   collector.intercept = (response) => response.socket.end(Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]));
   expect(await problemAt(collector.url)).toContain("gRPC");
   collector.intercept = (response) => response.writeHead(415).end();
@@ -90,7 +90,7 @@ it("loses nothing when the collector asks for another attempt", async () => {
   expect(await settle()).toMatchObject({ exported: 3, problem: undefined });
 });
 
-it("keeps its spans while the collector is away, and waits as long as it asks", async () => {
+it("keeps its spans while the collector is down, and honours Retry-After", async () => {
   await using collector = await startCollector();
   const { clock, add, settle, log } = setUp(collector.url);
   const times: number[] = [];
@@ -119,7 +119,7 @@ it("drops a batch that has failed for five minutes", async () => {
   expect(log).toMatchObject([{ message: "spans delayed" }, { message: "spans lost" }]);
 });
 
-it("sends over TLS with the password of the address, to a collector that it trusts", async () => {
+it("sends over TLS to a trusted collector, with the password from the URL", async () => {
   const [{ cert, key, ca }] = makeCertificates("127.0.0.1");
   await using server = createServer({ cert, key }, ({ headers }, response) =>
     response.writeHead(headers.authorization === `Basic ${btoa("me:100%")}` ? 200 : 401).end(),
@@ -134,7 +134,7 @@ it("sends over TLS with the password of the address, to a collector that it trus
   expect(await settle()).toMatchObject({ exported: 1, problem: undefined });
 });
 
-it("gives up on a collector that is away, or does not answer, also when it closes", async () => {
+it("gives up on a collector that is down or does not answer, even while closing", async () => {
   await using collector = await startCollector();
   const { exporter, add, settle } = setUp(collector.url);
   collector.intercept = () => true;

@@ -14,7 +14,10 @@ const TRACED = [
 const ROUTES = [ROUTE, { ...ROUTE, name: "tokens" }];
 const label = (text = `00-${TRACE}-${SPAN}-01`) => tuple(atom("isthmus"), Buffer.from(text));
 
-/** A call with a token, which a server answers with another. @returns the tokens that the server and the caller got */
+/**
+ * Makes a call with a token, which the server answers with a different token. @returns the tokens that the server and
+ * the caller received
+ */
 async function exchange(two: TwoClusters, sent: Term | undefined, answered?: Term, serial = 0) {
   const server = two.billing1.spawn({ name: "tokens" });
   const caller = two.shop1.spawn();
@@ -34,7 +37,7 @@ async function exchange(two: TwoClusters, sent: Term | undefined, answered?: Ter
   };
 }
 
-it("gives a caller its own token back, whatever the answer has", async () => {
+it("gives a caller its own token back, whatever token the answer carries", async () => {
   await using closed = await startTwoClusters({ routes: ROUTES });
   expect(await exchange(closed, 7, 8)).toEqual({ seen: undefined, back: 7, serial: 1 });
   expect(await exchange(closed, Buffer.alloc(2000))).toMatchObject({ back: undefined });
@@ -45,7 +48,7 @@ it("gives a caller its own token back, whatever the answer has", async () => {
   expect(await exchange(open, undefined, 8)).toMatchObject({ seen: expect.anything(), back: undefined });
 });
 
-it("makes a span of a call without a rule for tokens, and gives no node a token", async () => {
+it("records a span for a call whose rule does not allow tokens, and sends no token to any node", async () => {
   await using collector = await startCollector();
   const otlp = {
     url: collector.url,
@@ -84,16 +87,16 @@ it("makes a span of a call without a rule for tokens, and gives no node a token"
   expect(collector.requests[0]!.headers).toMatchObject({ "x-key": "k", "content-encoding": "gzip" });
 });
 
-it("samples the part that is configured", async () => {
+it("samples the configured share of calls", async () => {
   await using collector = await startCollector();
   await using two = await startTwoClusters({ tracing: { sample: 0.25, otlp: { url: collector.url } } });
   await Promise.all(Array.from({ length: 1000 }, () => two.shop1.call(ORDERS, 1)));
   await two.clusters.bridge.close();
-  // seven standard deviations
+  // The tolerance is seven standard deviations.
   expect(Math.abs(collector.spans.length - 250)).toBeLessThan(100);
 });
 
-it("follows a label that has wandered only a few times, and takes no malformed one", async () => {
+it("follows a stale label only a few times, and ignores a malformed label", async () => {
   await using collector = await startCollector();
   const tracing = { sample: 0, otlp: { url: collector.url } };
   await using two = await startTwoClusters({ routes: ROUTES, policy: TRACED, tracing });
@@ -134,7 +137,7 @@ it("keeps the slowest calls for five minutes", async () => {
   expect(slowest()).toEqual([]);
 });
 
-it("refuses wrong options, and names no secret", () => {
+it("rejects invalid options without revealing secrets", () => {
   const tracing = {
     sample: 5,
     otlp: { url: "collector:4318?hush", headers: { key: "hush\n" }, timeoutMs: 0 },

@@ -5,10 +5,10 @@ import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters } from "./two-cl
 const COLLECT = { ...ROUTE, name: "collector" } as const;
 const COLLECTOR = { name: "collector", node: BRIDGE } as const;
 
-/** A term that takes the bridge some turns to copy. */
+/** A term that takes the bridge several turns of the event loop to copy. */
 const long = (keys = 200_000): Term => new TermMap(Array.from({ length: keys }, (_, i) => [tuple(i), []]));
 
-it("a long term delays only later messages of its sender", async () => {
+it("a large term delays only its sender's later messages", async () => {
   await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const [slow, quick] = [two.shop1.spawn(), two.shop1.spawn()];
@@ -23,7 +23,7 @@ it("a long term delays only later messages of its sender", async () => {
   expect(order.slice(1)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
 });
 
-it("long and short terms stay in order while the receiver's node reconnects", async () => {
+it("large and small terms stay in order while the receiver's node reconnects", async () => {
   await using two = await startTwoClusters({ routes: [COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
@@ -40,7 +40,7 @@ it("long and short terms stay in order while the receiver's node reconnects", as
   }
 });
 
-it("is authorized like any other, also after waiting for its node", async () => {
+it("a large term is authorized like any other, even after waiting for its node", async () => {
   const policy = [{ action: "deny", names: ["collector"], operations: ["cast"] }] as const;
   await using two = await startTwoClusters({ routes: [COLLECT], policy });
   const collector = two.billing1.spawn({ name: "collector" });
@@ -48,7 +48,7 @@ it("is authorized like any other, also after waiting for its node", async () => 
   const request = (term: Term): Term => tuple(atom("$gen_cast"), term);
   for (let turns = 0; turns < 8; turns++) {
     for (const term of [Buffer.alloc(300_000), 1, long(60_000)]) sender.send(COLLECTOR, request(term));
-    // at some point in between it waits
+    // The term has to wait at some point in between.
     for (let i = 0; i < turns; i++) await new Promise(setImmediate);
     two.clusters.bridge.node("billing").disconnect("billing1@billing");
     sender.send(COLLECTOR, atom("last"));
@@ -56,7 +56,7 @@ it("is authorized like any other, also after waiting for its node", async () => 
   }
 });
 
-it("a monitor, a call and an exit of the same sender stay in order after it", async () => {
+it("a monitor, a call and an exit from the same sender stay in order behind a large term", async () => {
   await using two = await startTwoClusters({ routes: [ROUTE, COLLECT] });
   const collector = two.billing1.spawn({ name: "collector" });
   const sender = two.shop1.spawn();
@@ -64,14 +64,14 @@ it("a monitor, a call and an exit of the same sender stay in order after it", as
   const ended = down(sender, COLLECTOR);
   const answer = two.shop1.processes.call(ORDERS, atom("after"), { as: sender });
   await collector.receive();
-  // the monitor was sent before
+  // The monitor was sent before the exit.
   expect(await answer).toBe(atom("after"));
   collector.exit(atom("read it"));
   expect((await ended).reason).toBe(atom("read it"));
   expect(two.relations).toBe(0);
 });
 
-it("calls and answers with long terms get through, also functions by rule", async () => {
+it("calls, answers and function calls with large terms get through", async () => {
   const rule = {
     action: "allow",
     from: ["shop"],
@@ -89,7 +89,7 @@ it("calls and answers with long terms get through, also functions by rule", asyn
   expect(await two.shop1.call({ name: "rex", node: BRIDGE }, rex)).toBe(60_000);
 });
 
-it("a denied long term ends its call, and later messages continue", async () => {
+it("a denied large term ends its call, and later messages still arrive", async () => {
   const policy = [{ action: "allow", names: ["orders"], maxBytes: 100_000 }] as const;
   await using two = await startTwoClusters({ policy });
   const caller = two.shop1.spawn();
@@ -104,7 +104,7 @@ it("new atoms are bounded for each cluster, and within it for each node", async 
     Array.from({ length: count }, (_, i) => atom(`new_${from + i}`));
   expect(await two.shop1.call(ORDERS, atoms(0, 20_000))).toHaveLength(20_000);
   expect(await failure(two.shop1.call(ORDERS, atoms(20_000, 10_000)))).toBe(atom("system_limit"));
-  // those that billing1 has seen are free, and so is what another node has left
+  // Atoms that billing1 already knows are free, and another node still has its own budget.
   expect(await two.shop1.call(ORDERS, atoms(0, 20_000))).toHaveLength(20_000);
   expect(await two.clusters.node("shop2").call(ORDERS, atoms(50_000, 20_000))).toHaveLength(20_000);
   expect(two.clusters.denied).toContainEqual(
@@ -112,7 +112,7 @@ it("new atoms are bounded for each cluster, and within it for each node", async 
   );
 });
 
-it("the log of a long denied message describes that message", async () => {
+it("the log entry for a large denied message describes that message", async () => {
   const small = {
     action: "allow",
     from: ["shop"],
