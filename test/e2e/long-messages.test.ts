@@ -154,7 +154,7 @@ describe.each(["two clusters of one bridge", "two sites"])(
       expect(await size(5 * MIB)).toBe("system_limit");
       expect(await size(1000)).toBe("1000");
       expect(denied).toContainEqual(
-        expect.objectContaining({ target: "orders", reason: "longer than max_message_bytes" }),
+        expect.objectContaining({ target: "orders", reason: "larger than max_message_bytes" }),
       );
       // so are answers
       const make = (bytes: number): Promise<string> =>

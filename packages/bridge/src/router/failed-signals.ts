@@ -112,7 +112,8 @@ export class FailedSignals {
       return;
     }
     const isOversized = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
-    if (isOversized) this.log(delivery, "longer than max_message_bytes");
+    // The last argument is a metric label, so its wording must not change.
+    if (isOversized) this.log(delivery, "larger than max_message_bytes", "longer than max_message_bytes");
     else this.log(delivery, "too many large messages are arriving at once", "too many long messages at once");
     this.#overLimit(delivery, isOversized ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
   }

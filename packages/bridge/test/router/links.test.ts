@@ -27,7 +27,7 @@ async function sent(two: TwoClusters, process: Process): Promise<Pid> {
   return receiver.receive<Pid>();
 }
 
-/** Returns what `process` receives after all earlier signals have arrived. */
+/** Returns the next message to `process` other than the marker `0`. */
 async function exitOf(process: Process): Promise<unknown> {
   return (await process.receive({ match: (message) => message !== 0 })) as unknown;
 }

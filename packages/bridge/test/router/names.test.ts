@@ -30,7 +30,7 @@ describe("a name", () => {
     expect(await ask(two, "orders")).toBe(NOPROC);
   });
 
-  it("is written in Elixir syntax in routes and rules, including quoted atoms and atoms with a colon", async () => {
+  it("is written in Elixir syntax in routes and rules, and is a plain atom when quoted or prefixed with a colon", async () => {
     const names = ["MyApp.Orders", "MyApp.Secrets", "'Ledger'"];
     await using two = await startTwoClusters({
       routes: [
