@@ -1,7 +1,7 @@
-// How the cost of a message grows with what a bridge has to do: CPU time of `isthmus run` between BEAMs, and where there are many
-// nodes, between nodes of @isthmus/core.
+// Measures how the bridge's CPU time per message grows with the number of routes, clusters, nodes and so on. The peers are BEAM
+// nodes, except where many are needed, which are nodes of @isthmus/core. With two checkouts, each cell divides the second by the first.
 //
-//   node bench/scale.mjs [--only routes,nodes,clusters,members,keys,pids] [--rounds 3] [--ms 1000]
+//   node bench/scale.mjs [--checkout DIR [--checkout DIR]] [--only routes,nodes,clusters,members,keys,pids] [--rounds 3] [--ms 1000]
 import { fileURLToPath } from "node:url";
 import { startNode } from "@isthmus/core";
 import { atom, tuple } from "@isthmus/etf";
@@ -18,15 +18,21 @@ async function scale() {
   const source = await beam("source", "a1", "cookie_a");
   const toBench = { from: "a", to: "b", name: "bench", node: `b1@${HOST}` };
 
-  /** A bridge between a and b with more in its configuration. */
-  async function between(name, { routes = [], clusters = {}, ...more } = {}) {
+  const checkouts = options.checkout ?? [undefined];
+
+  /** Starts a bridge between the clusters a and b, with additional configuration. */
+  async function between({ name, checkout }, { routes = [], clusters = {}, ...more } = {}) {
     const all = { a: cluster("a", name), b: cluster("b", name), ...clusters };
-    const { pid, stop } = await bridge(name, { clusters: all, routes: [toBench, ...routes], ...more });
+    const { pid, stop } = await bridge(
+      name,
+      { clusters: all, routes: [toBench, ...routes], ...more },
+      checkout,
+    );
     await source.ask(`up ${all.a.node} 0`);
     return { way: all.a.node, pids: [pid], stop };
   }
 
-  /** Nodes of `ids`, each connected with the bridge's node in its cluster. */
+  /** Starts one node for each cluster in `ids`, and connects it to the bridge. */
   const startNodes = (bridgeName, ids) => {
     const list = ids.map((id, i) => ({
       name: `n${i}@${HOST}`,
@@ -36,12 +42,12 @@ async function scale() {
     return start(0, "= ", process.execPath, [fileURLToPath(import.meta.url), "nodes", JSON.stringify(list)]);
   };
 
-  /** For each row its sizes, and what gives a subject and command for one. `per`: what a message has of what is counted. */
+  /** `subject` starts the programs for one size. `per` is the number of keys or pids in one message. */
   const ROWS = {
     routes: {
-      title: "routes and rules, all in use: a message",
+      title: "per message, by number of routes and rules",
       sizes: [10, 100, 1000, 10_000],
-      subject: async (count) => {
+      subject: async (count, which) => {
         const names = Array.from({ length: count }, (_, i) => `service${i}`);
         const routes = names.map((name) => ({ ...toBench, name }));
         const policy = names.map((name) => ({
@@ -51,15 +57,15 @@ async function scale() {
           names: name,
           max_bytes: 1000,
         }));
-        return { ...(await between(`routes${count}`, { routes, policy })), command: `names ${count}` };
+        return { ...(await between(which, { routes, policy })), command: `names ${count}` };
       },
     },
     clusters: {
-      title: "clusters, a ring of routes: a message",
+      title: "per message, by number of clusters",
       sizes: [2, 30, 100, 300],
-      subject: async (count) => {
+      subject: async (count, which) => {
         const ids = Array.from({ length: count - 2 }, (_, i) => `c${i}`);
-        const name = `clusters${count}`;
+        const { name } = which;
         const ring = ["b", ...ids, "a"].map((id, i, all) => ({
           from: id,
           to: all[i + 1],
@@ -67,40 +73,41 @@ async function scale() {
           node: i < ids.length ? `n${i}@${HOST}` : `a1@${HOST}`,
         }));
         const clusters = Object.fromEntries(ids.map((id) => [id, cluster(id, name, [])]));
-        const one = await between(name, { clusters, routes: ring.slice(0, -1) });
+        const one = await between(which, { clusters, routes: ring.slice(0, -1) });
         const others = await startNodes(name, ids);
         return { ...one, command: "messages 64", stop: () => [one, others].map(({ stop }) => stop()) };
       },
     },
     nodes: {
-      title: "nodes that share 200 calls in flight: a call",
+      title: "per call, by number of calling nodes",
       sizes: [1, 10, 100, 1000],
-      subject: async (count) => {
-        const one = await between(`nodes${count}`);
-        const all = await startNodes(`nodes${count}`, Array(count).fill("a"));
+      subject: async (count, which) => {
+        const one = await between(which);
+        const all = await startNodes(which.name, Array(count).fill("a"));
         return { ...one, from: all, command: "ask 200", stop: () => [one, all].map(({ stop }) => stop()) };
       },
     },
     keys: {
-      title: "keys of a map: a key",
+      title: "per map key, by size of the map",
       sizes: [5, 50, 500, 10_000],
       per: () => 10_000,
-      subject: async (count) => ({ ...(await between(`keys${count}`)), command: `keys ${count}` }),
+      subject: async (count, which) => ({ ...(await between(which)), command: `keys ${count}` }),
     },
     pids: {
-      title: "different pids: a pid",
+      title: "per pid, by number of different pids",
       sizes: [1, 1000, 100_000, 1_000_000],
       per: () => 100,
-      subject: async (count) => ({ ...(await between(`pids${count}`)), command: `pids ${count}` }),
+      subject: async (count, which) => ({ ...(await between(which)), command: `pids ${count}` }),
     },
     members: {
-      title: "members of 100 groups: one more",
+      title: "per group join, by number of members",
       sizes: [1000, 10_000, 30_000, 90_000],
-      subject: async (count) => {
-        const one = await between(`members${count}`, { groups: [{ from: "a", to: "b", groups: "*" }] });
-        const seen = (all) => source.ask(`members ${one.way} 0 ${all}`);
+      subject: async (count, which) => {
+        const one = await between(which, { groups: [{ from: "a", to: "b", groups: "*" }] });
+        // Each running bridge adds its own proxy for every member.
+        const seen = (all, bridges = checkouts.length) => source.ask(`members ${one.way} 0 ${all * bridges}`);
         await sink.ask(`fill ${count}`);
-        await seen(count);
+        await seen(count, which.index + 1);
         const join = async () => {
           const before = cpuOf(one.pids);
           await Promise.all([sink.ask("join 1000"), seen(count + 1000)]);
@@ -118,22 +125,24 @@ async function scale() {
     if (options.only?.split(",").includes(id) === false) continue;
     const cells = [];
     for (const size of sizes) {
-      const one = await subject(size);
-      const [rounds] = await turns(
-        [one],
-        (_, ms) => one.join?.() ?? measure(one.from ?? source, one, one.command, ms),
+      const subjects = [];
+      for (const [index, checkout] of checkouts.entries())
+        subjects.push(await subject(size, { name: `${id}${size}_${index}`, checkout, index }));
+      const found = await turns(
+        subjects,
+        (one, ms) => one.join?.() ?? measure(one.from ?? source, one, one.command, ms),
       );
-      one.stop();
-      cells.push(
-        `${size.toLocaleString("en")}: ${spread(rounds.map(({ count, cpu }) => cpu / count / per(size)))}`,
-      );
+      for (const one of subjects) one.stop();
+      const [first, second] = found.map((rounds) => rounds.map(({ count, cpu }) => cpu / count / per(size)));
+      cells.push(`${size.toLocaleString("en")}: ${spread(second?.map((cpu, i) => cpu / first[i]) ?? first)}`);
     }
     lines.push([title, ...cells]);
   }
-  print(table(["µs of the bridge's CPU", "", "", "", ""], lines));
+  const unit = checkouts.length === 2 ? "second / first" : "µs";
+  print(table([`CPU time of the bridge, ${unit}`, "", "", "", ""], lines));
 }
 
-/** Many nodes in one process. Each line of input asks them to keep so many requests in flight, for some milliseconds. */
+/** Runs many nodes in one process. Each line of input says how many requests to keep in flight, and for how long. */
 async function nodes(list) {
   const [ask, up] = [atom("ask"), atom("up")];
   let onAnswer;
@@ -144,7 +153,7 @@ async function nodes(list) {
     return () => self.send({ name: "bench", node: peer }, tuple(ask, self.pid, up));
   };
   const all = [];
-  // no more at once than ports accept before they know the cookie
+  // Connect in batches, because the bridge limits the number of unauthenticated connections.
   while (all.length < list.length)
     all.push(...(await Promise.all(list.slice(all.length, all.length + 50).map(connect))));
   console.log("= ready");
