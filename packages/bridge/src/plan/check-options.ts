@@ -12,6 +12,7 @@ import {
 import { bridgeError } from "../errors.ts";
 import { checkPool } from "./check-pool.ts";
 import { checkRoutes } from "./check-routes.ts";
+import { groupBy } from "./group-by.ts";
 import { joinedClusters, joinedWith, linkName } from "./joined-clusters.ts";
 import { functionPattern } from "./mfa.ts";
 import {
@@ -67,7 +68,7 @@ type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
 class Checker {
   readonly #options: AnyCheckedOptions;
   readonly #report: Report;
-  readonly #ids: readonly string[];
+  readonly #ids: ReadonlySet<string>;
   /** The clusters of this site. */
   readonly #own: OwnClusters;
 
@@ -75,18 +76,18 @@ class Checker {
     this.#options = options;
     this.#report = report;
     const clusters = Object.entries(options.clusters);
-    this.#ids = clusters.map(([id]) => id);
+    this.#ids = new Set(clusters.map(([id]) => id));
     this.#own = clusters.flatMap(([id, one]) => (isRemote(one) ? [] : [[id, one] as const]));
   }
 
   run(): void {
     const { routes, mirrors = [], groups = [], pairs = [], policy = [] } = this.#options;
-    if (this.#ids.length < 2)
+    if (this.#ids.size < 2)
       this.#report(["clusters"], "must have at least two clusters: the bridge is between them.");
     else if (this.#own.length === 0)
       this.#report(["clusters"], "must have at least one cluster of this site.");
-    for (const [i, [id, cluster]] of this.#own.entries())
-      this.#ownCluster(id, cluster, this.#own.slice(0, i));
+    const registered = new Map<string, string>();
+    for (const [id, cluster] of this.#own) this.#ownCluster(id, cluster, registered);
     this.#ports();
     this.#sites();
     const ids = new Map<string, number>();
@@ -104,7 +105,7 @@ class Checker {
   }
 
   /** Two of the bridge's nodes must not register the same name with the same epmd. */
-  #ownCluster(id: string, cluster: OwnClusterOptions, before: OwnClusters): void {
+  #ownCluster(id: string, cluster: OwnClusterOptions, registered: Map<string, string>): void {
     const path: OptionPath = ["clusters", id];
     const { node, epmd, embeddedEpmd = "never", hosts = [] } = cluster;
     this.#nodes(hosts, [...path, "hosts"], id);
@@ -115,13 +116,11 @@ class Checker {
       );
     const alive = node.split("@")[0]!;
     const address = epmdAddress(cluster);
-    const other = before.find(
-      ([, one]) => one.node.split("@")[0] === alive && address !== undefined && epmdAddress(one) === address,
-    );
+    const other = address === undefined ? undefined : seen(registered, `${alive}@${address}`, id);
     if (alive !== "" && other !== undefined)
       this.#report(
         [...path, "node"],
-        `registers ${alive} with the epmd at ${address}, and so does ${other[0]}: one of them needs another name, or another epmd.port.`,
+        `registers ${alive} with the epmd at ${address}, and so does ${other}: one of them needs another name, or another epmd.port.`,
       );
   }
 
@@ -132,20 +131,22 @@ class Checker {
       ...this.#own.map(([id, { listen }]) => ({ owner: id, listen, path: ["clusters", id] })),
       { owner: "the trunk", listen: trunk?.listen, path: ["trunk"] },
       { owner: "the administration", listen: admin?.listen, path: ["admin"] },
-    ];
+    ].filter(({ listen }) => listen?.port);
+    const byPort = groupBy(listeners, ({ listen }) => [String(listen!.port)]);
     const isEverywhere = (host: string): boolean => host === "0.0.0.0" || host === "::";
-    listeners.forEach(({ listen, path }, i) => {
-      const { host = "0.0.0.0", port } = listen ?? {};
-      const other = listeners.slice(0, i).find((one) => {
-        const { host: its = "0.0.0.0" } = one.listen ?? {};
-        return port === one.listen?.port && (host === its || isEverywhere(host) || isEverywhere(its));
-      });
-      if (port && other !== undefined)
+    for (const listener of listeners) {
+      const { host = "0.0.0.0", port } = listener.listen!;
+      // This finds the listener itself unless an earlier one overlaps with it.
+      const other = byPort.get(String(port))!.find((one) => {
+        const { host: its = "0.0.0.0" } = one.listen!;
+        return host === its || isEverywhere(host) || isEverywhere(its);
+      })!;
+      if (other !== listener)
         this.#report(
-          [...path, "listen", "port"],
+          [...listener.path, "listen", "port"],
           `is the port of ${other.owner} too. Give each its own port, or use 0 for any free port.`,
         );
-    });
+    }
   }
 
   /** The trunk, and the clusters of other sites. */
@@ -168,7 +169,8 @@ class Checker {
           "has no address, and the trunk does not listen: neither site would connect to the other. Add one of them.",
         );
     }
-    const own = this.#own.map(([id]) => id);
+    const own = new Set(this.#own.map(([id]) => id));
+    const siteNames = new Set(Object.keys(sites));
     for (const [id, cluster] of Object.entries(clusters)) {
       if (!isRemote(cluster)) continue;
       const path: OptionPath = ["clusters", id];
@@ -178,21 +180,22 @@ class Checker {
           [...path, "site"],
           "needs the key trunk: which site this is, and how it reaches the others.",
         );
-      else this.#known(site, Object.keys(sites), [...path, "site"], "site");
+      else this.#known(site, siteNames, [...path, "site"], "site");
       if (joins !== undefined) this.#known(joins, own, [...path, "joins"], "cluster of this site");
-      else if (own.length > 1)
-        this.#report(path, `lacks the key joins: which of ${own.join(", ")} it is joined with.`);
+      else if (own.size > 1)
+        this.#report(path, `lacks the key joins: which of ${[...own].join(", ")} it is joined with.`);
     }
     const joined = joinedClusters(this.#options);
-    joined.forEach((two, i) => {
+    const links = new Map<string, string>();
+    for (const two of joined) {
       const { id, site, remote, node, peer } = two;
       const path: OptionPath = ["clusters", id];
-      const first = joined.slice(0, i).find((one) => one.node === node && one.peer === peer);
+      const first = seen(links, `${node} ${peer}`, id);
       if (first !== undefined)
-        this.#report(path, `refers to ${remote} of ${site}, and so does ${first.id}. Remove one of them.`);
+        this.#report(path, `refers to ${remote} of ${site}, and so does ${first}. Remove one of them.`);
       if (remote === "" || ![site, linkName(two, true)].every(isName) || ![node, peer].every(isNodeName))
         this.#report(path, "cannot be joined: the names of its cluster and site are too long, or empty.");
-    });
+    }
   }
 
   #routeNodes(route: AnyRouteOptions, path: OptionPath): void {
@@ -334,14 +337,15 @@ class Checker {
   /** Calls `wrong` when one of two clusters is of another site and not joined with the other one. */
   #joined(one: string, other: string, wrong: (remote: string, id: string, joins: string) => void): void {
     const { clusters } = this.#options;
-    if (![one, other].every((id) => this.#ids.includes(id))) return;
+    if (![one, other].every((id) => this.#ids.has(id))) return;
     const [remote, id] = this.#isRemote(one) ? [one, other] : [other, one];
     const joins = joinedWith(clusters, remote);
     if (joins !== undefined && joins !== id) wrong(remote, id, joins);
   }
 
   #nodes(nodes: readonly string[], path: OptionPath, cluster: string): void {
-    const own = this.#own.find(([id]) => id === cluster)?.[1].node ?? "";
+    const options = this.#ids.has(cluster) ? this.#options.clusters[cluster] : undefined;
+    const own = options === undefined || isRemote(options) ? "" : options.node;
     const listed = new Map<string, number>();
     nodes.forEach((node, i) => {
       const isTwice = seen(listed, node, i) !== undefined;
@@ -351,8 +355,9 @@ class Checker {
     });
   }
 
-  #known(name: string, known: readonly string[], path: OptionPath, what = "cluster"): void {
-    if (known.includes(name)) return;
+  #known(name: string, names: ReadonlySet<string>, path: OptionPath, what = "cluster"): void {
+    if (names.has(name)) return;
+    const known = [...names];
     const guess = nearest(name, known);
     const hint = guess === undefined ? "" : ` Did you mean ${JSON.stringify(guess)}?`;
     const verb = known.length === 1 ? "is" : "are";
@@ -360,14 +365,14 @@ class Checker {
   }
 
   #isRemote(id: string): boolean {
-    return this.#ids.includes(id) && isRemote(this.#options.clusters[id]!);
+    return this.#ids.has(id) && isRemote(this.#options.clusters[id]!);
   }
 }
 
-/** The index of the first item with this key, or undefined if that is the item `i` itself. */
-function seen(items: Map<string, number>, key: string, i: number): number | undefined {
+/** Returns the earlier item with this key. If there is none, it remembers `item` and returns undefined. */
+function seen<T>(items: Map<string, T>, key: string, item: T): T | undefined {
   const first = items.get(key);
-  if (first === undefined) items.set(key, i);
+  if (first === undefined) items.set(key, item);
   return first;
 }
 

@@ -10,25 +10,30 @@ type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
 export function withImplied<T extends Entries>(options: T): T {
   const groups: GroupOptions[] = [...(options.groups ?? [])];
   const mirrors: MirrorOptions[] = [...(options.mirrors ?? [])];
+  const mirrored = new Set(mirrors.map(({ from, to }) => JSON.stringify([from, to])));
   const mirrorBoth = (one: string, other: string): void => {
     for (const [from, to] of [
       [one, other],
       [other, one],
     ] as const)
-      if (!mirrors.some((entry) => entry.from === from && entry.to === to))
-        mirrors.push({ from, to, as: OWN_NAMES });
+      if (addNew(mirrored, JSON.stringify([from, to]))) mirrors.push({ from, to, as: OWN_NAMES });
   };
+  const exported = new Set(groups.map(groupKey));
   for (const group of options.groups ?? []) {
     if (group.presence !== true) continue;
     const back = { ...group, from: group.to, to: group.from };
-    const isSame = (one: GroupOptions): boolean =>
-      one.from === back.from &&
-      one.to === back.to &&
-      (one.scope ?? "pg") === (back.scope ?? "pg") &&
-      one.groups.join() === back.groups.join();
-    if (!groups.some(isSame)) groups.push(back);
+    if (addNew(exported, groupKey(back))) groups.push(back);
     mirrorBoth(group.from, group.to);
   }
   for (const { clusters } of options.pairs ?? []) mirrorBoth(...clusters);
   return { ...options, groups, mirrors };
+}
+
+function groupKey({ from, to, scope = "pg", groups }: GroupOptions): string {
+  return JSON.stringify([from, to, scope, groups.join()]);
+}
+
+/** Adds a key to a set, and returns whether it was missing. */
+function addNew(keys: Set<string>, key: string): boolean {
+  return keys.size < keys.add(key).size;
 }

@@ -41,8 +41,9 @@ export function linkName({ own, remote }: Pick<JoinedClusters, "own" | "remote">
 export function joinedWith(clusters: BridgeOptions["clusters"], id: string): string | undefined {
   const cluster = clusters[id]!;
   if (!isRemote(cluster)) return undefined;
+  if (cluster.joins !== undefined) return cluster.joins;
   const own = Object.keys(clusters).filter((other) => !isRemote(clusters[other]!));
-  return cluster.joins ?? (own.length === 1 ? own[0] : undefined);
+  return own.length === 1 ? own[0] : undefined;
 }
 
 function nodeName(cluster: string, site: string): string {

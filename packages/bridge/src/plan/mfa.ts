@@ -61,6 +61,11 @@ export function functionKey({ module, function: name, arity }: FunctionPattern):
   return `${module}:${name.text}/${arity ?? "*"}`;
 }
 
+/** `module:function`, under which function patterns are indexed. */
+export function withoutArity({ module, function: name }: FunctionPattern): string {
+  return `${module}:${name.text}`;
+}
+
 /** Whether any of `patterns` matches `module:function/arity`. */
 export function matchesFunction(patterns: readonly FunctionPattern[], mfa: string): boolean {
   const colon = mfa.indexOf(":");

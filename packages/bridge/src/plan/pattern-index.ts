@@ -63,6 +63,21 @@ export class PatternIndex<T> {
   }
 }
 
+/** Lists up to this length are searched without an index. */
+const MAX_UNINDEXED = 16;
+const INDEXES = new WeakMap<readonly object[], PatternIndex<object>>();
+
+/** Narrows a list of patterns down to those that may match `text`. A long list is indexed on first use, and must not change. */
+export function narrowed<T extends object>(
+  items: readonly T[],
+  textOf: (item: T) => string,
+  text: string,
+): readonly T[] {
+  if (items.length <= MAX_UNINDEXED) return items;
+  if (!INDEXES.has(items)) INDEXES.set(items, new PatternIndex(items, (item) => [textOf(item)]));
+  return (INDEXES.get(items) as PatternIndex<T>).candidates(text);
+}
+
 function add(lists: Map<string, number[]>, key: string, index: number): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [index]);

@@ -38,9 +38,6 @@ export function compilePlan(given: AnyBridgeOptions): Plan {
   const bridges = new Map<string, string>();
   for (const [id, cluster] of Object.entries(options.clusters))
     if (isRemote(cluster)) bridges.set(id, joined.find((one) => one.id === id)?.peer ?? cluster.site);
-  const exports = Object.keys(options.clusters).map(
-    (from) => [from, compileExports(from, options.routes, options.policy, bridges)] as const,
-  );
   return {
     options,
     joined,
@@ -48,7 +45,7 @@ export function compilePlan(given: AnyBridgeOptions): Plan {
     limits: { ...DEFAULT_BRIDGE_LIMITS, ...options.limits },
     silentAfterMs: options.silentAfterMs ?? DEFAULT_SILENT_AFTER_MS,
     pool: options.pool && { name: options.pool.name ?? DEFAULT_POOL_NAME },
-    exports: new Map(exports),
+    exports: compileExports(Object.keys(options.clusters), options.routes, options.policy, bridges),
     rules: new Rules(options, bridges),
   };
 }

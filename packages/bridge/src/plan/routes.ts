@@ -3,7 +3,8 @@
  * An `rpc` rule with `nodes` exports functions too, so it gets the same form.
  */
 import { registeredName } from "@isthmus/wire";
-import { type FunctionPattern, functionKey, validFunctionPattern } from "./mfa.ts";
+import { groupBy } from "./group-by.ts";
+import { type FunctionPattern, functionKey, validFunctionPattern, withoutArity } from "./mfa.ts";
 import type { AnyRouteOptions, Balance, PolicyRule, RouteOptions } from "./options.ts";
 import { nameByPattern } from "./pattern.ts";
 import { PatternIndex } from "./pattern-index.ts";
@@ -68,17 +69,31 @@ export interface PlannedExports {
 /** The node name of the other site's bridge, for each cluster that belongs to another site. */
 export type RemoteBridges = ReadonlyMap<string, string>;
 
-/** Compiles what the routes and rules export to the cluster `from`. */
+/** Compiles what the routes and rules export to each of `clusters`. */
 export function compileExports(
-  from: string,
+  clusters: readonly string[],
   routes: readonly AnyRouteOptions[],
   rules: readonly PolicyRule[],
+  bridges: RemoteBridges,
+): Map<string, PlannedExports> {
+  const routesOf = groupBy(routes.entries(), ([, route]) => [route.from]);
+  const rulesOf = groupBy(rules.entries(), ([, { rpc, action, from = clusters }]) =>
+    rpc === undefined || action !== "allow" ? [] : [...new Set(from)],
+  );
+  return new Map(
+    clusters.map((id) => [id, exportsTo(id, routesOf.get(id) ?? [], rulesOf.get(id) ?? [], bridges)]),
+  );
+}
+
+function exportsTo(
+  from: string,
+  routes: readonly (readonly [index: number, route: AnyRouteOptions])[],
+  rules: readonly (readonly [index: number, rule: PolicyRule])[],
   bridges: RemoteBridges,
 ): PlannedExports {
   const names = new Map<string, NameExport & { targets: NameTarget[] }>();
   const functions = new Map<string, FunctionExport & { targets: Target[] }>();
-  routes.forEach((route, i) => {
-    if (route.from !== from) return;
+  for (const [i, route] of routes) {
     const target = targetOf(`routes[${i}]`, route, bridges);
     if (route.function === undefined) {
       const label = route.as ?? route.name;
@@ -93,14 +108,12 @@ export function compileExports(
         functions.set(key, { from, label: route.function, pattern, isRule: false, targets: [] });
       functions.get(key)!.targets.push(target);
     }
-  });
+  }
   for (const { targets } of [...names.values(), ...functions.values()])
     targets.sort((a, b) => a.priority - b.priority);
-  const ofRules = rules.flatMap((rule, i) => ruleExports(from, rule, i, bridges));
+  const ofRules = rules.flatMap(([i, rule]) => ruleExports(from, rule, i, bridges));
   const all = [...ofRules, ...functions.values()];
-  const functionIndex = new PatternIndex(all, ({ pattern }) => [
-    `${pattern.module}:${pattern.function.text}`,
-  ]);
+  const functionIndex = new PatternIndex(all, ({ pattern }) => [withoutArity(pattern)]);
   return { names: [...names.values()], functions: all, functionIndex };
 }
 
@@ -128,9 +141,9 @@ export function ruleId(rule: PolicyRule, index: number): string {
 
 /** A rule without `nodes` exports nothing: it allows functions only at mirrors, where the caller chooses the node. */
 function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
-  const { action, mode, rpc = [], to: [to] = [] } = rule;
-  if (action !== "allow" || mode === "log" || to === undefined || to === from) return [];
-  if (rule.from?.includes(from) === false || (rule.nodes === undefined && !bridges.has(to))) return [];
+  const { mode, rpc = [], to: [to] = [] } = rule;
+  if (mode === "log" || to === undefined || to === from) return [];
+  if (rule.nodes === undefined && !bridges.has(to)) return [];
   const targets = [targetOf(ruleId(rule, i), { ...rule, to }, bridges)];
   return rpc.map((label) => ({ from, label, pattern: validFunctionPattern(label), isRule: true, targets }));
 }

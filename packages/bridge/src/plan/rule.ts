@@ -1,8 +1,9 @@
 import { registeredName } from "@isthmus/wire";
-import { type FunctionPattern, matchesFunction, validFunctionPattern } from "./mfa.ts";
+import { type FunctionPattern, matchesFunction, validFunctionPattern, withoutArity } from "./mfa.ts";
 import { OPERATIONS, type Operation } from "./operations.ts";
 import type { PolicyRule } from "./options.ts";
 import { anyMatches, groupPattern, type Pattern, pattern } from "./pattern.ts";
+import { narrowed } from "./pattern-index.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 
 /** The operations of an `allow` without `operations`. */
@@ -24,6 +25,8 @@ export type Subject = "name" | "pid" | "rpc" | "group";
 export class CompiledRule {
   readonly id: string;
   readonly rule: PolicyRule;
+  /** The rule's place among all rules of the plan. A default rule has the position `Infinity`. */
+  readonly position: number;
   readonly allows: boolean;
   /** `mode: log`: the rule does not decide, and what it would have done is counted and logged. */
   readonly isTried: boolean;
@@ -41,9 +44,10 @@ export class CompiledRule {
   readonly isBridgeOnly: boolean;
 
   /** @throws TypeError for an invalid function pattern */
-  constructor(id: string, rule: PolicyRule, isBridgeOnly = false) {
+  constructor(id: string, rule: PolicyRule, position = Infinity, isBridgeOnly = false) {
     this.id = id;
     this.rule = rule;
+    this.position = position;
     this.allows = rule.action === "allow";
     this.isTried = rule.mode === "log";
     this.subject = subjectOf(rule);
@@ -51,7 +55,7 @@ export class CompiledRule {
     this.targets =
       rule.names?.map((name) => pattern(registeredName(name))) ??
       rule.groups?.map(groupPattern) ??
-      this.functions.map((one) => pattern(`${one.module}:${one.function.text}`));
+      this.functions.map((one) => pattern(withoutArity(one)));
     this.fromNodes = rule.fromNodes?.map(pattern);
     this.toNodes = (rule.toNodes ?? rule.nodes)?.map(pattern);
     this.operations = operationBits(rule, this.subject);
@@ -71,11 +75,17 @@ export class CompiledRule {
   isAbout(subject: Subject, target: string): boolean {
     if (this.subject === undefined) return true;
     if (this.subject !== subject) return false;
-    if (subject === "rpc") return matchesFunction(this.functions, target);
-    if (subject !== "name") return subject === "pid" || anyMatches(this.targets, target);
+    if (subject === "rpc")
+      return matchesFunction(
+        narrowed(this.functions, withoutArity, target.slice(0, target.lastIndexOf("/"))),
+        target,
+      );
+    if (subject !== "name") return subject === "pid" || listMatches(this.targets, target);
     // A pattern never allows one of OTP's own processes.
     const needsLiteral = this.allows && RESERVED_NAMES.has(target);
-    return this.targets.some((one) => one.matches(target) && (one.literal || !needsLiteral));
+    return narrowed(this.targets, textOf, target).some(
+      (one) => one.matches(target) && (one.literal || !needsLiteral),
+    );
   }
 
   /** Describes what the rule does apply to, for cases where {@link CompiledRule.isAbout} is false. */
@@ -97,6 +107,15 @@ export class CompiledRule {
 export function indexKey(subject: Subject, target: string): string {
   if (subject === "pid") return "pid ";
   return `${subject} ${subject === "rpc" ? target.slice(0, target.lastIndexOf("/")) : target}`;
+}
+
+/** Like `anyMatches`, but fast for the long lists that a rule can have. */
+export function listMatches(patterns: readonly Pattern[] | undefined, text: string): boolean {
+  return anyMatches(patterns && narrowed(patterns, textOf, text), text);
+}
+
+function textOf({ text }: Pattern): string {
+  return text;
 }
 
 function operationBits({ action, operations }: PolicyRule, subject: Subject | undefined): number {

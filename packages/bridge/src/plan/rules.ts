@@ -4,70 +4,87 @@
  */
 import { OPERATIONS } from "./operations.ts";
 import type { AnyBridgeOptions, PolicyRule } from "./options.ts";
-import { PatternIndex } from "./pattern-index.ts";
 import { type RemoteBridges, ruleId, viaOf } from "./routes.ts";
 import { CompiledRule } from "./rule.ts";
+import { type Lookup, RuleIndex } from "./rule-index.ts";
 
 const PIDS = new CompiledRule("default:pids", { action: "allow", pid: true });
 const REPLIES = new CompiledRule("default:replies", { action: "allow", pid: true, operations: ["reply"] });
 /** The last rule, which matches everything. */
 export const DEFAULT_DENY: CompiledRule = new CompiledRule("default:deny", { action: "deny" });
 
-/** The rules for signals from one cluster to another. */
-export interface DirectionRules {
-  /** Whether the clusters have `trust: full`. */
-  readonly isTrusted: boolean;
-  /** Every rule in order, including those for other clusters, which an explanation mentions. */
-  readonly all: readonly CompiledRule[];
-  /** The rules for these two clusters, by `indexKey`. */
-  readonly index: PatternIndex<CompiledRule>;
-}
-
 type Entries = Pick<AnyBridgeOptions, "routes" | "policy" | "groups" | "mirrors" | "pairs">;
 
-/** The compiled rules of a bridge. Each direction is indexed when it is first used. */
+interface Uncompiled {
+  readonly id: string;
+  readonly rule: PolicyRule;
+  readonly isBridgeOnly?: boolean;
+}
+
+/** The compiled rules of a bridge. */
 export class Rules {
   /** The rules of the configuration, with the same indexes as in `policy`. */
   readonly written: readonly CompiledRule[];
+  /** The rules with a condition on nodes. */
+  readonly forNodes: RuleIndex;
+  /** The `allow` rules with a condition on nodes. */
+  readonly allowsForNodes: RuleIndex;
   readonly #ordered: readonly CompiledRule[];
+  readonly #index: RuleIndex;
   /** Directions with a route, mirror or group, and their opposites. */
   readonly #connected = new Set<string>();
+  /** The `allow` rules that export functions. */
+  readonly #exporting: readonly CompiledRule[];
   readonly #trust = new Map<string, CompiledRule>();
-  readonly #directions = new Map<string, DirectionRules>();
+  readonly #hasReplies = new Map<string, boolean>();
 
   constructor(entries: Entries, bridges: RemoteBridges) {
     const { policy = [], routes, groups = [], mirrors = [], pairs = [] } = entries;
-    this.written = policy.map((rule, i) => new CompiledRule(ruleId(rule, i), atOtherSite(rule, bridges)));
-    this.#ordered = [...this.written, ...routeRules(entries, bridges), ...groupRules(entries)];
+    const all: Uncompiled[] = [
+      ...policy.map((rule, i) => ({ id: ruleId(rule, i), rule: atOtherSite(rule, bridges) })),
+      ...routeRules(entries, bridges),
+      ...groupRules(entries),
+    ];
+    this.#ordered = all.map(({ id, rule, isBridgeOnly }, i) => new CompiledRule(id, rule, i, isBridgeOnly));
+    this.written = this.#ordered.slice(0, policy.length);
+    this.#index = new RuleIndex(this.#ordered);
+    const forNodes = this.#ordered.filter((rule) => (rule.fromNodes ?? rule.toNodes) !== undefined);
+    this.forNodes = new RuleIndex(forNodes);
+    this.allowsForNodes = new RuleIndex(forNodes.filter(({ allows }) => allows));
+    this.#exporting = this.written.filter(
+      (one) => one.allows && !one.isTried && one.rule.nodes !== undefined,
+    );
     for (const { from, to } of [...routes, ...groups, ...mirrors])
       this.#connected.add(directionKey(from, to)).add(directionKey(to, from));
     pairs.forEach(({ clusters: [one, other] }, i) => {
       const everything = { operations: OPERATIONS, funs: true, records: true, trace: true };
-      const rule = new CompiledRule(`pairs[${i}]`, { action: "allow", ...everything });
+      const rule = new CompiledRule(`pairs[${i}]`, { action: "allow", ...everything }, -1);
       this.#trust.set(directionKey(one, other), rule).set(directionKey(other, one), rule);
     });
   }
 
-  between(from: string, to: string): DirectionRules {
-    const key = directionKey(from, to);
-    let direction = this.#directions.get(key);
-    if (direction === undefined) {
-      const trust = this.#trust.get(key);
-      const all = trust === undefined ? [...this.#ordered, ...this.#defaults(from, to)] : [trust];
-      const own = all.filter((rule) => rule.between(from, to));
-      const index = new PatternIndex(own, (rule) => rule.indexPatterns);
-      direction = { isTrusted: trust !== undefined, all, index };
-      this.#directions.set(key, direction);
-    }
-    return direction;
+  /** Whether two clusters have `trust: full`. */
+  isTrusted(from: string, to: string): boolean {
+    return this.#trust.has(directionKey(from, to));
+  }
+
+  /**
+   * Yields the rules for signals from one cluster to another, in order. The last one matches everything.
+   * @param lookup skips most of the rules that cannot match it. Without it, even the rules for other clusters are included.
+   */
+  *inOrder(from: string, to: string, lookup?: Lookup): Generator<CompiledRule, void> {
+    const trust = this.#trust.size === 0 ? undefined : this.#trust.get(directionKey(from, to));
+    if (trust !== undefined) return yield trust;
+    yield* lookup === undefined ? this.#ordered : this.#index.candidates(lookup);
+    yield* this.#defaults(from, to);
   }
 
   #defaults(from: string, to: string): CompiledRule[] {
-    if (this.#connected.has(directionKey(from, to))) return [PIDS, DEFAULT_DENY];
+    const key = directionKey(from, to);
+    if (this.#connected.has(key)) return [PIDS, DEFAULT_DENY];
     // If `to` may run functions in `from`, their results have to get back.
-    const hasReplies = this.written.some(
-      (one) => one.allows && !one.isTried && one.rule.nodes !== undefined && one.between(to, from),
-    );
+    const hasReplies = this.#hasReplies.get(key) ?? this.#exporting.some((one) => one.between(to, from));
+    this.#hasReplies.set(key, hasReplies);
     return hasReplies ? [REPLIES, DEFAULT_DENY] : [DEFAULT_DENY];
   }
 }
@@ -84,7 +101,7 @@ function atOtherSite(rule: PolicyRule, bridges: RemoteBridges): PolicyRule {
   return bridge === undefined ? rule : { ...rule, nodes: [bridge] };
 }
 
-function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): CompiledRule[] {
+function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): Uncompiled[] {
   const mirrored = new Set(mirrors.map(({ from, to }) => directionKey(from, to)));
   return routes.map((route, i) => {
     const { from, to, nodes } = route;
@@ -92,17 +109,18 @@ function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): 
     // At a mirror the sender chooses the node, and it must be one of the route's nodes.
     const toNodes = mirrored.has(directionKey(from, to)) && nodes !== undefined ? { toNodes: nodes } : {};
     const rule = { action: "allow", from: [from], to: [to], ...toNodes } as const;
-    if (route.function !== undefined) return new CompiledRule(id, { ...rule, rpc: [route.function] });
+    if (route.function !== undefined) return { id, rule: { ...rule, rpc: [route.function] } };
     const isVia = viaOf(route, bridges.has(to)) !== undefined;
-    return new CompiledRule(id, { ...rule, names: [isVia ? route.as! : route.name] }, isVia);
+    return { id, rule: { ...rule, names: [isVia ? route.as! : route.name] }, isBridgeOnly: isVia };
   });
 }
 
-function groupRules({ groups = [] }: Entries): CompiledRule[] {
-  return groups.flatMap(({ from, to, groups: patterns, presence }, i) => {
+function groupRules({ groups = [] }: Entries): Uncompiled[] {
+  return groups.flatMap(({ from, to, groups: patterns, presence }, i): Uncompiled[] => {
+    const id = `groups[${i}]`;
     const rule = { action: "allow", from: [from], to: [to] } as const;
-    const members = new CompiledRule(`groups[${i}]`, { ...rule, groups: patterns });
+    const members = { id, rule: { ...rule, groups: patterns } };
     if (presence !== true) return [members];
-    return [members, new CompiledRule(`groups[${i}]`, { ...rule, names: patterns, operations: ["info"] })];
+    return [members, { id, rule: { ...rule, names: patterns, operations: ["info"] } }];
   });
 }

@@ -69,8 +69,7 @@ export function advise(
     ...denial,
     allow: { under, entry: `  - ${lines.join("\n    ")}` },
   });
-  if (isFunction)
-    return allow("policy", ["action: allow", ...between, `rpc: ["${target}"]`, ...nodesOf(other)]);
+  if (isFunction) return allow("routes", [...between, `function: "${target}"`, ...nodesOf(other)]);
   return rule === undefined
     ? allow("routes", [...between, `name: ${target}`, ...nodesOf(other)])
     : allow("policy", ["action: allow", ...between, `names: ${target}`]);

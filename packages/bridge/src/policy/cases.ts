@@ -104,7 +104,7 @@ function functionCases(plan: Plan, question: Question): Case[] {
  */
 function mirrorCases(plan: Plan, question: Question, node = ANY_NODE): Case[] {
   const { from, to, subject, target } = question;
-  if (subject === "name" && NOT_MIRRORED.has(target) && !plan.rules.between(from, to).isTrusted) return [];
+  if (subject === "name" && NOT_MIRRORED.has(target) && !plan.rules.isTrusted(from, to)) return [];
   const mirrors = (plan.options.mirrors ?? []).filter((one) => one.from === from && one.to === to);
   const nodes = mirrors
     .flatMap((one) => one.nodes ?? [ANY_NODE])

@@ -2,16 +2,14 @@
  * The only place that answers "may this signal cross?". The router caches these answers, `--explain` prints
  * their trace, and the warnings and the console's advice use the same function.
  *
- * A question is always about one sending and one receiving node. If a node is unknown, we use the name `*`,
- * which only a match-all pattern matches. The verdict then holds for every node that no rule mentions
- * specifically, and it lists the rules that could decide differently for other nodes. `outcomes.ts` evaluates
- * those.
+ * A question is always about one sending and one receiving node. An unknown node gets the name `*`, which only a match-all pattern
+ * matches, so the verdict holds for every node that no rule mentions. `outcomes.ts` works out the verdicts for the other nodes.
  */
 import { matchesFunction } from "../plan/mfa.ts";
-import { anyMatches } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { FunctionExport, Target } from "../plan/routes.ts";
-import { type CompiledRule, indexKey, type Subject } from "../plan/rule.ts";
+import { type CompiledRule, indexKey, listMatches, type Subject } from "../plan/rule.ts";
+import type { Lookup } from "../plan/rule-index.ts";
 import { OPERATION } from "./operation.ts";
 
 /** Stands for any node that no rule mentions specifically. */
@@ -40,8 +38,6 @@ export interface Verdict {
   readonly rule: CompiledRule;
   /** Earlier rules with `mode: log` that would have decided. */
   readonly tried: readonly CompiledRule[];
-  /** The rules whose node conditions were checked. If there are none, the verdict holds for all nodes. */
-  readonly byNode: readonly CompiledRule[];
 }
 
 /** A rule that came before the deciding one, and why it did not decide. */
@@ -56,20 +52,18 @@ export interface Passed {
  */
 export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdict {
   const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation } = question;
-  const { all, index } = plan.rules.between(from, to);
   const tried: CompiledRule[] = [];
-  const byNode: CompiledRule[] = [];
   // A call to a process starts with a monitor, so a rule that denies the monitor also denies the call.
   let needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
 
   const whyNot = (rule: CompiledRule): string | undefined => {
     if (!rule.between(from, to)) return "other clusters";
-    if (!rule.isAbout(subject, target)) return rule.otherTargets(subject);
+    if (!rule.isAbout(subject, target))
+      return trace === undefined ? "other targets" : rule.otherTargets(subject);
     if (rule.isBridgeOnly && question.isAtMirror) return "only at the bridge's own node";
     if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) return "other operations";
-    if (rule.fromNodes !== undefined || rule.toNodes !== undefined) byNode.push(rule);
-    if (!anyMatches(rule.fromNodes, fromNode)) return "other sending nodes";
-    if (!anyMatches(rule.toNodes, toNode)) return "other receiving nodes";
+    if (!listMatches(rule.fromNodes, fromNode)) return "other sending nodes";
+    if (!listMatches(rule.toNodes, toNode)) return "other receiving nodes";
     if (rule.allows && !rule.has(operation)) {
       needsMonitor = rule.isTried;
       return "other operations";
@@ -79,12 +73,36 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     return `mode: log; enforced, it would ${rule.rule.action} this`;
   };
 
-  for (const rule of trace === undefined ? index.candidates(indexKey(subject, target)) : all) {
+  const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
+  for (const rule of plan.rules.inOrder(from, to, trace === undefined ? lookup : undefined)) {
     const why = whyNot(rule);
-    if (why === undefined) return { rule, tried, byNode };
+    if (why === undefined) return { rule, tried };
     trace?.push({ rule: rule.id, why });
   }
   throw new TypeError("the last rule must match everything");
+}
+
+/**
+ * Yields, in order, the rules that match a question apart from their conditions on nodes. Only these rules can make the verdict
+ * differ between nodes.
+ * @param last returns the last rule that the caller is interested in
+ * @param index which of the plan's indexes to search
+ */
+export function* rulesForNodes(
+  plan: Plan,
+  question: Question,
+  last: () => CompiledRule,
+  index = plan.rules.forNodes,
+): Generator<CompiledRule, void> {
+  const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation, isAtMirror } = question;
+  const needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
+  const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
+  for (const rule of index.candidates(lookup, true)) {
+    if (rule.position > last().position) return;
+    if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) continue;
+    if (rule.between(from, to) && rule.isAbout(subject, target) && !(rule.isBridgeOnly && isAtMirror))
+      yield rule;
+  }
 }
 
 /** A request to run a function at the bridge's own node. It does not say which cluster should run it. */
@@ -104,7 +122,7 @@ export function functionExports(plan: Plan, from: string, mfa: string): Function
  */
 export function servingExport(plan: Plan, question: FunctionQuestion): FunctionExport | undefined {
   const serves = ({ id, to, nodes }: Target, isRule: boolean): boolean =>
-    plan.rules.between(question.from, to).isTrusted ||
+    plan.rules.isTrusted(question.from, to) ||
     nodes.some((toNode) => {
       const { rule } = decide(plan, { ...question, to, toNode, subject: "rpc" });
       return rule.allows && (!isRule || rule.id === id);

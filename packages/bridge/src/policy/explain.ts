@@ -25,7 +25,7 @@ import { FUNCTION, type Subject } from "../plan/rule.ts";
 import { DEFAULT_DENY } from "../plan/rules.ts";
 import { advise } from "./advise.ts";
 import { type Case, casesOf } from "./cases.ts";
-import { ANY_NODE, decide, type Passed, type Question } from "./decide.ts";
+import { ANY_NODE, decide, functionExports, type Passed, type Question } from "./decide.ts";
 import { OPERATION } from "./operation.ts";
 
 /** The part of a configuration that {@link explain} needs. */
@@ -116,7 +116,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const { from, to } = question;
   const trace: Passed[] = [];
   decide(plan, question, trace);
-  const isTrusted = plan.rules.between(from, to).isTrusted;
+  const isTrusted = plan.rules.isTrusted(from, to);
   const reason = isTrusted ? "trust: full, which no rule can restrict" : DEFAULTS[rule.id];
   const lines = [`${rule.id} decides${reason === undefined ? "" : `: ${reason}`}`];
   if (question.operation === OPERATION.CALL && !rule.has(OPERATION.CALL))
@@ -132,7 +132,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   // If a rule allows the signal, only a route is missing. If a rule denies it, adding a route would not help.
   const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY && question.subject === "name");
   const operation = rule.allows ? "call" : OPERATIONS[question.operation]!;
-  return [...lines, ...howToAllow(plan.options, question, operation, lacksRoute ? undefined : rule.id)];
+  return [...lines, ...howToAllow(plan, question, operation, lacksRoute ? undefined : rule.id)];
 }
 
 function missingExport({ from, subject, toNode }: Question, shown: string): string {
@@ -166,12 +166,13 @@ function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
 
 /** The lines that the console proposes for the same signal. @param rule undefined when no route exports the name */
 function howToAllow(
-  { clusters, routes }: Pick<AnyBridgeOptions, "clusters" | "routes">,
+  plan: Plan,
   { from, to, subject, target }: Question,
   operation: Operation,
   rule: string | undefined,
 ): string[] {
   if (subject !== "name" && subject !== "rpc") return [];
+  const { clusters, routes } = plan.options;
   const known = [from, to].map((id) => {
     const { hosts = [], site } = clusters[id] as {
       readonly hosts?: readonly string[];
@@ -186,10 +187,14 @@ function howToAllow(
   });
   const denied = { cluster: from, to, node: "", operation, target, count: 1, secondsAgo: 0 };
   const { allow, reason } = advise(rule === undefined ? denied : { ...denied, rule }, known);
+  // A second route for the same function would be refused, or never used.
+  const route = subject === "rpc" && functionExports(plan, from, target).find(({ isRule }) => !isRule);
+  if (allow !== undefined && route)
+    return [`to allow it, change to or nodes in ${route.targets[0]!.id}, which already exports the function`];
   if (allow !== undefined) return [`to allow it, add under ${allow.under}:`, ...allow.entry.split("\n")];
   if (reason !== undefined) return [reason];
   return subject === "rpc" && rule === "default:deny"
-    ? ["to allow it, add a rule with rpc: see Functions in policy.md"]
+    ? ["to allow it, add a route with the key function. Check first what the function lets the caller do"]
     : [];
 }
 

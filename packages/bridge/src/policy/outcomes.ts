@@ -4,8 +4,8 @@
  */
 import { intersection } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { CompiledRule } from "../plan/rule.ts";
-import { ANY_NODE, decide, type Question } from "./decide.ts";
+import { type CompiledRule, listMatches } from "../plan/rule.ts";
+import { ANY_NODE, decide, type Question, rulesForNodes } from "./decide.ts";
 
 /** The rule that decides for some sending and receiving nodes, which are given as names or patterns. */
 export interface Outcome {
@@ -15,40 +15,41 @@ export interface Outcome {
 }
 
 /**
- * Yields the outcomes of a question whose nodes are patterns or missing. The first is for the nodes that no rule singles out. They
- * are computed one by one, so a caller can stop when it has seen enough.
+ * Yields the outcomes of a question whose nodes are patterns or missing. The first outcome is for the nodes that no rule mentions.
+ * @param index the rules whose nodes are used as examples. By default these are all rules with a condition on nodes.
  */
-export function* outcomes(plan: Plan, question: Question): Generator<Outcome> {
+export function* outcomes(plan: Plan, question: Question, index = plan.rules.forNodes): Generator<Outcome> {
   const { fromNode: senders = ANY_NODE, toNode: receivers = ANY_NODE } = question;
-  const examples = new Map<string, readonly [string, string]>([["", [senders, receivers]]]);
-  const followed = new Set<CompiledRule>();
-  // The loop also visits the examples that it adds.
-  for (const [fromNode, toNode] of examples.values()) {
-    const { rule, byNode } = decide(plan, { ...question, fromNode, toNode });
-    yield { fromNode, toNode, rule };
-    for (const other of byNode) {
-      if (followed.has(other)) continue;
-      followed.add(other);
-      for (const sender of within(senders, other.fromNodes))
-        for (const receiver of within(receivers, other.toNodes))
-          if (sender !== senders || receiver !== receivers)
-            examples.set(`${sender} ${receiver}`, [sender, receiver]);
-    }
-  }
+  // A rule after every deciding rule is never reached, so it cannot change an outcome.
+  let last = decide(plan, question).rule;
+  yield { fromNode: senders, toNode: receivers, rule: last };
+  const asked = new Set([`${senders} ${receivers}`]);
+  for (const other of rulesForNodes(plan, question, () => last, index))
+    for (const fromNode of within(senders, other.fromNodes))
+      for (const toNode of within(receivers, other.toNodes)) {
+        if (asked.has(`${fromNode} ${toNode}`)) continue;
+        asked.add(`${fromNode} ${toNode}`);
+        const { rule } = decide(plan, { ...question, fromNode, toNode });
+        if (rule.position > last.position) last = rule;
+        yield { fromNode, toNode, rule };
+      }
 }
 
 /**
- * Returns the denying rule if a signal is denied on every node. If several rules are involved, it is the one
- * for nodes that no rule mentions specifically.
+ * Returns the denying rule if a signal is denied on every node. If several rules deny it, the result is the rule for nodes that no
+ * rule mentions.
  */
 export function deniedEverywhere(plan: Plan, question: Question): CompiledRule | undefined {
-  const { rule, byNode } = decide(plan, question);
-  if (rule.allows) return undefined;
-  if (byNode.some(({ allows }) => allows))
-    for (const outcome of outcomes(plan, question)) if (outcome.rule.allows) return undefined;
-  return rule;
+  let first: CompiledRule | undefined;
+  for (const { rule } of outcomes(plan, question, plan.rules.allowsForNodes)) {
+    if (rule.allows) return undefined;
+    first ??= rule;
+  }
+  return first;
 }
 
+/** The parts of the pattern `nodes` that a rule's `patterns` match. */
 function within(nodes: string, patterns: CompiledRule["toNodes"]): string[] {
+  if (!nodes.includes("*")) return listMatches(patterns, nodes) ? [nodes] : [];
   return patterns?.flatMap(({ text }) => intersection(nodes, text) ?? []) ?? [nodes];
 }

@@ -6,7 +6,7 @@ import type { FunctionExport } from "../plan/routes.ts";
 import { type CompiledRule, FUNCTION } from "../plan/rule.ts";
 import { DEFAULT_DENY, directionKey } from "../plan/rules.ts";
 import type { AuditRecord } from "./audit-record.ts";
-import { decide, type Question, servingExport, type Verdict } from "./decide.ts";
+import { decide, type Question, rulesForNodes, servingExport, type Verdict } from "./decide.ts";
 import { Decision } from "./decision.ts";
 import { OPERATION, OPERATIONS, type Operation } from "./operation.ts";
 import { deniedEverywhere } from "./outcomes.ts";
@@ -148,7 +148,7 @@ export class DirectionPolicy {
 
   /** Use {@link Policy.direction}. */
   constructor(plan: Plan, from: string, to: string, decisionOf: (verdict: Verdict) => Decision) {
-    this.trusted = plan.rules.between(from, to).isTrusted;
+    this.trusted = plan.rules.isTrusted(from, to);
     this.#plan = plan;
     this.#between = { from, to };
     this.#decisionOf = decisionOf;
@@ -191,7 +191,12 @@ export class DirectionPolicy {
 
   #evaluate(question: CachedDecisions["question"]): CachedDecisions {
     const verdicts = this.#verdicts(question);
-    const dependsOnNodes = verdicts.some(({ byNode }) => byNode.length > 0);
+    const { from, to, subject, target, isAtMirror } = question;
+    const dependsOnNodes = verdicts.some(
+      ({ rule }, operation) =>
+        !rulesForNodes(this.#plan, { from, to, subject, target, operation, isAtMirror }, () => rule).next()
+          .done,
+    );
     return {
       question,
       always: dependsOnNodes ? undefined : verdicts.map(this.#decisionOf),

@@ -17,6 +17,9 @@ import { functionEffect, isSupervisor } from "./effects.ts";
 
 /** Reports the warnings about all routes of a plan. */
 export function warnAboutRoutes(plan: Plan, warn: Report): void {
+  const hosts = new Map(
+    Object.entries(plan.options.clusters).map(([id, one]) => [id, new Set(isRemote(one) ? [] : one.hosts)]),
+  );
   plan.options.routes.forEach((route, i) => {
     const path: OptionPath = ["routes", i];
     if (route.function !== undefined) checkFunction(plan, route, i, warn);
@@ -35,7 +38,7 @@ export function warnAboutRoutes(plan: Plan, warn: Report): void {
         path,
         `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove one of them.`,
       );
-    checkNodes(plan, route, path, warn);
+    checkNodes(plan, hosts, route, path, warn);
   });
 }
 
@@ -81,18 +84,17 @@ function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath
 /** Where a cluster lists its hosts, the nodes of a route should be among them. */
 function checkNodes(
   plan: Plan,
+  hostsOf: ReadonlyMap<string, ReadonlySet<string>>,
   { from, to, nodes = [] }: AnyRouteOptions,
   path: OptionPath,
   warn: Report,
 ): void {
-  const [callers, targets] = [from, to].map((id) => {
-    const cluster = plan.options.clusters[id]!;
-    return isRemote(cluster) ? undefined : cluster;
-  });
-  const { hosts = [], discovery = {} } = targets ?? {};
+  const cluster = plan.options.clusters[to]!;
+  if (isRemote(cluster)) return;
+  const { hosts = [], discovery = {} } = cluster;
   nodes.forEach((node, at) => {
-    if (node.includes("*") || hosts.includes(node)) return;
-    if (callers?.hosts?.includes(node))
+    if (node.includes("*") || hostsOf.get(to)!.has(node)) return;
+    if (hostsOf.get(from)!.has(node))
       warn(
         [...path, "nodes", at],
         `is listed among the hosts of ${from}, but the route leads to ${to}. Swap from and to.`,

@@ -1,5 +1,6 @@
 /** Warnings about rules that open more than it seems, or that do not do what their author expects. */
 import { type OptionPath, registeredName, writtenName } from "@isthmus/wire";
+import { groupBy } from "../plan/group-by.ts";
 import { exampleFunction } from "../plan/mfa.ts";
 import { OPERATIONS } from "../plan/operations.ts";
 import { isRemote, type PolicyRule } from "../plan/options.ts";
@@ -13,6 +14,7 @@ import { isVerified } from "../plan/setup-warnings.ts";
 import { casesOf } from "./cases.ts";
 import { decide, type Question } from "./decide.ts";
 import { findEffects } from "./effects.ts";
+import { deniedEverywhere } from "./outcomes.ts";
 import { warnAboutName } from "./route-warnings.ts";
 import { SimilarNames } from "./similar-names.ts";
 
@@ -26,7 +28,7 @@ const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const
 
 /** Reports the warnings about all rules of a plan. */
 export function warnAboutRules(plan: Plan, warn: Report): void {
-  const directions = usedDirections(plan);
+  const directionsOf = ruleDirections(plan);
   const checkDeniedName = deniedNameCheck(plan, warn);
   plan.rules.written.forEach((compiled, i) => {
     if (compiled.isTried) return;
@@ -38,7 +40,7 @@ export function warnAboutRules(plan: Plan, warn: Report): void {
       if (compiled.allows) warnAboutName(name, [...path, "names", at], warn);
       else checkDeniedName(compiled, name, [...path, "names", at]);
     });
-    checkOrder(plan, compiled, directions, path, warn);
+    checkOrder(plan, compiled, directionsOf(compiled), path, warn);
     checkNodeConditions(plan, rule, path, warn);
   });
 }
@@ -53,19 +55,40 @@ function usedDirections({ options, exports }: Plan): Direction[] {
   return [...new Map(all.map(({ from, to }) => [directionKey(from, to), { from, to }])).values()];
 }
 
+/** Returns a function that lists the directions which are in use and to which a rule applies. */
+function ruleDirections(plan: Plan): (rule: CompiledRule) => readonly Direction[] {
+  const used = usedDirections(plan);
+  const indexed = (all: readonly Direction[]) => ({
+    all,
+    byFrom: groupBy(all, ({ from }) => [from]),
+    byTo: groupBy(all, ({ to }) => [to]),
+  });
+  const oneWay = indexed(used);
+  // A pid rule also applies in the reverse direction, because pids cross in both.
+  const bothWays = indexed([...used, ...used.map(({ from, to }) => ({ from: to, to: from }))]);
+  return (rule) => {
+    const { all, byFrom, byTo } = rule.subject === "pid" ? bothWays : oneWay;
+    const { from, to } = rule.rule;
+    if (from === undefined && to === undefined) return all;
+    const sending = from?.map((id) => byFrom.get(id) ?? []) ?? [all];
+    const receiving = to?.map((id) => byTo.get(id) ?? []) ?? [all];
+    const size = (lists: readonly (readonly Direction[])[]): number =>
+      lists.reduce((sum, { length }) => sum + length, 0);
+    const fewer = size(sending) <= size(receiving) ? sending : receiving;
+    return fewer.flatMap((list) => list.filter((one) => rule.between(one.from, one.to)));
+  };
+}
+
 /** Warns about each target of a rule for which earlier rules always decide the opposite. */
 function checkOrder(
   plan: Plan,
   rule: CompiledRule,
-  used: readonly Direction[],
+  directions: readonly Direction[],
   path: OptionPath,
   warn: Report,
 ): void {
   const { subject } = rule;
   if (subject === undefined) return;
-  // A pid rule also applies in the reverse direction, because pids cross in both.
-  const both = subject === "pid" ? [...used, ...used.map(({ from, to }) => ({ from: to, to: from }))] : used;
-  const directions = both.filter(({ from, to }) => rule.between(from, to));
   // A pattern is its own most general example: an earlier rule that matches it matches everything that it stands for.
   const targets =
     subject === "pid"
@@ -76,9 +99,10 @@ function checkOrder(
   targets.forEach((target, at) => {
     const earlier = overruledBy(plan, rule, questionsFor(rule, directions, subject, target));
     if (earlier === undefined) return;
-    const fix = plan.rules.written.includes(earlier)
-      ? `The first matching rule decides, so move this rule above ${earlier.id}.`
-      : "No rule can restrict full trust.";
+    const fix =
+      plan.rules.written[earlier.position] === earlier
+        ? `The first matching rule decides, so move this rule above ${earlier.id}.`
+        : "No rule can restrict full trust.";
     warn(
       [...path, KEYS[subject], ...(subject === "pid" ? [] : [at])],
       `is never ${rule.allows ? "allowed" : "denied"} by this rule, because ${earlier.id} ${earlier.allows ? "allows" : "denies"} it first. ${fix}`,
@@ -111,9 +135,10 @@ function overruledBy(
 ): CompiledRule | undefined {
   let first: CompiledRule | undefined;
   for (const question of questions) {
+    const deniesFunction = question.subject === "rpc" && !rule.allows;
+    if (deniesFunction && deniedEverywhere(plan, question) !== undefined) return undefined;
     // A function runs only on the nodes that export it, so a `deny` has no effect on any others.
-    const verdicts =
-      question.subject === "rpc" && !rule.allows ? casesOf(plan, question) : [decide(plan, question)];
+    const verdicts = deniesFunction ? casesOf(plan, question) : [decide(plan, question)];
     if (verdicts.some((one) => one.rule.allows === rule.allows)) return undefined;
     first ??= verdicts[0]!.rule;
   }
@@ -166,11 +191,10 @@ function checkNodeConditions(
       );
   }
   if (rule.fromNodes === undefined) return;
-  const unproven = Object.entries(options.clusters).flatMap(([id, one]) =>
-    isRemote(one) || rule.from?.includes(id) === false || (one.tls?.checkNames === true && isVerified(one))
-      ? []
-      : [id],
-  );
+  const unproven = [...new Set(rule.from ?? Object.keys(options.clusters))].filter((id) => {
+    const cluster = options.clusters[id]!;
+    return !isRemote(cluster) && !(cluster.tls?.checkNames === true && isVerified(cluster));
+  });
   if (unproven.length > 0)
     warn(
       [...path, "fromNodes"],

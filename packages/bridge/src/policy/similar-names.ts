@@ -2,6 +2,7 @@ import { nearest } from "@isthmus/wire";
 
 /** Up to this many comparisons, every name is compared with every other. */
 const MAX_COMPARISONS = 500;
+const MAX_CLOSE = 4;
 const BASE = 0x01000193;
 
 /**
@@ -38,7 +39,7 @@ export class SimilarNames<T extends { readonly name: string }> {
     }
     const close = new Set<T>();
     for (const key of shortened(name))
-      for (const one of this.#index.get(key) ?? []) if (close.size < 4) close.add(one);
+      for (const one of this.#index.get(key) ?? []) if (close.add(one).size === MAX_CLOSE) return [...close];
     return [...close];
   }
 }

@@ -105,8 +105,7 @@ export function generate(seed: number, mirrors: MirrorOptions[], isReleased = fa
   };
   const probes = Array.from({ length: 8 }, (): Probe => {
     const sender = one(NODES.shop);
-    // In log mode the nodes' own scopes find each other through a mirror, and stay in touch after a reload.
-    if (random() < 0.1 && mirrors.length === 0) return { sender, operation: "group", target: one(GROUPS) };
+    if (random() < 0.1) return { sender, operation: "group", target: one(GROUPS) };
     const asked = one([
       ...EXPORTED,
       ...FUNCTIONS,

@@ -16,6 +16,7 @@ export interface Release {
 }
 
 const HOST = "127.0.0.1";
+const HOUR_MS = 3_600_000;
 const CLUSTERS = { shop: {}, billing: {}, stock: {} };
 const bridgeIn = (cluster: string) => `${cluster}@${HOST}`;
 const clusterOf = (node: string) => /^[a-z]+/.exec(node)![0];
@@ -42,7 +43,9 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     const handlers = { call: arrive, cast: () => void arrive() };
     for (const registered of EXPORTED) node.serve(registered, handlers);
     node.processes.expose(Object.fromEntries(FUNCTIONS.map((mfa) => [mfa, arrive])));
-    scopes.set(name, release.startPg(node));
+    // Unlike OTP's `pg`, our scope keeps sending to the name `pg` on hidden nodes, including mirrors. `policy_mode: log` would forward
+    // that message, and the scopes would then exchange their members by pid, past the bridge's group export.
+    scopes.set(name, release.startPg(node, { discoverIntervalMs: HOUR_MS }));
     members.set(name, node.serve(undefined, handlers));
   }
   const clusters = Object.entries(NODES).map(([id, hosts]) => [
@@ -56,6 +59,10 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     groups: [{ from: "shop", to: "billing", groups: ["pids"] }],
   });
   await until(() => bridge.status().clusters.flatMap(({ connected }) => connected).length === nodes.size);
+  const mirrored = mirrors.flatMap((entry) => entry.nodes ?? []);
+  const ready = () => bridge.status().mirrors.filter(({ port }) => port !== undefined);
+  await until(() => ready().length === mirrored.length);
+  for (const { name, port } of ready()) ports.set(name, port!);
   // The shop learns a pid of each billing node from a group, one after the other.
   const pids = new Map<string, Etf.Pid>();
   const seen = (sender: string, group: string) => scopes.get(sender)!.members(atom(group));
@@ -65,10 +72,6 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     const known = [...pids.values()].map(String);
     pids.set(name, seen(NODES.shop[0]!, "pids").find((pid) => !known.includes(String(pid)))!);
   }
-  const mirrored = mirrors.flatMap((entry) => entry.nodes ?? []);
-  const ready = () => bridge.status().mirrors.filter(({ port }) => port !== undefined);
-  await until(() => ready().length === mirrored.length);
-  for (const { name, port } of ready()) ports.set(name, port!);
   const mirrorOf = (node: string) => ready().find(({ of }) => of === node)!.name;
 
   /** A ping follows whatever was sent on the same connection before it. */
@@ -76,6 +79,8 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
     from.call({ name: "net_kernel", node }, release.tuple(atom("is_auth"), atom(from.name)));
   const flush = (names: readonly string[]) =>
     Promise.all(names.map((name) => ping(nodes.get(name)!, bridgeIn(clusterOf(name)))));
+  // A scope also sends that message once on each new connection, so connect while the bridge still denies it.
+  for (const sender of NODES.shop) for (const { name } of ready()) await ping(nodes.get(sender)!, name);
   const receivers = [...NODES.billing, ...NODES.stock];
 
   async function send({ sender, operation, target }: Probe, to: string | Etf.Pid): Promise<string[]> {

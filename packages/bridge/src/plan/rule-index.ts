@@ -1,0 +1,98 @@
+/**
+ * Finds the few rules that may match a signal, so that a decision does not get slower as the configuration grows.
+ *
+ * The index is a tree with one level for each property of a {@link Lookup}. A branch groups its rules by the patterns that they have
+ * for that property, and a rule without a condition on it goes under `*`. A lookup follows every pattern that may match, and merges
+ * the rules of the leaves back into their original order. Branches are split on first use, and small ones are never split.
+ */
+import { groupBy } from "./group-by.ts";
+import { intersection } from "./pattern.ts";import { PatternIndex } from "./pattern-index.ts";
+import type { CompiledRule } from "./rule.ts";
+
+/** The properties of a signal by which rules are indexed. */
+export type Lookup = readonly [
+  from: string,
+  to: string,
+  indexKey: string,
+  toNode: string,
+  fromNode: string,
+];
+
+/** A rule's patterns for each property of a {@link Lookup}. */
+const LEVELS: readonly ((rule: CompiledRule) => readonly string[] | undefined)[] = [
+  ({ rule }) => rule.from,
+  ({ rule }) => rule.to,
+  ({ indexPatterns }) => indexPatterns,
+  ({ toNodes }) => toNodes?.map(({ text }) => text),
+  ({ fromNodes }) => fromNodes?.map(({ text }) => text),
+];
+
+const FIRST_NODE_LEVEL = 3;
+/** Limits the cache of node patterns, because a peer can put a `*` into its node name. */
+const MAX_CACHED = 64;
+/** Checking this many rules one by one is faster than another lookup. */
+const MAX_LEAF = 4;
+
+/** An index of rules, which is also a branch of a larger index. */
+export class RuleIndex {
+  readonly #rules: readonly CompiledRule[];
+  readonly #level: number;
+  #branches: PatternIndex<readonly [pattern: string, branch: RuleIndex]> | undefined;
+  /** For each pattern of nodes that was looked up, the rules that match at least one of those nodes. */
+  #overlapping: Map<string, RuleIndex> | undefined;
+
+  /** @param rules sorted by position */
+  constructor(rules: readonly CompiledRule[], level = 0) {
+    this.#rules = rules;
+    this.#level = level;
+  }
+
+  /**
+   * Yields the rules that may match, in order. The caller still has to check each of them.
+   * @param hasPatterns whether the lookup's nodes are patterns. A rule is then a candidate if it matches any of their nodes.
+   */
+  *candidates(lookup: Lookup, hasPatterns = false): Generator<CompiledRule, void> {
+    const leaves: (readonly CompiledRule[])[] = [];
+    this.#collect(lookup, hasPatterns, leaves);
+    const cursors = leaves.map(() => 0);
+    for (let last = -1; ; ) {
+      let next: CompiledRule | undefined;
+      for (let i = 0; i < leaves.length; i++) {
+        // A rule with several patterns can be in several leaves.
+        let rule = leaves[i]![cursors[i]!];
+        while (rule !== undefined && rule.position <= last) rule = leaves[i]![++cursors[i]!];
+        if (rule !== undefined && (next === undefined || rule.position < next.position)) next = rule;
+      }
+      if (next === undefined) return;
+      last = next.position;
+      yield next;
+    }
+  }
+
+  #collect(lookup: Lookup, hasPatterns: boolean, leaves: (readonly CompiledRule[])[]): void {
+    const value = lookup[this.#level]!;
+    if (this.#rules.length <= MAX_LEAF || this.#level === LEVELS.length) leaves.push(this.#rules);
+    else if (hasPatterns && this.#level >= FIRST_NODE_LEVEL && value.includes("*"))
+      this.#overlap(value).#collect(lookup, hasPatterns, leaves);
+    else {
+      this.#branches ??= new PatternIndex(this.#split(), ([pattern]) => [pattern]);
+      for (const [, branch] of this.#branches.candidates(value)) branch.#collect(lookup, hasPatterns, leaves);
+    }
+  }
+
+  #overlap(nodes: string): RuleIndex {
+    let branch = this.#overlapping?.get(nodes);
+    if (branch !== undefined) return branch;
+    const overlaps = (rule: CompiledRule): boolean =>
+      LEVELS[this.#level]!(rule)?.some((text) => intersection(nodes, text) !== undefined) ?? true;
+    branch = new RuleIndex(nodes === "*" ? this.#rules : this.#rules.filter(overlaps), this.#level + 1);
+    if (this.#overlapping === undefined || this.#overlapping.size >= MAX_CACHED) this.#overlapping = new Map();
+    this.#overlapping.set(nodes, branch);
+    return branch;
+  }
+
+  #split(): [pattern: string, branch: RuleIndex][] {
+    const byPattern = groupBy(this.#rules, (rule) => LEVELS[this.#level]!(rule) ?? ["*"]);
+    return Array.from(byPattern, ([pattern, rules]) => [pattern, new RuleIndex(rules, this.#level + 1)]);
+  }
+}
