@@ -1,4 +1,4 @@
-// What a large configuration costs: how long `isthmus check` and a reload take, and the longest that a call waits during the reload.
+// Measures how long `isthmus check` and a reload take with a large configuration, and the slowest call during the reload.
 //
 //   node bench/reload.mjs [--only 1000] [--rounds 3]
 import { execFile } from "node:child_process";
@@ -91,7 +91,7 @@ const rows = [];
 for (const count of options.only?.split(",").map(Number) ?? [10, 1000, 10_000]) rows.push(await row(count));
 print(
   table(
-    ["routes, and as many rules", "`isthmus check`, ms", "reload, ms", "longest call meanwhile, ms"],
+    ["routes and rules, each", "`isthmus check`, ms", "reload, ms", "slowest call during the reload, ms"],
     rows,
   ),
 );

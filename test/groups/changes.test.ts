@@ -163,7 +163,7 @@ describe("the members of an exported group", () => {
   });
 
   it.each([
-    [{ from: "a", to: "a", groups: ["*"] }, "leads into another one"],
+    [{ from: "a", to: "a", groups: ["*"] }, "needs two different clusters"],
     [{ from: "a", to: "c", groups: ["*"] }, "names no cluster"],
     [{ from: "a", to: "b", groups: [] }, "lacks the key groups"],
     [{ from: "a", to: "b", groups: ["*"], maxMembers: -1 }, "0 or more"],

@@ -22,36 +22,39 @@ const errorsOf = (options: CheckedOptions): string[] =>
     .map(({ path, message }) => `${JSON.stringify(path)} ${message}`);
 
 describe("the options of a bridge", () => {
-  it("are in order", () => {
+  it("have no errors if they are valid", () => {
     expect([errorsOf(OPTIONS), errorsOf(SITES)]).toEqual([[], []]);
   });
 
   it.each<[Partial<CheckedOptions>, string]>([
     [{ clusters: { shop: own("bridge@h") }, routes: [] }, '["clusters"] must have at least two clusters'],
     [{ routes: [{ ...ROUTE, from: "shp" }] }, '["routes",0,"from"] names no cluster. Did you mean "shop"?'],
-    [{ routes: [{ ...ROUTE, to: "shop" }] }, '["routes",0,"to"] is the cluster that the route comes from'],
-    [{ routes: [{ ...ROUTE, nodes: [] }] }, '["routes",0] lacks the node where the process is.'],
+    [{ routes: [{ ...ROUTE, to: "shop" }] }, '["routes",0,"to"] is the same cluster as from'],
+    [
+      { routes: [{ ...ROUTE, nodes: [] }] },
+      '["routes",0] lacks the key node. Add the node that runs the process.',
+    ],
     [{ routes: [{ ...ROUTE, nodes: ["b"] }] }, `["routes",0,"nodes",0] is not a node name: it has no '@'.`],
     [{ routes: [{ ...ROUTE, as: "o*" }] }, '["routes",0,"as"] must have as many * as name (0)'],
-    [{ routes: [ROUTE, ROUTE] }, '["routes",1,"name"] exports orders to shop a second time: routes[0]'],
+    [{ routes: [ROUTE, ROUTE] }, '["routes",1,"name"] exports orders to shop a second time, after routes[0]'],
     [{ mirrors: [{ ...ROUTE, ports: { from: 9, to: 8 } }] }, '["mirrors",0,"ports"] must be a range'],
-    [{ mirrors: [{ ...ROUTE, max: 0 }] }, '["mirrors",0,"max"] must be a number of mirrors'],
+    [{ mirrors: [{ ...ROUTE, max: 0 }] }, '["mirrors",0,"max"] must be a whole number of 1 or more'],
     [{ groups: [{ ...ROUTE, groups: [] }] }, '["groups",0] lacks the key groups'],
     [
       { groups: [{ ...ROUTE, groups: ["*"], scope: "rex" }] },
-      '["groups",0,"scope"] is the name of a process',
+      '["groups",0,"scope"] is the name of an OTP process',
     ],
     [
       { groups: [{ ...ROUTE, groups: ["*"], maxMembers: -1 }] },
       '["groups",0,"maxMembers"] must be 0 or more',
     ],
     [{ policy: [{ action: "deny", rpc: ["x"] }] }, '["policy",0,"rpc",0] must be module:function/arity'],
-    [{ policy: [{ action: "allow" }] }, '["policy",0] lacks what it allows'],
+    [{ policy: [{ action: "allow" }] }, '["policy",0] does not say what it allows'],
     [
       { policy: [{ action: "allow", to: ["billing"], rpc: ["m:f/1"] }] },
-      '["policy",0] lacks the key nodes: which nodes run the functions.',
+      '["policy",0] lacks the key nodes. List the nodes that run the functions.',
     ],
-  ])("with an error say where it is, and what to do: %j", (wrong, message) => {
+  ])("get an error with its path and advice: %j", (wrong, message) => {
     expect(errorsOf({ ...OPTIONS, ...wrong })).toEqual([expect.stringContaining(message)]);
   });
 
@@ -68,11 +71,15 @@ describe("the options of a bridge", () => {
       billing({ site: "west", joins: "shop" }),
       '["clusters","billing","site"] names no site.',
     ],
-    ["two that it may join", billing({}), '["clusters","billing"] lacks the key joins: which of shop, crm'],
+    [
+      "two that it may join",
+      billing({}),
+      '["clusters","billing"] lacks the key joins. Set it to the local cluster that this one is linked to: shop or crm',
+    ],
     [
       "one that is not ours",
       billing({ joins: "x" }),
-      '["clusters","billing","joins"] names no cluster of this site',
+      '["clusters","billing","joins"] names no local cluster',
     ],
     [
       "the same twice",
@@ -82,7 +89,7 @@ describe("the options of a bridge", () => {
     [
       "a name too long",
       billing({ joins: "shop", as: "x".repeat(250) }),
-      '["clusters","billing"] cannot be joined',
+      '["clusters","billing"] cannot be linked',
     ],
     [
       "our own site",
@@ -92,12 +99,12 @@ describe("the options of a bridge", () => {
     [
       "no one who connects",
       { trunk: { site: "north", sites: { south: {} } } },
-      '["trunk","sites","south"] has no address, and the trunk does not listen',
+      '["trunk","sites","south"] has no address and the trunk does not listen',
     ],
     [
       "a route from a cluster that is not joined",
       { routes: [{ from: "crm", to: "billing", name: "orders" }] },
-      '["routes",0,"from"] is not joined with billing, which joins shop',
+      '["routes",0,"from"] is not linked to billing. Only shop',
     ],
   ])("are checked for clusters of other sites: %s", (_what, wrong, message) => {
     expect(errorsOf({ ...SITES, ...wrong })).toEqual([expect.stringContaining(message)]);
@@ -116,7 +123,7 @@ describe("the options of a bridge", () => {
     ];
     await expect(startBridge({ ...OPTIONS, routes })).rejects.toMatchObject({
       code: "BRIDGE_OPTIONS_INVALID",
-      message: expect.stringMatching(/routes\[0\]\.to names no cluster\. .*routes\[1\] lacks the node where/),
+      message: expect.stringMatching(/routes\[0\]\.to names no cluster\. .*routes\[1\] lacks the key node/),
     });
     const risky = checkOptions({ ...OPTIONS, routes: [{ ...ROUTE, name: "*" }] });
     expect(risky).toMatchObject([

@@ -74,10 +74,10 @@ it("takes missing settings from OpenTelemetry's environment variables", async ()
 it.each([
   ["{ sample: 5 }", {}, "tracing.sample must be a percentage"],
   ["{ sample: -1% }", {}, "tracing.sample must be a percentage"],
-  ['{ otlp: "user:hush@collector:4318" }', {}, "tracing.otlp must be an address with http://"],
-  ['{ otlp: "http://user:100%hush@c" }', {}, "In a password write % # / ? as %25"],
-  ['{ otlp: "http://user:hush#1@c" }', {}, "In a password write % # / ? as %25"],
-  ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a header"],
+  ['{ otlp: "user:hush@collector:4318" }', {}, "tracing.otlp must be a URL that starts with http://"],
+  ['{ otlp: "http://user:100%hush@c" }', {}, "write them as %25, %23, %2F and %3F"],
+  ['{ otlp: "http://user:hush#1@c" }', {}, "write them as %25, %23, %2F and %3F"],
+  ['{ otlp: "http://c", headers: { key: "hush\\n" } }', {}, "tracing.headers.key is not a valid HTTP header"],
   ['{ otlp: "http://c?hush", headers: "key=hush" }', {}, "tracing.headers must be a map"],
   [
     '{ otlp: "https://c" }',

@@ -29,9 +29,9 @@ import type { AnyCheckedOptions, OptionProblem, Report } from "./problems.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
 
-/** A rule may have one of these keys. */
+/** The keys that say what a rule applies to. A rule may have at most one of them. */
 const SUBJECTS = ["names", "groups", "pid", "rpc"] as const;
-/** Keys that apply to messages, and so not to a rule about groups. */
+/** Keys that apply only to messages. A rule about groups must not have them. */
 const FOR_MESSAGES = ["fromNodes", "operations", "funs", "records", "maxBytes", "rate"] as const;
 /** Keys that only an `allow` rule may have. */
 const FOR_ALLOW = ["funs", "records", "maxBytes", "rate", "nodes", "balance"] as const;
@@ -48,19 +48,19 @@ export function requireValid(options: AnyBridgeOptions): void {
   const problems = findErrors(options);
   if (problems.length === 0) return;
   const texts = problems.map(({ path, message }) => `${pathText(path)} ${message}`);
-  throw bridgeError("BRIDGE_OPTIONS_INVALID", `The options of the bridge are wrong: ${texts.join(" ")}`, {
+  throw bridgeError("BRIDGE_OPTIONS_INVALID", `The bridge's options are invalid: ${texts.join(" ")}`, {
     context: { problems },
   });
 }
 
-/** Why a bridge named `own` in `cluster` cannot connect to `node`, as the rest of a sentence; undefined if it can. */
+/** Checks that a bridge named `own` in `cluster` can connect to `node`. Returns the problem as the rest of a sentence, or undefined. */
 export function nodeProblem(node: string, cluster: string, own: string): string | undefined {
   const problem = nodeNameProblem(node);
   if (problem !== undefined || !isNodeName(own)) return problem;
   if (node === own) return `is the bridge's own name in ${cluster}. Name another node.`;
   const [its, ours] = [node, own].map((name) => (isLongHost(parseNodeName(name).host) ? "long" : "short"));
   if (its === ours) return undefined;
-  return `is a ${its} name, but the bridge has a ${ours} one in ${cluster} (${own}); all nodes of a cluster have the same kind.`;
+  return `is a ${its} name, but the bridge has a ${ours} name in ${cluster} (${own}). Nodes with long and short names cannot connect to each other.`;
 }
 
 type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
@@ -83,9 +83,12 @@ class Checker {
   run(): void {
     const { routes, mirrors = [], groups = [], pairs = [], policy = [] } = this.#options;
     if (this.#ids.size < 2)
-      this.#report(["clusters"], "must have at least two clusters: the bridge is between them.");
+      this.#report(["clusters"], "must have at least two clusters for the bridge to link.");
     else if (this.#own.length === 0)
-      this.#report(["clusters"], "must have at least one cluster of this site.");
+      this.#report(
+        ["clusters"],
+        "must have at least one local cluster, which has node and cookie instead of site.",
+      );
     const registered = new Map<string, string>();
     for (const [id, cluster] of this.#own) this.#ownCluster(id, cluster, registered);
     this.#ports();
@@ -120,17 +123,17 @@ class Checker {
     if (alive !== "" && other !== undefined)
       this.#report(
         [...path, "node"],
-        `registers ${alive} with the epmd at ${address}, and so does ${other}: one of them needs another name, or another epmd.port.`,
+        `registers ${alive} with the epmd at ${address}, and so does the cluster ${other}. Give one of them another node name or another epmd.port.`,
       );
   }
 
-  /** Everything that listens has a port of its own. */
+  /** Checks that no two listeners use the same address and port. */
   #ports(): void {
     const { trunk, admin } = this.#options;
     const listeners = [
       ...this.#own.map(([id, { listen }]) => ({ owner: id, listen, path: ["clusters", id] })),
       { owner: "the trunk", listen: trunk?.listen, path: ["trunk"] },
-      { owner: "the administration", listen: admin?.listen, path: ["admin"] },
+      { owner: "the admin server", listen: admin?.listen, path: ["admin"] },
     ].filter(({ listen }) => listen?.port);
     const byPort = groupBy(listeners, ({ listen }) => [String(listen!.port)]);
     const isEverywhere = (host: string): boolean => host === "0.0.0.0" || host === "::";
@@ -144,29 +147,29 @@ class Checker {
       if (other !== listener)
         this.#report(
           [...listener.path, "listen", "port"],
-          `is the port of ${other.owner} too. Give each its own port, or use 0 for any free port.`,
+          `is also the port of ${other.owner}. Give each its own port, or use 0 for any free port.`,
         );
     }
   }
 
-  /** The trunk, and the clusters of other sites. */
+  /** Checks the trunk and the clusters of other sites. */
   #sites(): void {
     const { clusters, trunk } = this.#options;
     const { site: here = "", sites = {}, listen, nats } = trunk ?? {};
     if (trunk !== undefined && Object.keys(sites).length === 0)
-      this.#report(["trunk", "sites"], "names no site. Add the sites that this one should connect to.");
+      this.#report(["trunk", "sites"], "is empty. Add the sites that this one should connect to.");
     for (const [name, { open = [] }] of Object.entries(sites)) {
       const path: OptionPath = ["trunk", "sites", name];
       if (name === here) this.#report(path, "is the name of this site. List only the other sites here.");
       else if (![name, here].every(isName))
         this.#report(
           path,
-          "must be a name of 1 to 255 bytes of plain text, and so must the name of this site.",
+          "cannot be used. This name and trunk.site must each be 1 to 255 bytes of printable text.",
         );
       if (open.length === 0 && (listen ?? nats) === undefined)
         this.#report(
           path,
-          "has no address, and the trunk does not listen: neither site would connect to the other. Add one of them.",
+          "has no address and the trunk does not listen, so neither site can connect to the other. Add connect here, or add trunk.listen.",
         );
     }
     const own = new Set(this.#own.map(([id]) => id));
@@ -178,12 +181,15 @@ class Checker {
       if (trunk === undefined)
         this.#report(
           [...path, "site"],
-          "needs the key trunk: which site this is, and how it reaches the others.",
+          "needs the key trunk. Add a trunk section with the name of this site and the sites that it connects to.",
         );
       else this.#known(site, siteNames, [...path, "site"], "site");
-      if (joins !== undefined) this.#known(joins, own, [...path, "joins"], "cluster of this site");
+      if (joins !== undefined) this.#known(joins, own, [...path, "joins"], "local cluster");
       else if (own.size > 1)
-        this.#report(path, `lacks the key joins: which of ${[...own].join(", ")} it is joined with.`);
+        this.#report(
+          path,
+          `lacks the key joins. Set it to the local cluster that this one is linked to: ${[...own].join(" or ")}.`,
+        );
     }
     const joined = joinedClusters(this.#options);
     const links = new Map<string, string>();
@@ -194,7 +200,10 @@ class Checker {
       if (first !== undefined)
         this.#report(path, `refers to ${remote} of ${site}, and so does ${first}. Remove one of them.`);
       if (remote === "" || ![site, linkName(two, true)].every(isName) || ![node, peer].every(isNodeName))
-        this.#report(path, "cannot be joined: the names of its cluster and site are too long, or empty.");
+        this.#report(
+          path,
+          "cannot be linked, because a cluster name or a site name is empty or too long. Use shorter names.",
+        );
     }
   }
 
@@ -203,15 +212,19 @@ class Checker {
     this.#between(route, path, "route");
     if (this.#isRemote(to)) {
       if (nodes !== undefined)
-        this.#report([...path, "nodes"], `has no meaning here: the bridge of ${to} chooses the node.`);
+        this.#report(
+          [...path, "nodes"],
+          `has no meaning here, because ${to} is at another site, whose bridge chooses the node. Remove it.`,
+        );
       if (ready !== undefined)
         this.#report(
           [...path, "ready"],
-          `has no meaning here: the bridge of ${to} chooses the node. Set it on the route at that site.`,
+          `has no meaning here, because ${to} is at another site, whose bridge chooses the node. Set it on the route at that site.`,
         );
     } else if (nodes !== undefined && nodes.length > 0) this.#nodes(nodes, [...path, "nodes"], to);
-    else if (route.function === undefined) this.#report(path, "lacks the node where the process is.");
-    else this.#report(path, "lacks the key nodes: which nodes run the functions.");
+    else if (route.function === undefined)
+      this.#report(path, "lacks the key node. Add the node that runs the process.");
+    else this.#report(path, "lacks the key nodes. List the nodes that run the functions.");
   }
 
   #mirror(mirror: MirrorOptions, path: OptionPath): void {
@@ -226,21 +239,21 @@ class Checker {
     else if (as?.includes("{name}") === false && !isOne)
       this.#report(
         [...path, "as"],
-        "must have {name} in it: every mirror needs a name of its own. For a single mirror write max: 1.",
+        "must contain {name}, because every mirror needs its own name. If there is only one mirror, add max: 1.",
       );
     if (ports !== undefined && !(ports.from >= 1 && ports.from <= ports.to && ports.to <= 65_535))
       this.#report([...path, "ports"], "must be a range of ports from 1 to 65535, the lower one first.");
     if (max !== undefined && !(Number.isInteger(max) && max >= 1))
-      this.#report([...path, "max"], "must be a number of mirrors, 1 or more.");
+      this.#report([...path, "max"], "must be a whole number of 1 or more.");
   }
 
   #group(group: GroupOptions, path: OptionPath): void {
     const { scope = "pg", groups } = group;
     this.#between(group, path, "group");
-    if (groups.length === 0) this.#report(path, "lacks the key groups: which groups they are.");
+    if (groups.length === 0) this.#report(path, "lacks the key groups. List the process groups to export.");
     // The bridge's own nodes already register some of these names.
     if (scope !== "pg" && RESERVED_NAMES.has(scope))
-      this.#report([...path, "scope"], `is the name of a process of OTP. Give the scope another name.`);
+      this.#report([...path, "scope"], "is the name of an OTP process. Give the scope another name.");
     for (const key of ["maxMembers", "maxMembersPerGroup"] as const)
       if (!((group[key] ?? 0) >= 0)) this.#report([...path, key], "must be 0 or more.");
   }
@@ -251,7 +264,10 @@ class Checker {
     if (one === other) this.#report(path, "names one cluster twice. A pair needs two different clusters.");
     else
       this.#joined(one, other, (remote, id) =>
-        this.#report(path, `has ${remote}, which is of another site and not joined with ${id}.`),
+        this.#report(
+          path,
+          `includes ${remote}, which is at another site and is not linked to ${id}. Check the key joins of ${remote}.`,
+        ),
       );
   }
 
@@ -266,12 +282,10 @@ class Checker {
       for (const [at, id] of (rule[side] ?? []).entries()) this.#known(id, this.#ids, [...path, side, at]);
     const [subject, second] = SUBJECTS.filter(has);
     if (second !== undefined)
-      this.#report(
-        [...path, second],
-        `and ${subject} are both given. A rule is about one of them, so write two rules.`,
-      );
+      this.#report([...path, second], `cannot be combined with ${subject} in one rule. Write two rules.`);
     if (rule.action === "deny") none(FOR_ALLOW, "applies only to allow rules. Remove it.");
-    else if (subject === undefined) this.#report(path, "lacks what it allows: names, groups, pid or rpc.");
+    else if (subject === undefined)
+      this.#report(path, "does not say what it allows. Add names, groups, pid or rpc.");
     else if (subject !== "rpc")
       none(["nodes", "balance"], "applies only to rpc rules. For a registered name, set it on its route.");
     else this.#functionNodes(rule, path, none);
@@ -286,7 +300,7 @@ class Checker {
     });
     const first = rule.id === undefined ? undefined : seen(ids, rule.id, i);
     if (first !== undefined)
-      this.#report([...path, "id"], `is the id of policy[${first}] too. Give each rule its own id.`);
+      this.#report([...path, "id"], `is also the id of policy[${first}]. Give each rule its own id.`);
   }
 
   /** A rule that allows functions must name the cluster that runs them, and also the nodes unless a mirror or another site chooses. */
@@ -299,20 +313,20 @@ class Checker {
     if (only === undefined || more.length > 0)
       this.#report(
         only === undefined ? path : [...path, "to"],
-        "must have one cluster in to: the one that runs the functions.",
+        "must name exactly one cluster under to, which is the cluster that runs the functions.",
       );
     else if (this.#isRemote(only))
       none(
         ["nodes"],
-        "has no meaning for a cluster of another site, whose bridge chooses the node. Remove it.",
+        "has no meaning for a cluster at another site, whose bridge chooses the node. Remove it.",
       );
     else if (nodes !== undefined) this.#nodes(nodes, [...path, "nodes"], only);
     else if (!this.#options.mirrors?.some((one) => one.to === only && (from?.includes(one.from) ?? true)))
-      this.#report(path, "lacks the key nodes: which nodes run the functions.");
+      this.#report(path, "lacks the key nodes. List the nodes that run the functions.");
     none(["toNodes"], "cannot be used in a rule that allows functions. Use nodes to say where they run.");
   }
 
-  /** An entry needs two different clusters. A cluster of another site can only be paired with the cluster that it joins. */
+  /** Checks that `from` and `to` are two different clusters. A remote cluster can only be used with the local cluster that it joins. */
   #between(
     { from, to }: { readonly from: string; readonly to: string },
     path: OptionPath,
@@ -321,26 +335,23 @@ class Checker {
     this.#known(from, this.#ids, [...path, "from"]);
     this.#known(to, this.#ids, [...path, "to"]);
     if (from === to)
-      this.#report(
-        [...path, "to"],
-        `is the cluster that the ${what} comes from; a ${what} leads into another one.`,
-      );
+      this.#report([...path, "to"], `is the same cluster as from. A ${what} needs two different clusters.`);
     else
       this.#joined(from, to, (remote, id, joins) =>
         this.#report(
           [...path, id === from ? "from" : "to"],
-          `is not joined with ${remote}, which joins ${joins}. Only ${joins} can exchange signals with it.`,
+          `is not linked to ${remote}. Only ${joins} can exchange signals with ${remote}, because ${remote} has joins: ${joins}.`,
         ),
       );
   }
 
-  /** Calls `wrong` when one of two clusters is of another site and not joined with the other one. */
-  #joined(one: string, other: string, wrong: (remote: string, id: string, joins: string) => void): void {
+  /** Calls `report` if one of the two clusters is remote, and is linked to a different local cluster. */
+  #joined(one: string, other: string, report: (remote: string, id: string, joins: string) => void): void {
     const { clusters } = this.#options;
     if (![one, other].every((id) => this.#ids.has(id))) return;
     const [remote, id] = this.#isRemote(one) ? [one, other] : [other, one];
     const joins = joinedWith(clusters, remote);
-    if (joins !== undefined && joins !== id) wrong(remote, id, joins);
+    if (joins !== undefined && joins !== id) report(remote, id, joins);
   }
 
   #nodes(nodes: readonly string[], path: OptionPath, cluster: string): void {
@@ -360,8 +371,8 @@ class Checker {
     const known = [...names];
     const guess = nearest(name, known);
     const hint = guess === undefined ? "" : ` Did you mean ${JSON.stringify(guess)}?`;
-    const verb = known.length === 1 ? "is" : "are";
-    this.#report(path, `names no ${what}.${hint} There ${verb}: ${known.join(", ") || "none"}.`);
+    const choices = known.length === 0 ? `No ${what} is defined.` : `Use one of: ${known.join(", ")}.`;
+    this.#report(path, `names no ${what}.${hint} ${choices}`);
   }
 
   #isRemote(id: string): boolean {

@@ -8,9 +8,9 @@ import { isTuple } from "./via-name.ts";
 /** Keeps sums of weights exact, and is far more than any split needs. */
 const MAX_WEIGHT = 1_000_000;
 
-/** Checks what routes export, and that routes with the same name or function say how they share the calls. */
+/** Checks each route's name or function. Routes that export the same one must have a `weight` or a `priority`. */
 export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report): void {
-  /** The first route without `weight` and `priority`, by what it exports. */
+  /** For each exported name or function, the index of the first route that has neither `weight` nor `priority`. */
   const unranked = new Map<string, number>();
   for (const [i, route] of routes.entries()) {
     const path: OptionPath = ["routes", i];
@@ -24,17 +24,18 @@ export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report):
       unranked.set(key, i);
       continue;
     }
-    const fix = route.function === undefined ? "Give one of them another name with as, or put" : "Put";
+    const fix = route.function === undefined ? "Use the key as to rename one of them, or put" : "Put";
     report(
       [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
-      `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] does that. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
+      `exports ${route.function ?? exported} to ${route.from} a second time, after routes[${first}]. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
     );
   }
 }
 
 /** @returns the exported name, if the route has one */
 function checkName(route: RouteOptions, path: OptionPath, report: Report): string | undefined {
-  if (route.name === undefined) return void report(path, "lacks the key name or function: what it exports.");
+  if (route.name === undefined)
+    return void report(path, "lacks the key name or function. Add the process or function to export.");
   const name = registeredName(route.name);
   const as = registeredName(route.as ?? route.name);
   const asPath = [...path, route.as === undefined ? "name" : "as"];
@@ -54,7 +55,7 @@ function checkName(route: RouteOptions, path: OptionPath, report: Report): strin
   if (as === "net_kernel")
     report(
       asPath,
-      "is a name that the bridge's own node uses. Export the process under another name with as.",
+      "is a name that the bridge's own node uses. Use the key as to export the process under another name.",
     );
   return as;
 }
@@ -62,10 +63,7 @@ function checkName(route: RouteOptions, path: OptionPath, report: Report): strin
 /** @returns the function pattern in its normal form, if it is valid */
 function checkFunction(route: FunctionRouteOptions, path: OptionPath, report: Report): string | undefined {
   if (route.name !== undefined)
-    report(
-      [...path, "function"],
-      "and name are both given. A route exports one of them, so write two routes.",
-    );
+    report([...path, "function"], "cannot be combined with name in one route. Write two routes.");
   else if (route.as !== undefined)
     report([...path, "as"], "applies only to names. A function is always called by its own name.");
   const compiled = functionPattern(route.function);

@@ -1,11 +1,11 @@
 import { type BridgeOptions, type GroupOptions, type MirrorOptions, OWN_NAMES } from "./options.ts";
 
-/** The entries that work in one direction, and the pairs. */
+/** The options that imply entries, or that get implied entries. */
 type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
 
 /**
- * Adds what `presence` and full trust imply: the nodes of both clusters have mirrors with their own names in the other one, and
- * groups with `presence` are exported in both directions. Entries of the configuration for the same direction stay as they are.
+ * Adds the entries that `presence` and full trust imply. Both need each cluster's nodes mirrored in the other cluster under their own
+ * names, and `presence` also exports its groups in the opposite direction. An entry that the configuration already has is not added.
  */
 export function withImplied<T extends Entries>(options: T): T {
   const groups: GroupOptions[] = [...(options.groups ?? [])];

@@ -9,15 +9,15 @@ export interface JoinedClusters {
   readonly id: string;
   /** The other site. */
   readonly site: string;
-  /** Our cluster, and the remote one as its site names it. */
+  /** The name of our cluster. */
   readonly own: string;
-  readonly remote: string;
+  /** The remote cluster's name in the other site's configuration. */ readonly remote: string;
   /** The node names of our bridge and of the other site's bridge on this link. */
   readonly node: string;
   readonly peer: string;
 }
 
-/** The joined clusters of these options. */
+/** Lists each remote cluster together with the local cluster that it is linked to. */
 export function joinedClusters({
   clusters,
   trunk,
@@ -37,7 +37,7 @@ export function linkName({ own, remote }: Pick<JoinedClusters, "own" | "remote">
   return dials ? `${escaped(own)} ${escaped(remote)}` : `${escaped(remote)} ${escaped(own)}`;
 }
 
-/** Which of our clusters another site's cluster is joined with; undefined if that is ambiguous, or if `id` is our own. */
+/** The local cluster that the remote cluster `id` is linked to. It is undefined if `id` is local, or if the choice is ambiguous. */
 export function joinedWith(clusters: BridgeOptions["clusters"], id: string): string | undefined {
   const cluster = clusters[id]!;
   if (!isRemote(cluster)) return undefined;

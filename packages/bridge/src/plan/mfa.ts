@@ -12,7 +12,7 @@ export interface FunctionPattern {
 const FORM = /^([^\s:*/]+):([^\s:/]+)(?:\/(\*|\d{1,3}))?$/u;
 
 /**
- * Functions whose purpose is to run any other function. They are refused, while the rest of OTP only gets a warning.
+ * Functions whose purpose is to run any other function. Exporting one is an error, while other OTP functions only get a warning.
  * `*` stands for all functions of a module.
  */
 const RUNS_ANYTHING: Readonly<Record<string, string>> = {
@@ -40,23 +40,23 @@ export function functionPattern(text: string): FunctionPattern | string {
   }
   const [, module, name, arity] = match as unknown as [string, string, string, string | undefined];
   const number = arity === undefined || arity === "*" ? undefined : Number(arity);
-  if (number !== undefined && number > 255) return "has an arity above 255, the maximum of a function.";
+  if (number !== undefined && number > 255) return "has an arity above 255, which no function can have.";
   const compiled = pattern(name);
   const anything = RUNS_ANYTHING[module]?.split(" ").find((one) => one === "*" || compiled.matches(one));
   if (anything !== undefined) {
     const shown = anything === "*" ? `${module}:${name}` : `${module}:${anything}`;
-    return `would allow every function: ${shown} calls any function that it is given. List the functions themselves.`;
+    return `would allow every function, because ${shown} calls any function that it is given. List the functions that callers need instead.`;
   }
   return { module, function: compiled, arity: number };
 }
 
-/** Also converts `Billing.Api.*`, which stands for the functions of `Billing.Api` and never for its submodules. */
+/** Converts Elixir's spelling to `module:function/arity`. `Billing.Api.*` means that module's functions, and never its submodules. */
 function inErlangSyntax(text: string): string {
   const name = functionName(text);
   return name.includes(":") ? name : name.replace(/\.(\*[^./]*(?:\/[^/]*)?)$/, ":$1");
 }
 
-/** The same text for all spellings of a pattern. */
+/** A key that is the same for all spellings of a pattern. */
 export function functionKey({ module, function: name, arity }: FunctionPattern): string {
   return `${module}:${name.text}/${arity ?? "*"}`;
 }
@@ -79,14 +79,14 @@ export function matchesFunction(patterns: readonly FunctionPattern[], mfa: strin
   );
 }
 
-/** Compiles a function pattern of options that have passed their checks. @throws TypeError if it is not valid */
+/** Compiles a function pattern that has already been validated. @throws TypeError if it is not valid */
 export function validFunctionPattern(text: string): FunctionPattern {
   const compiled = functionPattern(text);
   if (typeof compiled === "string") throw new TypeError(`${text} ${compiled}`);
   return compiled;
 }
 
-/** The most general function that a pattern matches. No function has the arity 256, so only a pattern for every arity matches it. */
+/** A `module:function/arity` that stands for the whole pattern. "Any arity" becomes 256, which no pattern with a fixed arity matches. */
 export function exampleFunction({ module, function: name, arity = 256 }: FunctionPattern): string {
   return `${module}:${name.text}/${arity}`;
 }

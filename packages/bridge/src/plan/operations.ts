@@ -3,17 +3,17 @@
  *
  * | operation | signal |
  * |---|---|
- * | `call` | `{'$gen_call', From, Request}`, and what `gen_event:call` sends; functions by `erpc:call` or `rpc:call` |
- * | `cast` | `{'$gen_cast', Request}`; functions by `erpc:cast` or `rpc:cast` |
+ * | `call` | `{'$gen_call', From, Request}`, the request of `gen_event:call`, or a function run by `erpc:call` or `rpc:call` |
+ * | `cast` | `{'$gen_cast', Request}`, or a function run by `erpc:cast` or `rpc:cast` |
  * | `info` | any other message |
  * | `reply` | `{Reference, Answer}`, `{[alias\|Reference], Answer}`, `{rex, Answer}`, an `io_reply`, any plain message to an alias |
- * | `io` | `{io_request, ...}`: it can make the receiver apply any function |
- * | `system` | `{system, From, Request}`: `sys`, `gen_server:stop` |
- * | `spawn` | `spawn_request`, except that of `erpc`; requests that make servers of OTP and Elixir run functions: see `classify.ts` |
+ * | `io` | `{io_request, ...}`, which can make the receiver apply any function |
+ * | `system` | `{system, From, Request}`, as sent by `sys` and `gen_server:stop` |
+ * | `spawn` | a `spawn_request` not sent by `erpc`, or a request that makes an OTP or Elixir server run a function (see `classify.ts`) |
  * | `monitor`, `link` | `monitor/2`, `link/1` |
  * | `exit` | `exit/2`, and the messages `{'EXIT', Pid, Reason}` and `{'DOWN', ...}`, which a process cannot tell from the real ones |
  * | `group_leader` | `group_leader/2` |
- * | `group` | not a signal: the export of a process group |
+ * | `group` | the export of a process group, which is not a signal |
  */
 export const OPERATIONS = [
   "call",

@@ -8,11 +8,11 @@ import type { TrunkOptions } from "./trunk-options.ts";
 
 /** The bridge's node in one cluster. */
 export interface OwnClusterOptions {
-  /** The bridge's node name there. */
+  /** The bridge's node name in this cluster. */
   readonly node: string;
   readonly cookie: NodeOptions["cookie"];
   readonly listen?: { readonly host?: string; readonly port?: number };
-  /** The epmd to register with; `false` for none. */
+  /** The epmd to register with. With `false`, the bridge does not register. */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
   /**
    * Starts an epmd in this process, either only if none is running (`auto`) or in any case (`always`). It listens on loopback and on
@@ -21,7 +21,7 @@ export interface OwnClusterOptions {
    */
   readonly embeddedEpmd?: "auto" | "always" | "never";
   readonly resolver?: NodeResolver;
-  /** Distribution over TLS, as `-proto_dist inet_tls` does it. @default plain TCP */
+  /** Distribution over TLS, for nodes that run with `-proto_dist inet_tls`. @default plain TCP */
   readonly tls?: NodeTls;
   /** Nodes that are always kept connected. @default none */
   readonly hosts?: readonly string[];
@@ -31,20 +31,20 @@ export interface OwnClusterOptions {
   readonly tickTimeSeconds?: number;
 }
 
-/** A topology; see `@isthmus/strategies`. */
+/** A discovery strategy and its options, which libcluster calls a topology. See `@isthmus/strategies`. */
 export type DiscoveryOptions = Omit<TopologySpecification, "hooks" | "connect" | "disconnect" | "listNodes">;
 
 /** A cluster of another site, reached over the trunk between that site's bridge and ours. */
 export interface RemoteClusterOptions {
-  /** Name of the site; see {@link BridgeOptions.trunk}. */
+  /** The site's name in {@link BridgeOptions.trunk}. */
   readonly site: string;
-  /** The cluster of this site that it is linked with. @default the only one */
+  /** The local cluster that this cluster is linked to. @default the only local cluster */
   readonly joins?: string;
-  /** The cluster's name in the configuration of that site. @default the same */
+  /** The cluster's name in the other site's configuration. @default the same name as here */
   readonly as?: string;
 }
 
-/** A cluster of this site, or one of another. */
+/** A local cluster, or a cluster at another site. */
 export type ClusterOptions = OwnClusterOptions | RemoteClusterOptions;
 
 /** Whether a cluster belongs to another site. */
@@ -70,7 +70,7 @@ export interface CommonRouteOptions {
   readonly balance?: Balance;
   /** A registered name that shows that a node is ready. The node gets calls only while it has this name. @default none */
   readonly ready?: string;
-  /** Among several routes for the same name or function, the lowest priority that can answer is used. @default 0 */
+  /** Among several routes for the same name or function, the available route with the lowest priority is used. @default 0 */
   readonly priority?: number;
   /** This route's share of the callers, among routes with the same priority. @default 1 */
   readonly weight?: number;
@@ -111,13 +111,13 @@ export const DEFAULT_POOL_NAME = "default";
 /** The default of {@link BridgeOptions.silentAfterMs}. */
 export const DEFAULT_SILENT_AFTER_MS = 1000;
 
-/** `log`: signals that the rules deny are forwarded and logged. */
+/** With `log`, signals that the rules deny are logged and forwarded anyway. */
 export type PolicyMode = "enforce" | "log";
 
 /** The default of {@link MirrorOptions.max}. */
 export const DEFAULT_MAX_MIRRORS = 64;
 
-/** The `as` of mirrors that have the names of their nodes. */
+/** The value of {@link MirrorOptions.as} that gives each mirror the same name as its real node. */
 export const OWN_NAMES = "{name}@{host}";
 
 /** Mirrors nodes of one cluster in another, each with a name and port of its own. */
@@ -129,10 +129,13 @@ export interface MirrorOptions {
   /** Patterns of node names. @default all visible nodes */
   readonly nodes?: readonly string[];
   /**
-   * The name of a mirror. `{name}` and `{host}` are the two parts of the node's name. A mirror with exactly that name,
-   * `{name}@{host}`, is not registered with epmd and does not listen: it connects to the nodes of `from` by itself.
-   * Before the `@`, the dots and colons of `{host}` become dashes, so `{name}-{host}@...` gives replicas such as `app@10.0.0.5`
-   * different names.
+   * The name of a mirror, in which `{name}` and `{host}` stand for the two parts of the real node's name.
+   *
+   * With `{name}@{host}`, the mirror has the real node's name. It then neither listens nor registers with epmd, and connects to the
+   * nodes of `from` by itself.
+   *
+   * If `{host}` is used before the `@`, its dots and colons become dashes. So `{name}-{host}@...` gives different names to replicas
+   * such as `app@10.0.0.5` and `app@10.0.0.6`.
    * @default `{name}@` and the host of the bridge's own name in `from`
    */
   readonly as?: string;
@@ -153,14 +156,14 @@ export interface GroupOptions {
   /** Patterns of group names in Erlang or Elixir syntax: `orders`, `{room,*}`, `Shop.Carts`, `<<"users">>`. */
   readonly groups: readonly string[];
   /**
-   * `members`: each member joins the group in `from` by its proxy pid. `fan_out`: one process of the bridge joins for all
-   * members, and forwards each message to every one of them; a message crosses only once.
+   * With `members`, each member joins the group in `from` with its proxy pid. With `fan_out`, one bridge process joins instead and
+   * forwards each message to all members, so a broadcast crosses only once.
    * @default "members"
    */
   readonly mode?: "members" | "fan_out";
   /**
    * Also forwards messages that are sent to the group's name at the bridge's node, as `Phoenix.PubSub.direct_broadcast` sends
-   * them. Only for names that are atoms and not registered there.
+   * them. This works only if the group's name is an atom that is not registered on the bridge's node.
    * @default false
    */
   readonly named?: boolean;
@@ -170,16 +173,16 @@ export interface GroupOptions {
    * @default false
    */
   readonly presence?: boolean;
-  /** Maximum number of members across all groups. Further members are left out, which is logged once. @default 100000 */
+  /** Maximum number of members across all groups. Further members are not exported, and the bridge logs that once. @default 100000 */
   readonly maxMembers?: number;
   /** Maximum number of members of one group. @default 10000 */
   readonly maxMembersPerGroup?: number;
 }
 
 /**
- * Two clusters with full trust, for one application in two places. Every signal crosses between them: nothing is sealed,
- * classified or denied, and no rule can restrict it. The nodes of each are mirrored in the other one under their own names, unless
- * `mirrors` has an entry for that direction.
+ * Two clusters with full trust, for running one application across both. Every signal crosses, pids are not encrypted, and rules do
+ * not apply. Each cluster's nodes are mirrored in the other cluster under their own names, unless `mirrors` has an entry for that
+ * direction.
  */
 export interface PairOptions {
   readonly clusters: readonly [string, string];
@@ -193,14 +196,14 @@ export interface PairOptions {
 
 /**
  * One rule of a policy. The first rule that matches a signal decides. A rule applies to registered names (`names`), pids and
- * aliases (`pid`), functions (`rpc`) or process groups (`groups`); a `deny` with none of the four applies to everything.
+ * aliases (`pid`), functions (`rpc`) or process groups (`groups`). A `deny` with none of the four applies to everything.
  */
 export interface PolicyRule {
   /** The name of the rule in the log. @default its index: `policy[2]` */
   readonly id?: string;
   readonly action: "allow" | "deny";
   /**
-   * With `log`, the rule is only tried out. The rules after it decide, and what it would have done is counted and logged.
+   * With `log`, the rule is a dry run. Its decisions are counted and logged, but the rules after it decide.
    * @default "enforce"
    */
   readonly mode?: PolicyMode;
@@ -214,18 +217,18 @@ export interface PolicyRule {
   readonly toNodes?: readonly string[];
   /** Patterns of registered names in the receiving cluster, as in Elixir: `orders`, `MyApp.*`. */
   readonly names?: readonly string[];
-  /** Signals to pids and aliases. */
+  /** Applies the rule to signals that are sent to pids and aliases. */
   readonly pid?: true;
-  /** `module:function/arity`; the function may contain `*` for any characters; the arity may be `*` or missing for any. */
+  /** Functions, written as `module:function/arity`. The function name may contain `*`. An arity that is `*` or left out matches any. */
   readonly rpc?: readonly string[];
   /**
-   * Patterns of process groups that `to` exports to `from`, as in `GroupOptions.groups`: `{room,*}`. `toNodes` are the nodes of the members.
+   * Patterns of the process groups that `to` exports to `from`, such as `{room,*}`. `toNodes` then matches the members' nodes.
    */
   readonly groups?: readonly string[];
   /**
    * `send` stands for call, cast, info and reply. A call to a process starts with a monitor, so allowing `call` also allows
    * `monitor`, and denying `monitor` also denies `call`.
-   * @default for `allow` call, cast, info, reply and monitor (with `pid` also link, with `rpc` only call and cast); all for `deny`
+   * @default all operations for `deny`. For `allow` it is `send` and `monitor`, plus `link` with `pid`, or only `call` and `cast` with `rpc`.
    */
   readonly operations?: readonly (Operation | "send")[];
   /** For `rpc`, the nodes that run the functions. */
@@ -251,9 +254,9 @@ export interface PolicyRule {
 
 /** Limits of a bridge. */
 export interface BridgeLimits {
-  /** How many incarnations of other clusters' nodes one cluster may learn about. @default 65536 */
+  /** How many nodes of other clusters one cluster may see pids from. A node counts again after each restart. @default 65536 */
   readonly maxIdentities: number;
-  /** Maximum size of a message, in bytes. A larger one is answered with `system_limit`. @default 128 MiB */
+  /** Maximum size of a message, in bytes. The sender of a larger one gets `system_limit`. @default 128 MiB */
   readonly maxMessageBytes: number;
   /** Maximum number of links and monitors per cluster. One node may use a quarter of them, and each takes 1 KB. @default 65536 */
   readonly maxRelations: number;
@@ -304,7 +307,7 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly trunk?: TrunkOptions;
   /** Rules of the policy, which are checked before the routes. The first that matches decides. @default none */
   readonly policy?: readonly PolicyRule[];
-  /** `log`: signals that the rules deny are forwarded and logged. @default "enforce" */
+  /** With `log`, signals that the rules deny are logged and forwarded anyway. @default "enforce" */
   readonly policyMode?: PolicyMode;
   readonly limits?: Partial<BridgeLimits>;
   /** Records calls as spans. @default none */
@@ -312,8 +315,8 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly logger?: Logger;
   readonly clock?: Clock;
   /**
-   * A file that keeps proxy pids valid after a restart of the bridge. Each bridge needs its own. @default none: proxy pids
-   * are dead after a restart
+   * A file that keeps proxy pids valid after a restart of the bridge. Each bridge needs its own.
+   * @default none, so proxy pids are dead after a restart
    */
   readonly stateFile?: string;
   /** Keeps proxy pids valid when another bridge takes over. @default none */
@@ -328,7 +331,7 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
 /** Options whose routes may export names and functions. */
 export type AnyBridgeOptions = BridgeOptions<AnyRouteOptions>;
 
-/** Shared by a bridge and those that can take over from it. */
+/** The settings that an active bridge shares with its standbys. */
 export interface TakeoverOptions {
   /** At least 16 characters, and the same in all of these bridges. Anyone who knows it can forge proxy pids. */
   readonly secret: string;

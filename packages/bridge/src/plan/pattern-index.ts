@@ -1,15 +1,15 @@
 import { endsOf } from "./pattern.ts";
 
 /**
- * Narrows a long list down to the items whose patterns may match a text, so that the cost of a lookup does not grow with the list.
- * A pattern is filed under the text before its first `*` and after its last one, or under a part in between if that is longer. The
- * caller still has to match the whole pattern.
+ * Narrows a long list down to the items whose patterns may match a string, so that the cost of a lookup does not grow with the list.
+ * A pattern is filed under its ends (the text before the first `*` and after the last) or under its longest part in between, whichever
+ * fewer patterns share. The caller still has to match the whole pattern.
  */
 export class PatternIndex<T> {
   readonly #items: readonly T[];
   readonly #literals = new Map<string, number[]>();
   readonly #byEnds = new Map<string, number[]>();
-  /** The lengths of the starts and ends in `#byEnds`. Real configurations have only a few different ones. */
+  /** The distinct prefix and suffix lengths in `#byEnds`. Real configurations have only a few. */
   readonly #lengths = new Map<string, readonly [start: number, end: number]>();
   readonly #byMiddle = new Map<string, number[]>();
   readonly #middleLengths = new Set<number>();
@@ -33,11 +33,13 @@ export class PatternIndex<T> {
       .split("*")
       .slice(1, -1)
       .reduce((one, other) => (other.length > one.length ? other : one), "");
-    if (middle.length > Math.max(start.length, end.length)) {
+    const ends = `${start}*${end}`;
+    const shares = (lists: Map<string, number[]>, key: string): number => lists.get(key)?.length ?? 0;
+    if (middle !== "" && shares(this.#byMiddle, middle) < shares(this.#byEnds, ends)) {
       add(this.#byMiddle, middle, index);
       this.#middleLengths.add(middle.length);
     } else {
-      add(this.#byEnds, `${start}*${end}`, index);
+      add(this.#byEnds, ends, index);
       this.#lengths.set(`${start.length} ${end.length}`, [start.length, end.length]);
     }
   }

@@ -4,16 +4,16 @@ import { RESERVED_NAMES } from "./reserved-names.ts";
 /** Maximum length of an atom, in characters. */
 export const MAX_NAME = 255;
 
-/** A literal text, or a pattern in which `*` stands for any characters. */
+/** A literal string, or a pattern in which `*` stands for any characters. */
 export interface Pattern {
   readonly text: string;
-  /** Whether it has no `*`. */
+  /** Whether the pattern has no `*`. */
   readonly literal: boolean;
   /** Whether the pattern matches the whole text. */
   matches(text: string): boolean;
 }
 
-/** Compiles a pattern. `*` stands for any characters, also for none. */
+/** Compiles a pattern. `*` matches zero or more characters. */
 export function pattern(text: string): Pattern {
   if (!text.includes("*")) return { text, literal: true, matches: (other) => other === text };
   const parts = text.split("*");
@@ -21,14 +21,13 @@ export function pattern(text: string): Pattern {
 }
 
 /**
- * The most general text that two patterns both match, or undefined if there is none. It may contain `*`, which then stands for
- * characters that no pattern lists.
+ * Returns a pattern for the strings that both patterns match, or undefined if there are none. For example, `a*` and `*b` give `a*b`.
  */
 export function intersection(one: string, other: string): string | undefined {
   if (pattern(one).matches(other)) return other;
   if (pattern(other).matches(one)) return one;
   if (!one.includes("*") || !other.includes("*")) return undefined;
-  // The stars of each can absorb the middle of the other, so only the ends have to agree.
+  // A `*` in one pattern can match the whole middle of the other, so only their starts and ends have to agree.
   const [start, end] = endsOf(one);
   const [otherStart, otherEnd] = endsOf(other);
   const first = start.startsWith(otherStart) ? start : otherStart.startsWith(start) ? otherStart : undefined;
@@ -47,7 +46,7 @@ export function endsOf(text: string): [start: string, end: string] {
 const ELIXIR_ATOM = /(?<=^|[{[,] *)(?::\w|[A-Z])[\w.@*]*/g;
 
 /**
- * Compiles a pattern of group names, which are compared in Erlang syntax without spaces. Without quotes it may have Elixir's atoms:
+ * Compiles a pattern of group names, which are compared in Erlang syntax without spaces. A pattern without quotes may use Elixir's atoms:
  * `Shop.*` is `'Elixir.Shop.*'`, and `{:room, *}` is `{room,*}`.
  */
 export function groupPattern(text: string): Pattern {
@@ -59,14 +58,14 @@ export function groupPattern(text: string): Pattern {
   return pattern(erlang.replace(/, +/g, ","));
 }
 
-/** Whether any of `patterns` matches. Undefined matches everything. */
+/** Whether any of `patterns` matches. If `patterns` is undefined, the result is true. */
 export function anyMatches(patterns: readonly Pattern[] | undefined, text: string): boolean {
   return patterns === undefined || patterns.some((one) => one.matches(text));
 }
 
 /**
- * The characters of `text` that match each `*` between `parts`; undefined without a match. A regular expression could take
- * exponential time for a hostile name.
+ * Matches `text` against a pattern that was split at each `*`, and returns what each `*` matched, or undefined. We avoid regular
+ * expressions, because a hostile name could make them take exponential time.
  */
 export function matchParts(parts: readonly string[], text: string): string[] | undefined {
   const first = parts[0]!;
@@ -86,8 +85,8 @@ export function matchParts(parts: readonly string[], text: string): string[] | u
 }
 
 /**
- * Translates an exported name to the registered one: `as` and `name` are patterns with the same number of `*`. Undefined when
- * `as` does not match `asked`, and for processes of OTP, which no pattern exports.
+ * Translates the name that a caller used to the registered name. `as` and `name` are patterns with the same number of `*`. The result
+ * is undefined if `as` does not match `asked`, or if either name belongs to an OTP process, which patterns never export.
  */
 export function nameByPattern(as: string, name: string, asked: string): string | undefined {
   if (RESERVED_NAMES.has(asked)) return undefined;

@@ -24,7 +24,7 @@ export interface Plan {
   readonly limits: BridgeLimits;
   readonly silentAfterMs: number;
   readonly pool: { readonly name: string } | undefined;
-  /** What each cluster can use at the bridge's node, by the id of that cluster. */
+  /** The names and functions that each cluster can use at the bridge's node, by cluster id. */
   readonly exports: ReadonlyMap<string, PlannedExports>;
   readonly rules: Rules;
 }
@@ -32,7 +32,7 @@ export interface Plan {
 /** Compiles options in which `findErrors` has found no error. */
 export function compilePlan(given: AnyBridgeOptions): Plan {
   const { routes, policy = [], mirrors = [], groups = [], pairs = [] } = given;
-  // The entries are copied, so that a program which changes its options later does not change what a running bridge allows.
+  // Copy the entries, so that mutating the options later cannot change what a running bridge allows.
   const options = withImplied({ ...given, ...copyOf({ routes, policy, mirrors, groups, pairs }) });
   const joined = joinedClusters(options);
   const bridges = new Map<string, string>();

@@ -3,11 +3,11 @@ import type { AnyRouteOptions, BridgeOptions, RouteOptions } from "./options.ts"
 
 /** The options that `checkOptions` examines. */
 export interface CheckedOptions<Route extends AnyRouteOptions = RouteOptions> extends BridgeOptions<Route> {
-  /** Where the program serves its status. It needs a port that the bridge does not use. */
+  /** The admin server's address, so that its port can be checked against the bridge's other ports. */
   readonly admin?: { readonly listen: { readonly host?: string; readonly port?: number } };
 }
 
-/** The same, with function routes. */
+/** {@link CheckedOptions} whose routes may also export functions. */
 export type AnyCheckedOptions = CheckedOptions<AnyRouteOptions>;
 
 /** An error or a warning about the options of a bridge. */

@@ -1,6 +1,6 @@
 /**
- * Registered names of OTP 25 to 29 and of Elixir. Messages to such a process can give control over its node, so no pattern of a
- * route or an `allow` rule matches them: it must list the literal name.
+ * The names that OTP 25 to 29 and Elixir register. A message to one of these processes can take control of its node, so patterns in
+ * routes and `allow` rules never match them. To allow one, the configuration must spell out its name.
  */
 export const RESERVED_NAMES: ReadonlySet<string> = new Set(
   [

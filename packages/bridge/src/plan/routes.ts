@@ -12,7 +12,7 @@ import { isTuple, parseViaName, type ViaName } from "./via-name.ts";
 
 /** Where one route, or one `rpc` rule, sends its calls. */
 export interface Target {
-  /** The entry of the configuration: `routes[2]`, or the id of the rule. */
+  /** Names the configuration entry, as `routes[2]` or by the rule's id. */
   readonly id: string;
   readonly to: string;
   /** Whether `to` belongs to another site. `nodes` then holds only that site's bridge. */
@@ -36,10 +36,10 @@ export interface NameTarget extends Target {
 /** A name, or a pattern of names, that one cluster can use at the bridge's node. */
 export interface NameExport {
   readonly from: string;
-  /** The text of the atom that callers use. */
+  /** The name that callers use, as the text of its atom. */
   readonly as: string;
   readonly isPattern: boolean;
-  /** `as` the way the configuration writes it. */
+  /** The same name, spelled as in the configuration. */
   readonly label: string;
   /** Sorted by priority. */
   readonly targets: readonly NameTarget[];
@@ -48,10 +48,10 @@ export interface NameExport {
 /** Functions that one cluster can call at the bridge's node. */
 export interface FunctionExport {
   readonly from: string;
-  /** The function the way the route or rule writes it. */
+  /** The function, spelled as in the route or rule. */
   readonly label: string;
   readonly pattern: FunctionPattern;
-  /** Whether it comes from an `rpc` rule. All exports of one rule share their only target. */
+  /** Whether the export comes from an `rpc` rule. A rule has one target, which all its functions share. */
   readonly isRule: boolean;
   /** Sorted by priority. */
   readonly targets: readonly Target[];
@@ -60,9 +60,9 @@ export interface FunctionExport {
 /** Everything that is exported to one cluster, in the order in which it is matched. */
 export interface PlannedExports {
   readonly names: readonly NameExport[];
-  /** Those of rules come first. */
+  /** Functions exported by rules come before those exported by routes. */
   readonly functions: readonly FunctionExport[];
-  /** `functions`, by `module:function`. */
+  /** An index of `functions` by `module:function`. */
   readonly functionIndex: PatternIndex<FunctionExport>;
 }
 
@@ -118,8 +118,8 @@ function exportsTo(
 }
 
 /**
- * The via name of a route, if it has one. Earlier releases read every tuple as a plain atom. So that their files still load, a tuple
- * that cannot be used as a via name keeps that meaning, and gets a warning.
+ * Returns a route's `{:global, name}` or `{:via, Module, name}`, if it has one. Earlier releases read every tuple as a plain atom. For
+ * compatibility, a tuple that is not a usable via name is still read that way, and gets a warning.
  */
 export function viaOf({ name, as }: RouteOptions, isRemote: boolean): ViaName | undefined {
   if (!isTuple(name) || as === undefined || isRemote) return undefined;
@@ -139,7 +139,7 @@ export function ruleId(rule: PolicyRule, index: number): string {
   return rule.id ?? `policy[${index}]`;
 }
 
-/** A rule without `nodes` exports nothing: it allows functions only at mirrors, where the caller chooses the node. */
+/** The functions that an `allow` rule exports. Without `nodes` it exports none, and only allows calls to mirrors. */
 function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
   const { mode, rpc = [], to: [to] = [] } = rule;
   if (mode === "log" || to === undefined || to === from) return [];

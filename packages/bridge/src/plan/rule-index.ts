@@ -6,17 +6,12 @@
  * the rules of the leaves back into their original order. Branches are split on first use, and small ones are never split.
  */
 import { groupBy } from "./group-by.ts";
-import { intersection } from "./pattern.ts";import { PatternIndex } from "./pattern-index.ts";
+import { intersection } from "./pattern.ts";
+import { PatternIndex } from "./pattern-index.ts";
 import type { CompiledRule } from "./rule.ts";
 
 /** The properties of a signal by which rules are indexed. */
-export type Lookup = readonly [
-  from: string,
-  to: string,
-  indexKey: string,
-  toNode: string,
-  fromNode: string,
-];
+export type Lookup = readonly [from: string, to: string, indexKey: string, toNode: string, fromNode: string];
 
 /** A rule's patterns for each property of a {@link Lookup}. */
 const LEVELS: readonly ((rule: CompiledRule) => readonly string[] | undefined)[] = [
@@ -33,6 +28,34 @@ const MAX_CACHED = 64;
 /** Checking this many rules one by one is faster than another lookup. */
 const MAX_LEAF = 4;
 
+type Leaf = readonly CompiledRule[];
+
+/** Merges the leaves of a lookup on demand. It is not a generator, because it runs for every signal that misses the router's cache. */
+class Candidates {
+  readonly #leaves: readonly Leaf[];
+  readonly #cursors: number[];
+
+  constructor(leaves: readonly Leaf[]) {
+    this.#leaves = leaves;
+    this.#cursors = leaves.map(() => 0);
+  }
+
+  /** Returns the next rule in order, or undefined at the end. */
+  next(): CompiledRule | undefined {
+    const leaves = this.#leaves;
+    const cursors = this.#cursors;
+    let next: CompiledRule | undefined;
+    for (let i = 0; i < leaves.length; i++) {
+      const rule = leaves[i]!.at(cursors[i]!);
+      if (rule !== undefined && (next === undefined || rule.position < next.position)) next = rule;
+    }
+    if (next === undefined) return undefined;
+    // A rule with several patterns can be in several leaves.
+    for (let i = 0; i < leaves.length; i++) while (leaves[i]!.at(cursors[i]!) === next) cursors[i]!++;
+    return next;
+  }
+}
+
 /** An index of rules, which is also a branch of a larger index. */
 export class RuleIndex {
   readonly #rules: readonly CompiledRule[];
@@ -41,6 +64,9 @@ export class RuleIndex {
   /** For each pattern of nodes that was looked up, the rules that match at least one of those nodes. */
   #overlapping: Map<string, RuleIndex> | undefined;
 
+  /** The same lookup is usually repeated for each operation. */
+  #last: { readonly lookup: Lookup; readonly hasPatterns: boolean; readonly leaves: Leaf[] } | undefined;
+
   /** @param rules sorted by position */
   constructor(rules: readonly CompiledRule[], level = 0) {
     this.#rules = rules;
@@ -48,28 +74,20 @@ export class RuleIndex {
   }
 
   /**
-   * Yields the rules that may match, in order. The caller still has to check each of them.
+   * Finds the rules that may match. The caller still has to check each of them.
    * @param hasPatterns whether the lookup's nodes are patterns. A rule is then a candidate if it matches any of their nodes.
    */
-  *candidates(lookup: Lookup, hasPatterns = false): Generator<CompiledRule, void> {
-    const leaves: (readonly CompiledRule[])[] = [];
-    this.#collect(lookup, hasPatterns, leaves);
-    const cursors = leaves.map(() => 0);
-    for (let last = -1; ; ) {
-      let next: CompiledRule | undefined;
-      for (let i = 0; i < leaves.length; i++) {
-        // A rule with several patterns can be in several leaves.
-        let rule = leaves[i]![cursors[i]!];
-        while (rule !== undefined && rule.position <= last) rule = leaves[i]![++cursors[i]!];
-        if (rule !== undefined && (next === undefined || rule.position < next.position)) next = rule;
-      }
-      if (next === undefined) return;
-      last = next.position;
-      yield next;
+  candidates(lookup: Lookup, hasPatterns = false): Candidates {
+    let last = this.#last;
+    if (last?.hasPatterns !== hasPatterns || last.lookup.some((value, i) => value !== lookup[i])) {
+      last = { lookup, hasPatterns, leaves: [] };
+      this.#collect(lookup, hasPatterns, last.leaves);
+      this.#last = last;
     }
+    return new Candidates(last.leaves);
   }
 
-  #collect(lookup: Lookup, hasPatterns: boolean, leaves: (readonly CompiledRule[])[]): void {
+  #collect(lookup: Lookup, hasPatterns: boolean, leaves: Leaf[]): void {
     const value = lookup[this.#level]!;
     if (this.#rules.length <= MAX_LEAF || this.#level === LEVELS.length) leaves.push(this.#rules);
     else if (hasPatterns && this.#level >= FIRST_NODE_LEVEL && value.includes("*"))
@@ -86,7 +104,8 @@ export class RuleIndex {
     const overlaps = (rule: CompiledRule): boolean =>
       LEVELS[this.#level]!(rule)?.some((text) => intersection(nodes, text) !== undefined) ?? true;
     branch = new RuleIndex(nodes === "*" ? this.#rules : this.#rules.filter(overlaps), this.#level + 1);
-    if (this.#overlapping === undefined || this.#overlapping.size >= MAX_CACHED) this.#overlapping = new Map();
+    if (this.#overlapping === undefined || this.#overlapping.size >= MAX_CACHED)
+      this.#overlapping = new Map();
     this.#overlapping.set(nodes, branch);
     return branch;
   }

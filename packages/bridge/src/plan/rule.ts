@@ -6,7 +6,7 @@ import { anyMatches, groupPattern, type Pattern, pattern } from "./pattern.ts";
 import { narrowed } from "./pattern-index.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 
-/** The operations of an `allow` without `operations`. */
+/** The operations that an `allow` rule covers if it does not list any. */
 export const DEFAULT_OPERATIONS: Readonly<Record<Subject, readonly Operation[]>> = {
   name: ["call", "cast", "info", "reply", "monitor"],
   pid: ["call", "cast", "info", "reply", "monitor", "link"],
@@ -14,33 +14,34 @@ export const DEFAULT_OPERATIONS: Readonly<Record<Subject, readonly Operation[]>>
   group: ["group"],
 };
 
+const SEND = bitOf("call") | bitOf("cast") | bitOf("info") | bitOf("reply");
 const MAX_SHOWN = 5;
-/** A function: `module:function/arity`. */
+/** Matches `module:function/arity`. */
 export const FUNCTION = /^[^\s:]+:\S+\/\d{1,3}$/;
 
 /** The kinds of target that a rule can apply to. */
 export type Subject = "name" | "pid" | "rpc" | "group";
 
-/** A rule of the configuration, or one that a route, group or pair implies, prepared for matching. */
+/** A rule that is prepared for matching. It comes from `policy`, or is implied by a route, group or pair. */
 export class CompiledRule {
   readonly id: string;
   readonly rule: PolicyRule;
   /** The rule's place among all rules of the plan. A default rule has the position `Infinity`. */
   readonly position: number;
   readonly allows: boolean;
-  /** `mode: log`: the rule does not decide, and what it would have done is counted and logged. */
-  readonly isTried: boolean;
+  /** Whether the rule is a dry run (`mode: log`). Its decisions are then only counted and logged. */
+  readonly isDryRun: boolean;
   /** Undefined for a rule that applies to everything. */
   readonly subject: Subject | undefined;
   /** The patterns of its names or groups, or of its functions as `module:function`. */
   readonly targets: readonly Pattern[];
   readonly functions: readonly FunctionPattern[];
   readonly fromNodes: readonly Pattern[] | undefined;
-  /** `toNodes`, or the `nodes` that run its functions. */
+  /** The receiving nodes, from `toNodes` or from the `nodes` of an `rpc` rule. */
   readonly toNodes: readonly Pattern[] | undefined;
   /** One bit for each index of {@link OPERATIONS}. */
   readonly operations: number;
-  /** Set for the rule of a via route, whose name means nothing on a mirrored node. */
+  /** Whether the rule is skipped at mirrors. A route to a global or via name needs this, because only the bridge knows its `as`. */
   readonly isBridgeOnly: boolean;
 
   /** @throws TypeError for an invalid function pattern */
@@ -49,7 +50,7 @@ export class CompiledRule {
     this.rule = rule;
     this.position = position;
     this.allows = rule.action === "allow";
-    this.isTried = rule.mode === "log";
+    this.isDryRun = rule.mode === "log";
     this.subject = subjectOf(rule);
     this.functions = rule.rpc?.map(validFunctionPattern) ?? [];
     this.targets =
@@ -62,7 +63,7 @@ export class CompiledRule {
     this.isBridgeOnly = isBridgeOnly;
   }
 
-  /** Whether it applies to signals between these clusters. */
+  /** Whether the rule applies to signals between these clusters. */
   between(from: string, to: string): boolean {
     return (this.rule.from?.includes(from) ?? true) && (this.rule.to?.includes(to) ?? true);
   }
@@ -71,7 +72,7 @@ export class CompiledRule {
     return (this.operations & (1 << operation)) !== 0;
   }
 
-  /** Whether it applies to a registered name, a `module:function/arity`, a group, or pids. */
+  /** Whether the rule applies to a registered name, a `module:function/arity`, a group, or pids. */
   isAbout(subject: Subject, target: string): boolean {
     if (this.subject === undefined) return true;
     if (this.subject !== subject) return false;
@@ -88,7 +89,7 @@ export class CompiledRule {
     );
   }
 
-  /** Describes what the rule does apply to, for cases where {@link CompiledRule.isAbout} is false. */
+  /** Tells `--explain` why {@link CompiledRule.isAbout} was false, by naming the rule's own targets. */
   otherTargets(subject: Subject): string {
     if (this.subject !== subject) return `not about ${subject === "rpc" ? "function" : subject}s`;
     const written = this.rule.names ?? this.rule.rpc ?? this.rule.groups ?? [];
@@ -96,14 +97,14 @@ export class CompiledRule {
     return `only for ${written.slice(0, MAX_SHOWN).join(", ")}${more}`;
   }
 
-  /** The patterns under which it is indexed. {@link indexKey} makes the matching text. */
+  /** The patterns under which the rule is indexed. They match the strings that {@link indexKey} returns. */
   get indexPatterns(): string[] {
     if (this.subject === undefined) return ["*"];
     return this.subject === "pid" ? ["pid "] : this.targets.map(({ text }) => `${this.subject} ${text}`);
   }
 }
 
-/** The text under which the rules about a target are looked up. */
+/** The key for looking up the rules about a target. */
 export function indexKey(subject: Subject, target: string): string {
   if (subject === "pid") return "pid ";
   return `${subject} ${subject === "rpc" ? target.slice(0, target.lastIndexOf("/")) : target}`;
@@ -120,12 +121,15 @@ function textOf({ text }: Pattern): string {
 
 function operationBits({ action, operations }: PolicyRule, subject: Subject | undefined): number {
   const given = operations ?? (action === "deny" ? OPERATIONS : DEFAULT_OPERATIONS[subject ?? "pid"]);
-  const words = given.flatMap((one): Operation[] =>
-    one === "send" ? ["call", "cast", "info", "reply"] : [one],
-  );
+  let bits = 0;
+  for (const word of given) bits |= word === "send" ? SEND : bitOf(word);
   // A call to a process starts with a monitor. If the monitor were denied, the caller would get `noproc` for a call that ran.
-  if (action === "allow" && subject !== "rpc" && words.includes("call")) words.push("monitor");
-  return words.reduce((bits, word) => bits | (1 << OPERATIONS.indexOf(word)), 0);
+  const needsMonitor = action === "allow" && subject !== "rpc" && (bits & bitOf("call")) !== 0;
+  return needsMonitor ? bits | bitOf("monitor") : bits;
+}
+
+function bitOf(operation: Operation): number {
+  return 1 << OPERATIONS.indexOf(operation);
 }
 
 function subjectOf({ names, rpc, groups, pid }: PolicyRule): Subject | undefined {

@@ -1,5 +1,5 @@
 /**
- * Puts all rules of a bridge in order: those of the configuration, then those that routes and groups imply, then the defaults.
+ * Puts all rules of a bridge in order: first `policy`, then the rules that routes and groups imply, then the defaults.
  * Between two clusters with full trust, a single rule that allows everything replaces them.
  */
 import { OPERATIONS } from "./operations.ts";
@@ -25,6 +25,7 @@ interface Uncompiled {
 export class Rules {
   /** The rules of the configuration, with the same indexes as in `policy`. */
   readonly written: readonly CompiledRule[];
+  readonly hasNodeConditions: boolean;
   /** The rules with a condition on nodes. */
   readonly forNodes: RuleIndex;
   /** The `allow` rules with a condition on nodes. */
@@ -49,10 +50,11 @@ export class Rules {
     this.written = this.#ordered.slice(0, policy.length);
     this.#index = new RuleIndex(this.#ordered);
     const forNodes = this.#ordered.filter((rule) => (rule.fromNodes ?? rule.toNodes) !== undefined);
+    this.hasNodeConditions = forNodes.length > 0;
     this.forNodes = new RuleIndex(forNodes);
     this.allowsForNodes = new RuleIndex(forNodes.filter(({ allows }) => allows));
     this.#exporting = this.written.filter(
-      (one) => one.allows && !one.isTried && one.rule.nodes !== undefined,
+      (one) => one.allows && !one.isDryRun && one.rule.nodes !== undefined,
     );
     for (const { from, to } of [...routes, ...groups, ...mirrors])
       this.#connected.add(directionKey(from, to)).add(directionKey(to, from));
@@ -69,23 +71,34 @@ export class Rules {
   }
 
   /**
-   * Yields the rules for signals from one cluster to another, in order. The last one matches everything.
-   * @param lookup skips most of the rules that cannot match it. Without it, even the rules for other clusters are included.
+   * Returns the first rule for signals from one cluster to another that passes `test`. If none does, the result is the default deny.
+   * @param lookup skips most of the rules that cannot match it. Without it, even the rules for other clusters are tested.
    */
-  *inOrder(from: string, to: string, lookup?: Lookup): Generator<CompiledRule, void> {
+  find(
+    from: string,
+    to: string,
+    lookup: Lookup | undefined,
+    test: (rule: CompiledRule) => boolean,
+  ): CompiledRule {
     const trust = this.#trust.size === 0 ? undefined : this.#trust.get(directionKey(from, to));
-    if (trust !== undefined) return yield trust;
-    yield* lookup === undefined ? this.#ordered : this.#index.candidates(lookup);
-    yield* this.#defaults(from, to);
+    if (trust !== undefined) return trust;
+    let rule: CompiledRule | undefined;
+    if (lookup === undefined) rule = this.#ordered.find(test);
+    else {
+      const candidates = this.#index.candidates(lookup);
+      do rule = candidates.next();
+      while (rule !== undefined && !test(rule));
+    }
+    return rule ?? this.#defaults(from, to).find(test) ?? DEFAULT_DENY;
   }
 
   #defaults(from: string, to: string): CompiledRule[] {
     const key = directionKey(from, to);
-    if (this.#connected.has(key)) return [PIDS, DEFAULT_DENY];
+    if (this.#connected.has(key)) return [PIDS];
     // If `to` may run functions in `from`, their results have to get back.
     const hasReplies = this.#hasReplies.get(key) ?? this.#exporting.some((one) => one.between(to, from));
     this.#hasReplies.set(key, hasReplies);
-    return hasReplies ? [REPLIES, DEFAULT_DENY] : [DEFAULT_DENY];
+    return hasReplies ? [REPLIES] : [];
   }
 }
 

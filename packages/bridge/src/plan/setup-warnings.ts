@@ -1,4 +1,4 @@
-/** Warnings about cookies, ports, secrets and the entries that open a lot at once. None of them depends on the rules. */
+/** Warnings about cookies, ports, secrets and settings that give broad access. None of them depends on the rules. */
 import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, type OptionPath } from "@isthmus/wire";
@@ -12,7 +12,7 @@ const DEFAULT_EPMD_PORT = 4369;
 
 type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
 
-/** Reports these warnings for options that have no errors. */
+/** Reports the warnings about the setup. The options must have no errors. */
 export function warnAboutSetup(options: AnyCheckedOptions, warn: Report): void {
   const own = Object.entries(options.clusters).flatMap(([id, one]) =>
     isRemote(one) ? [] : [[id, one] as const],
@@ -62,7 +62,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     if (open.length > 0)
       warn(
         path,
-        `makes nodes of ${open.join(" and ")} dial hosts of the other cluster, and a hostile node there can use that to join them. Block their network access to hosts outside their cluster, or use tls with verification there.`,
+        `shows real node names to ${open.join(" and ")}, whose nodes may then dial the other cluster's hosts directly. A hostile node on such a host could use that connection to join them. Block those connections with a firewall, or use tls with verification in ${open.join(" and ")}.`,
       );
   };
   mirrors.forEach(({ from, as }, i) => {
@@ -71,14 +71,14 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
   if (policyMode === "log")
     warn(
       ["policyMode"],
-      "forwards what the rules deny. To try out a single rule, set mode: log on that rule instead.",
+      "is log, so the bridge forwards signals even if the rules deny them. To try out a single rule, set mode: log on that rule instead.",
     );
   groups.forEach(({ from, to, groups: patterns, presence }, i) => {
     const all = patterns.indexOf("*");
     if (all >= 0)
       warn(
         ["groups", i, "groups", all],
-        `shows ${from} the members of every group of ${to}, now or later, and lets it send to them. List the groups instead.`,
+        `lets ${from} see and send to the members of every group in ${to}, including groups that are added later. List the groups instead.`,
       );
     if (presence === true) checkHosts([from, to], ["groups", i, "presence"]);
   });
@@ -86,7 +86,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
   pairs.forEach(({ clusters: [one, other] }, i) => {
     warn(
       ["pairs", i, "trust"],
-      `opens everything: any node of ${one} can run any code on any node of ${other}, and the reverse. No rule can restrict this.`,
+      `lets any node of ${one} run any code on any node of ${other}, and vice versa. No rule can restrict this.`,
     );
   });
 
@@ -107,7 +107,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
   if (admin !== undefined && !isLoopback(host))
     warn(
       ["admin", "listen", "host"],
-      `shows the state of the bridge to everyone who can reach ${host}. Use 127.0.0.1, or protect the port with a firewall.`,
+      `shows the bridge's status to everyone who can reach ${host}. Use 127.0.0.1, or protect the port with a firewall.`,
     );
 }
 
@@ -127,9 +127,9 @@ function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnC
     const isWithin = (port = 0): boolean => ports !== undefined && ports.from <= port && port <= ports.to;
     const other = own.find(([, { listen }]) => isWithin(listen?.port));
     if (epmds.some(isWithin))
-      warn(["mirrors", i, "ports"], "include the port of epmd. Choose another range.");
+      warn(["mirrors", i, "ports"], "includes the port of epmd. Choose another range.");
     else if (other !== undefined)
-      warn(["mirrors", i, "ports"], `include the port of ${other[0]}. Choose another range.`);
+      warn(["mirrors", i, "ports"], `includes the port of ${other[0]}. Choose another range.`);
   });
 }
 

@@ -5,7 +5,7 @@ import type { OptionPath } from "@isthmus/wire";
 
 /** Which calls are recorded as spans, and where the spans are sent. */
 export interface TracingOptions {
-  /** The fraction of calls to sample, from 0 to 1. A call with a trace label follows the label's sampled flag. @default 0.01 */
+  /** The fraction of calls to sample, from 0 to 1. If the caller sent a trace context, its sampled flag decides instead. @default 0.01 */
   readonly sample?: number;
   /** @default none, and the slowest calls appear only in the status */
   readonly otlp?: OtlpOptions;
@@ -17,13 +17,13 @@ export interface OtlpOptions {
   readonly url: string;
   /** Headers for each request, such as an API key. They are never logged. @default none */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Attributes of all spans. @default `service.name` is `isthmus` */
+  /** Resource attributes, which apply to all spans. @default `service.name` is `isthmus` */
   readonly resource?: Readonly<Record<string, string>>;
   /** @default false */
   readonly gzip?: boolean;
   /** How long one request may take. @default 10000 */
   readonly timeoutMs?: number;
-  /** For `https`. @default Node.js's certificate authorities, and no client certificate */
+  /** Certificates for an `https` URL. @default Node.js's certificate authorities, and no client certificate */
   readonly tls?: Pick<SecureContextOptions, "ca" | "cert" | "key">;
 }
 
@@ -48,24 +48,25 @@ export function checkTracing(
   }
 }
 
-/** Why this is not a collector's URL, as the rest of a sentence; undefined if it is. */
+/** Checks a collector's URL. Returns the problem as the rest of a sentence, or undefined. */
 export function collectorProblem(url: string): string | undefined {
   try {
     // Parse it the way a request does, which also decodes the password.
     if (/^https?:$/.test(urlToHttpOptions(new URL(url)).protocol!)) return undefined;
   } catch {
-    if (/^https?:.*@/.test(url)) return "is not an address. In a password write % # / ? as %25 %23 %2F %3F.";
+    if (/^https?:.*@/.test(url))
+      return "is not a valid URL. If its password contains %, #, / or ?, write them as %25, %23, %2F and %3F.";
   }
-  return "must be an address with http:// or https://, such as http://collector:4318.";
+  return "must be a URL that starts with http:// or https://, such as http://collector:4318.";
 }
 
-/** Why this header cannot be sent, as the rest of a sentence; undefined if it can. */
+/** Checks that a header can be sent. Returns the problem as the rest of a sentence, or undefined. */
 export function headerProblem(name: string, value: string): string | undefined {
   try {
     validateHeaderName(name);
     validateHeaderValue(name, value);
     return undefined;
   } catch {
-    return "is not a header that HTTP allows. Use a name without spaces, and one line of ASCII as the value.";
+    return "is not a valid HTTP header. Use a name without spaces, and one line of ASCII as the value.";
   }
 }

@@ -7,7 +7,7 @@ import type {
 } from "@isthmus/trunk";
 import type { BackoffOptions } from "@isthmus/wire";
 
-/** Our site, and its trunks to others. */
+/** This site's name, and its connections to the bridges of other sites. */
 export interface TrunkOptions {
   /** Our site's name. */
   readonly site: string;
@@ -19,9 +19,9 @@ export interface TrunkOptions {
   readonly sites: Readonly<Record<string, SiteOptions>>;
 }
 
-/** Another site. */
+/** How to reach and authenticate another site. */
 export interface SiteOptions extends CredentialOptions {
-  /** The ways to connect to it, which are tried in turn. Leave this out for a site that connects to us. */
+  /** The transports for connecting to the site, which are tried in turn. Leave this out for a site that connects to us. */
   readonly open?: readonly OpenWire[];
   /** Delays between attempts to connect. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;

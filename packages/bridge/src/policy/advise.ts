@@ -3,22 +3,21 @@ import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import type { Denial } from "./audit-record.ts";
 import { shippedWith } from "./standard-modules.ts";
 
-/** A denied signal, and what would allow it. */
+/** A denied signal, and the configuration entry that would allow it. */
 export interface AdvisedDenial extends Denial {
   /**
-   * An entry to add to the configuration. We propose none where a person should think first, which means for
-   * functions of OTP and Elixir, exits, system messages, OTP's registered names, and anything that a
-   * configured rule denies.
+   * An entry to add to the configuration. It is missing if allowing the signal is risky or was ruled out on purpose: for OTP and Elixir
+   * functions, exits, system messages, OTP's registered names, and anything that a configured rule denies.
    */
   readonly allow?: {
-    /** The key of the configuration that gets the entry. */
+    /** The top-level key to add the entry to. */
     readonly under: "routes" | "policy";
-    /** Lines of YAML, indented by two. */
+    /** Lines of YAML, indented by two spaces. */
     readonly entry: string;
   };
 }
 
-/** What {@link advise} knows of a cluster. */
+/** The part of a cluster's status that {@link advise} uses to suggest nodes. */
 interface KnownCluster {
   readonly id: string;
   /** Undefined for a cluster of another site, whose bridge chooses the node. */
@@ -35,7 +34,7 @@ const YAML_WORDS = /^(true|false|null|yes|no|on|off|y|n)$/i;
 const ELIXIR_FUNCTION = /^(Elixir(?:\.[A-Z]\w*){2,}):[a-z_]\w*[?!]?\/\d+$/;
 const MAX_NODES = 4;
 const STARTS_FUNCTIONS =
-  "it starts functions, so a route is not enough: see “Servers that run functions” in policy.md";
+  "requests to this server run functions, so a route is not enough. See “Servers that run functions” in policy.md";
 
 /**
  * Formats a denial's target the way the configuration writes it, and adds the route or rule that would allow

@@ -1,4 +1,4 @@
-/** The log fields of one signal. They never contain its message. */
+/** The log fields of one signal. They never include the message body. */
 export interface AuditRecord {
   /** The sending cluster. */
   readonly cluster: string;
@@ -6,22 +6,22 @@ export interface AuditRecord {
   readonly to?: string | undefined;
   /** The sending node. */
   readonly node: string;
-  /** The mirror that received the signal; missing for the bridge's own node. */
+  /** The mirror that received the signal. It is missing if the bridge's own node received it. */
   readonly mirror?: string;
   /** One of `OPERATIONS`. */
   readonly operation: string;
   /** The registered name, the function, or the process. */
   readonly target: string;
-  /** The rule that decided; missing when no route exports the name. */
+  /** The rule that decided. It is missing if no route exports the name. */
   readonly rule?: string;
   /** Why the signal was denied, if the cause was not its operation or target. */
   readonly reason?: string;
 }
 
-/** Denied signals of one kind. */
+/** A summary of repeated denials of the same signal. */
 export interface Denial extends AuditRecord {
   readonly count: number;
-  /** Seconds since the last one. */
+  /** Seconds since the last denial. */
   readonly secondsAgo: number;
   /** Set if the signals were forwarded anyway because of `policy_mode: log`. */
   readonly forwarded?: true;

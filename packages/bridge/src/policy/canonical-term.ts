@@ -1,7 +1,7 @@
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import { atomFromBytes } from "@isthmus/etf/raw";
 
-/** Larger binaries may be attached to the writer instead of copied into its slab. */
+/** Larger binaries may be attached to the writer instead of copied into its buffer. */
 const ATTACHED_BYTES = 4096;
 
 /**
@@ -26,12 +26,15 @@ const ALIAS = atom("alias");
 /** Skipping this many terms takes a few milliseconds. In real messages, only a few terms precede the part that is classified. */
 const MAX_TERMS = 1_000_000;
 
-/** Reads a canonical copy term by term. One reader is reused for all signals, so reading does not allocate. */
+/**
+ * Reads a canonical copy term by term. A canonical copy is a message as the bridge has re-encoded it, with one encoding for each type.
+ * One reader is reused for all signals, so reading does not allocate.
+ */
 export class CanonicalTerm {
   #out!: TermWriter;
   #bytes!: Buffer;
   #atoms: readonly (Atom | undefined)[] = [];
-  /** The current index in the slab, and the offset that converts it to a mark of the writer. */
+  /** The current index in the writer's buffer. Adding `#toMark` gives the position in its whole output. */
   #at = 0;
   #toMark = 0;
   /** Number of terms that may still be skipped. */
@@ -47,11 +50,11 @@ export class CanonicalTerm {
   }
 
   /** Whether skipping stopped at `MAX_TERMS`. The position is meaningless after that. */
-  get isCut(): boolean {
+  get hitLimit(): boolean {
     return this.#left === 0;
   }
 
-  /** The current position, as a mark of the writer. */
+  /** The current position in the writer's whole output, which includes attached binaries. */
   get mark(): number {
     return this.#at + this.#toMark;
   }
@@ -60,21 +63,21 @@ export class CanonicalTerm {
     return this.#bytes[this.#at]!;
   }
 
-  /** Moves to a mark. */
+  /** Moves to a position that {@link CanonicalTerm.mark} or the writer returned. */
   goTo(mark: number): this {
     this.#at = this.#out.indexOf(mark);
     this.#toMark = mark - this.#at;
     return this;
   }
 
-  /** Enters a tuple of 1 to 255 elements. @returns its size; -1 for any other term, without moving */
+  /** Enters a tuple of 1 to 255 elements. @returns its size, or -1 without moving if the term is anything else */
   tuple(): number {
     if (this.tag !== TAG.TUPLE || this.#bytes[this.#at + 1] === 0) return -1;
     this.#at += 2;
     return this.#bytes[this.#at - 1]!;
   }
 
-  /** Number of elements of the next term if it is a list, without its tail; -1 for any other term. Does not move. */
+  /** The length of the next term, not counting an improper tail, or -1 if it is not a list. The position does not change. */
   get length(): number {
     const { tag } = this;
     if (tag === TAG.NIL) return 0;
@@ -82,7 +85,7 @@ export class CanonicalTerm {
     return tag === TAG.LIST ? this.#bytes.readUInt32BE(this.#at + 1) : -1;
   }
 
-  /** The next term if it is an atom; undefined after {@link CanonicalTerm.isCut}. Does not move. */
+  /** The next term, if it is an atom and the reader has not reached `MAX_TERMS`. The position does not change. */
   get atom(): Atom | undefined {
     return this.#atomAt(this.#at);
   }
@@ -102,14 +105,14 @@ export class CanonicalTerm {
       const creation = this.#atomEnd(at + 5);
       return creation > 0 && this.#atomEnd(creation + 4 + 4 * bytes.readUInt16BE(at + 3)) > 0;
     }
-    // lists of one element and a tail
+    // Enter up to two improper lists of the form `[Head|Tail]`.
     for (let i = 0; i < 2 && bytes[at] === TAG.LIST && bytes.readUInt32BE(at + 1) === 1; i++) at += 5;
     return at > this.#at && this.#atomAt(at) === ALIAS && bytes[this.#atomEnd(at)] === TAG.REFERENCE;
   }
 
   /**
    * Skips a term.
-   * @returns whether it is `{Pid, Tag}`, the `From` of a call in OTP; undefined when it is not a pair
+   * @returns whether it is `{Pid, Tag}`, the `From` of an OTP call, or undefined if it is not a pair
    */
   skipFrom(): boolean | undefined {
     const size = this.tuple();
@@ -193,7 +196,7 @@ export class CanonicalTerm {
         return this.#identifier(1, 8);
       case TAG.REFERENCE:
         return this.#identifier(3, 4 + 4 * bytes.readUInt16BE(at + 1));
-      case TAG.FUN: // its size counts itself
+      case TAG.FUN: // the size field includes its own four bytes
         return this.#pass(1 + bytes.readUInt32BE(at + 1));
       case TAG.EXPORT:
         this.#at += 1;
@@ -223,7 +226,7 @@ export class CanonicalTerm {
   }
 
   #atomAt(at: number): Atom | undefined {
-    if (this.isCut) return undefined;
+    if (this.hitLimit) return undefined;
     const bytes = this.#bytes;
     switch (bytes[at]) {
       case ATOM_REF:
@@ -236,7 +239,7 @@ export class CanonicalTerm {
     return undefined;
   }
 
-  /** Where the atom at `at` ends; -1 for any other term, and for atoms beyond 255 bytes. */
+  /** The index after the atom at `at`. It is -1 for any other term, and for an atom longer than 255 bytes. */
   #atomEnd(at: number): number {
     const bytes = this.#bytes;
     return bytes[at] === ATOM_REF ? at + 2 : bytes[at] === ATOM ? at + 2 + bytes[at + 1]! : -1;

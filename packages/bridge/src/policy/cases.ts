@@ -1,6 +1,6 @@
 /**
- * Follows a question the way the router would: through the route or `rpc` rule that exports the target at the bridge's node, and
- * through the mirrors. It asks `decide` about each kind of node that the signal could come from and go to.
+ * Works out where the router could send a signal, for `--explain` and the warnings. A signal can go to the bridge's node, where a route
+ * or `rpc` rule must export its target, or to a mirror. For each path, `decide` is asked about every node that the rules distinguish.
  */
 import { anyMatches, groupPattern, intersection, nameByPattern } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -11,7 +11,7 @@ import { outcomes } from "./outcomes.ts";
 
 /** What happens to a signal between some nodes. */
 export interface Case {
-  /** The question that the rules are asked, with the name that the process has in the receiving cluster. */
+  /** The question for the rules. Its target is the name that the process has in the receiving cluster. */
   readonly question: Question;
   readonly rule: CompiledRule;
   /**
@@ -19,7 +19,7 @@ export interface Case {
    * rule allows it.
    */
   readonly isExported: boolean;
-  /** The name that callers have to use, if the question has given the name in the receiving cluster instead. */
+  /** The name that callers have to use, if the user asked about the registered name of a route with `as`. */
   readonly exportedAs?: string;
 }
 
@@ -41,8 +41,7 @@ export function casesOf(plan: Plan, asked: Question): Case[] {
   else {
     const atBridge = subject === "name" ? nameCases(plan, question) : functionCases(plan, question);
     const atMirrors = mirrorCases(plan, question, asked.toNode);
-    // If a route exports the target, it is not worth reporting that the target is denied on other mirrored
-    // nodes.
+    // If a route exports the target, leave out the mirrored nodes on which it is denied. They would only be noise.
     found = [...atBridge, ...atMirrors.filter(({ rule }) => atBridge.length === 0 || rule.allows)];
   }
   return found.length > 0 ? found : [{ question, rule: decide(plan, question).rule, isExported: false }];

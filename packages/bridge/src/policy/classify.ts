@@ -8,11 +8,11 @@ import type { TermCopier } from "@isthmus/etf/raw";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 import { OPERATION } from "./operation.ts";
 
-/** The wrapper of a request: `$gen_call` or `$gen_cast`. */
+/** The request is wrapped in `$gen_call` or `$gen_cast`. */
 const GEN = 1;
-/** The wrapper `{From, Request}` or `{From, Tag, Request}`. */
+/** The request is wrapped as `{From, Request}` or `{From, Tag, Request}`. */
 const PLAIN = 2;
-/** The wrapper `{From, Tag, Request}` with a pair as `Tag` that is not `{Pid, Tag}` of a caller. */
+/** The request is wrapped as `{From, Tag, Request}`, and `Tag` is a pair that does not look like a caller's `{Pid, Ref}`. */
 const NOT_A_CALLER = 4;
 
 /** The request's name may be followed by any term. */
@@ -120,8 +120,8 @@ const term = new CanonicalTerm();
 export function classify(out: TermWriter, toAlias: boolean): number {
   term.start(out);
   const operation = classifyTerm(toAlias ? OPERATION.REPLY : OPERATION.INFO);
-  // Any request could be hidden behind that many terms, so assume the most dangerous one.
-  return term.isCut ? OPERATION.SPAWN : operation;
+  // If the reader gave up on a huge message, the unread part could be any request, so assume the most dangerous operation.
+  return term.hitLimit ? OPERATION.SPAWN : operation;
 }
 
 function classifyTerm(plain: number): number {
@@ -164,7 +164,7 @@ function classifyTriple(first: Atom | undefined, plain: number): number {
   const isPid = term.tag === TAG.PID;
   const isCaller = term.skip().skipFrom();
   if (isCaller !== true && (isCall || first?.text.startsWith("$gen_") === true)) return OPERATION.SPAWN;
-  // an event manager accepts any first element
+  // `gen_event` ignores the first element, so even a `$gen_call` can be a plain request to it.
   const wrapper = (isCall ? GEN | PLAIN : PLAIN) | (isCaller === false ? NOT_A_CALLER : 0);
   if (runsFunction(wrapper)) return OPERATION.SPAWN;
   if (isCall || (isPid && isCaller !== undefined)) return OPERATION.CALL;
@@ -189,15 +189,15 @@ function runsFunction(wrapper: number): boolean {
 
 /** A request to run a function. */
 export interface FunctionCall {
-  /** One of {@link OPERATION}: `CALL` and `CAST` of `erpc`, `rpc` and `rex`, or `SPAWN`. */
+  /** `OPERATION.CALL` or `OPERATION.CAST` for a request of `erpc` or `rpc`, and `OPERATION.SPAWN` for any other spawn request. */
   readonly operation: number;
   /** The function that would ultimately run, as `module:function/arity`. */
   readonly mfa: string;
-  /** The mark where the group leader starts, or -1 if there is none. It is the last term of the request. */
+  /** The position of the group leader, which is the request's last term, or -1 if there is none. */
   readonly leaderAt: number;
 }
 
-/** The function that a spawn request would run; for `erpc`, the function that it would call. `out` has the arguments. */
+/** Finds the function that a spawn request would run, looking through `erpc`'s wrapper. `out` holds the request's arguments. */
 export function spawnedCall(
   out: TermWriter,
   module: Atom,
@@ -224,7 +224,7 @@ export function spawnedCall(
 export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionCall | undefined {
   const size = term.start(out).tuple();
   const isCast = size === 2 && term.atom === GEN_CAST;
-  // `rex` sends its answer to `From` without checks
+  // `rex` replies to `From` without checking it, so `From` must look like a real caller.
   const isCaller = size === 2 ? isCast || term.tag === TAG.PID : size === 3 && term.atom === GEN_CALL;
   if (!isCaller) return undefined;
   term.skip();
@@ -236,7 +236,7 @@ export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionC
   const call = called(isCast ? OPERATION.CAST : OPERATION.CALL);
   if (term.mark === inner?.start) term.goTo(inner.end);
   else term.skip();
-  return call && !term.isCut ? { ...call, leaderAt: term.mark } : undefined;
+  return call && !term.hitLimit ? { ...call, leaderAt: term.mark } : undefined;
 }
 
 /**

@@ -40,7 +40,7 @@ export interface Verdict {
   readonly tried: readonly CompiledRule[];
 }
 
-/** A rule that came before the deciding one, and why it did not decide. */
+/** A rule that was checked before the deciding rule, and the reason why it did not match. */
 export interface Passed {
   readonly rule: string;
   readonly why: string;
@@ -48,7 +48,7 @@ export interface Passed {
 
 /**
  * Finds the first rule that matches a signal.
- * @param trace receives every earlier rule. Without it, only the rules that the index finds for the target are looked at.
+ * @param trace receives every earlier rule. Without `trace`, the index skips most rules that cannot match.
  */
 export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdict {
   const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation } = question;
@@ -65,21 +65,21 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     if (!listMatches(rule.fromNodes, fromNode)) return "other sending nodes";
     if (!listMatches(rule.toNodes, toNode)) return "other receiving nodes";
     if (rule.allows && !rule.has(operation)) {
-      needsMonitor = rule.isTried;
+      needsMonitor = rule.isDryRun;
       return "other operations";
     }
-    if (!rule.isTried) return undefined;
+    if (!rule.isDryRun) return undefined;
     tried.push(rule);
-    return `mode: log; enforced, it would ${rule.rule.action} this`;
+    return `it has mode: log, and would ${rule.rule.action} this if it were enforced`;
   };
 
   const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
-  for (const rule of plan.rules.inOrder(from, to, trace === undefined ? lookup : undefined)) {
-    const why = whyNot(rule);
-    if (why === undefined) return { rule, tried };
-    trace?.push({ rule: rule.id, why });
-  }
-  throw new TypeError("the last rule must match everything");
+  const rule = plan.rules.find(from, to, trace === undefined ? lookup : undefined, (candidate) => {
+    const why = whyNot(candidate);
+    if (why !== undefined) trace?.push({ rule: candidate.id, why });
+    return why === undefined;
+  });
+  return { rule, tried };
 }
 
 /**
@@ -94,21 +94,30 @@ export function* rulesForNodes(
   last: () => CompiledRule,
   index = plan.rules.forNodes,
 ): Generator<CompiledRule, void> {
-  const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation, isAtMirror } = question;
+  const {
+    from,
+    to,
+    fromNode = ANY_NODE,
+    toNode = ANY_NODE,
+    subject,
+    target,
+    operation,
+    isAtMirror,
+  } = question;
   const needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
   const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
-  for (const rule of index.candidates(lookup, true)) {
-    if (rule.position > last().position) return;
+  const candidates = index.candidates(lookup, true);
+  for (let rule = candidates.next(); rule && rule.position <= last().position; rule = candidates.next()) {
     if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) continue;
     if (rule.between(from, to) && rule.isAbout(subject, target) && !(rule.isBridgeOnly && isAtMirror))
       yield rule;
   }
 }
 
-/** A request to run a function at the bridge's own node. It does not say which cluster should run it. */
+/** A function call that was sent to the bridge's own node. The receiving cluster is not known yet. */
 export type FunctionQuestion = Pick<Question, "from" | "fromNode" | "target" | "operation">;
 
-/** The rules and routes that export a function to a cluster, in order. Of the routes, only the first one counts. */
+/** The rules and routes that export a function to a cluster, in order. Only the first matching route is included. */
 export function functionExports(plan: Plan, from: string, mfa: string): FunctionExport[] {
   const candidates = plan.exports.get(from)?.functionIndex.candidates(mfa.slice(0, mfa.lastIndexOf("/")));
   const matching = candidates?.filter(({ pattern }) => matchesFunction([pattern], mfa)) ?? [];

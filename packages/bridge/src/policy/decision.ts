@@ -41,7 +41,7 @@ export class Decision {
   readonly tally: Tally;
   /** Earlier rules with `mode: log`, which would have decided. */
   readonly tried: readonly Decision[];
-  /** Bits of `FOUND` that are denied. */
+  /** The kinds of content that the rule denies, as `FOUND` bits. */
   readonly #deniedContent: number;
   readonly #maxBytes: number;
   readonly #rate: PolicyRule["rate"];
@@ -66,14 +66,14 @@ export class Decision {
     this.tally = tally;
   }
 
-  /** Whether a term is denied because of its content; see `FOUND`. */
+  /** Whether a term is denied for containing a fun or a native record. `found` has the `FOUND` bits that the copier reported. */
   denies(found: number): boolean {
     return (found & this.#deniedContent) !== 0;
   }
 
   /**
-   * Decides about one signal, and counts it against the rate.
-   * @param size of the body in bytes
+   * Decides whether one signal may cross, and counts it against the rate limit.
+   * @param size the size of the body in bytes
    * @param found bits of `FOUND` for the content of the body
    * @returns a {@link VERDICT}
    */

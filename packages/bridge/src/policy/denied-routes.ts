@@ -11,7 +11,7 @@ import { deniedEverywhere } from "./outcomes.ts";
 /** The kinds of message that a route allows, apart from replies. */
 const MESSAGES = ["call", "cast", "info"] as const;
 
-/** The kinds of message that the rules deny on all nodes of a route. */
+/** The kinds of message that the rules deny on every node of a route. */
 export interface RouteDenial {
   /** Each denied kind of message, with the id of the rule that denies it. */
   readonly messages: ReadonlyMap<(typeof MESSAGES)[number], string>;
@@ -38,7 +38,7 @@ export function deniedRoutes<Route extends AnyRouteOptions>(
 /** Finds the kinds of message that the rules deny on one route. Returns undefined if they deny none. */
 export function routeDenial(plan: Plan, route: AnyRouteOptions): RouteDenial | undefined {
   const { from, to } = route;
-  // In this mode denied messages still cross, but denied functions do not.
+  // With `policy_mode: log`, denied messages still cross, but denied functions do not.
   if (plan.options.policyMode === "log" && route.function === undefined) return undefined;
   const kinds = MESSAGES.filter((kind) => kind !== "info" || route.function === undefined);
   const bridge = plan.bridges.get(to);

@@ -1,5 +1,5 @@
 /**
- * What an `allow` rule or a function route gives away beyond the obvious. No list of dangerous functions can be complete, so every
+ * Warns about `allow` rules and function routes that give more access than they seem to. No list of dangerous functions can be complete, so every
  * function that ships with OTP or Elixir gets a warning unless it is known to be harmless.
  */
 import { registeredName, writtenName } from "@isthmus/wire";
@@ -7,10 +7,10 @@ import { type FunctionPattern, validFunctionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
 import { shippedWith } from "./standard-modules.ts";
 
-/** Reports what a key of a rule gives away, as the rest of a sentence that starts with the key. */
+/** Reports the access that a rule's key gives, as the rest of a sentence that starts with the key. */
 export type ReportEffect = (key: keyof PolicyRule, at: number | undefined, effect: string) => void;
 
-/** What the sender can do with an operation. Each text is followed by the receiving cluster. */
+/** What each operation lets the sender do. In a warning, the receiving cluster's name follows the phrase. */
 const OPERATION_EFFECTS: Readonly<Record<string, string>> = {
   exit: "kill processes in",
   spawn: "run any code in",
@@ -43,9 +43,9 @@ const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
 
 const RUNS_CODE = "runs any function that the caller names, so the caller controls the whole node";
 const REACHES_ALL =
-  "reaches every process, including those of OTP that run any code, so the caller controls the whole node. To reach one server, use a route, which also accepts {:global, name} and {:via, Module, name}";
+  "reaches every process, including OTP processes that run arbitrary code, so the caller controls the whole node. To reach one server, use a route, which also accepts {:global, name} and {:via, Module, name}";
 const FINDS_ALL =
-  "returns the pid of any such process, which the caller can then call. Export a lookup function of your own instead";
+  "can return the pids of processes that you did not export, which the caller can then call. Export a lookup function of your own instead";
 const EVALUATES = "loads or evaluates any code, so the caller controls the whole node";
 const RUNS_PROGRAMS = "runs any operating system command as the node's user";
 const USES_FILES = "reaches every file that the node's user can, including the cookie and the node's code";
@@ -56,7 +56,7 @@ const USES_TABLES = "reads or changes any table";
 const READS_STATE = "reveals the state and messages of any process";
 const MAKES_ATOMS = "creates atoms without a limit, which eventually crashes the node";
 
-/** What the best-known functions give away. `*` stands for all functions of the modules, and the first match counts. */
+/** The access that the best-known functions give. `*` stands for all functions of the modules, and the first match counts. */
 const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect: string])[] = [
   [
     "gen_server gen_statem gen_event gen Elixir.GenServer",
@@ -114,7 +114,7 @@ const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect
   ["erlang Elixir.String", "list_to_atom binary_to_atom binary_to_term to_atom", MAKES_ATOMS],
 ];
 
-/** Finds what an `allow` rule gives one cluster over another, besides messages to the processes that it names. */
+/** Reports the risky operations, functions and funs that an `allow` rule permits. */
 export function findEffects(rule: PolicyRule, report: ReportEffect): void {
   const { operations = [], rpc = [], pid, funs } = rule;
   const who = rule.from?.join(" and ") ?? "every cluster";
@@ -138,7 +138,7 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
     );
 }
 
-/** The warning about letting the clusters `who` call a function in `where`; undefined if it needs none. */
+/** Returns the warning about letting the clusters `who` call a function in `where`, or undefined if no warning is needed. */
 export function functionEffect(text: string, who: string, where: string): string | undefined {
   const compiled = validFunctionPattern(text);
   const { module, function: pattern } = compiled;
@@ -149,9 +149,9 @@ export function functionEffect(text: string, who: string, where: string): string
   for (const [modules, functions, effect] of WELL_KNOWN) {
     if (!modules.split(" ").includes(module)) continue;
     const name = functions === "*" ? pattern.text : functions.split(" ").find((one) => pattern.matches(one));
-    if (name !== undefined) return `${lets(name)} That ${effect}.`;
+    if (name !== undefined) return `${lets(name)} That function ${effect}.`;
   }
-  return `${lets(pattern.text)} That is part of ${source}, whose functions trust their arguments, and many of them give access to the whole node. Wrap it in a function of your own that checks its arguments, and export that instead.`;
+  return `${lets(pattern.text)} That function is part of ${source}. Such functions trust their arguments, and many give access to the whole node. Wrap it in a function of your own that checks its arguments, and export that instead.`;
 }
 
 function isHarmless({ module, function: { text }, arity }: FunctionPattern): boolean {

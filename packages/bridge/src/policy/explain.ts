@@ -39,12 +39,12 @@ export interface Explained<Route extends AnyRouteOptions = RouteOptions> {
   readonly policyMode: PolicyMode;
 }
 
-/** The explanation, or what is wrong with the question. */
+/** The explanation of a signal, or an error message if the question is invalid. */
 export type Answer =
   | {
       /** Whether the signal crosses, at least between some nodes. */
       readonly allowed: boolean;
-      /** Set if it crosses between some nodes and not between others. */
+      /** Set if the signal crosses between some nodes and not between others. */
       readonly dependsOnNode?: true;
       readonly text: string;
     }
@@ -53,7 +53,7 @@ export type Answer =
 const FORM = "CLUSTER[/NODE] -> CLUSTER[/NODE] OPERATION TARGET";
 const QUESTION = /^\s*([\w.-]+)(?:\/(\S+))?\s*->\s*([\w.-]+)(?:\/(\S+))?\s+(\w+)\s+(\S.*?)\s*$/;
 
-/** What the default rules are for. */
+/** The reason that is printed when a default rule decides. */
 const DEFAULTS: Readonly<Record<string, string>> = {
   "default:pids": "a route, mirror or group between the clusters allows messages, monitors and links by pid",
   "default:replies": "a cluster that may run functions gets the replies",
@@ -61,7 +61,7 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Explains which rule decides about a signal: `shop -> billing call orders`, `shop/shop1@host -> billing exit pid`,
+ * Explains which rule allows or denies a signal. Example questions are `shop -> billing call orders`, `shop/shop1@host -> billing exit pid`,
  * `shop -> billing call orders:lookup/1`, `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function,
  * or the name of a group.
  */
@@ -83,7 +83,7 @@ export function explain(config: Explained<AnyRouteOptions>, text: string): Answe
   return { allowed, text: write(resultOf(plan, cases[0]!), describeFirst(plan, cases, shown)) };
 }
 
-/** `policy_mode: log` forwards what rules deny, except functions. */
+/** Whether a signal is forwarded. With `policy_mode: log`, that includes denied signals other than function calls. */
 function crosses({ options }: Plan, { rule, isExported, question }: Case): boolean {
   return isExported && (rule.allows || (options.policyMode === "log" && question.subject !== "rpc"));
 }
@@ -93,7 +93,7 @@ function resultOf(plan: Plan, one: Case): string {
   return one.rule.allows ? "allowed" : "denied, but forwarded (policy_mode: log)";
 }
 
-/** One line for each kind of node, the exceptions first. */
+/** Writes one line for each case, starting with the cases for specific nodes. */
 function describeCases(plan: Plan, cases: readonly Case[]): string[] {
   const lines = cases.toReversed().map((one) => {
     const { fromNode = ANY_NODE, toNode = ANY_NODE, isAtMirror } = one.question;
@@ -106,13 +106,20 @@ function describeCases(plan: Plan, cases: readonly Case[]): string[] {
     const why = one.isExported ? `${one.rule.id} decides` : "nothing exports it there";
     return `${resultOf(plan, one)} ${where.filter(Boolean).join(" ")}: ${why}`;
   });
-  return [...new Set(lines), "to see why, name the nodes: CLUSTER/NODE -> CLUSTER/NODE"];
+  const names = cases.flatMap((one) => describeRenaming(plan, one));
+  return [...new Set([...lines, ...names]), "to see why, name the nodes: CLUSTER/NODE -> CLUSTER/NODE"];
+}
+
+/** If the question used a process's registered name but its route has `as`, says which name callers have to use. */
+function describeRenaming(plan: Plan, one: Case): string[] {
+  if (one.exportedAs === undefined || !crosses(plan, one)) return [];
+  return [`callers in ${one.question.from} use the name ${one.exportedAs}`];
 }
 
 /** Explains the first of several cases that have the same result. */
 function describeFirst(plan: Plan, cases: readonly Case[], shown: string): string[] {
   const first = cases[0]!;
-  const { question, rule, isExported, exportedAs } = first;
+  const { question, rule, isExported } = first;
   const { from, to } = question;
   const trace: Passed[] = [];
   decide(plan, question, trace);
@@ -124,8 +131,7 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const others = new Set(cases.flatMap((one) => (one.rule === rule ? [] : [one.rule.id])));
   if (others.size > 0) lines.push(`for some nodes ${[...others].join(" or ")} decides, with the same result`);
   if (rule.allows && !isExported) lines.push(`but ${missingExport(question, shown)}`);
-  if (exportedAs !== undefined && crosses(plan, first))
-    lines.push(`callers in ${from} use the name ${exportedAs}`);
+  lines.push(...describeRenaming(plan, first));
   if (rule.allows && isExported) lines.push(...describeAllowed(plan, cases));
   for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
   if (rule.allows && isExported) return lines;
@@ -138,17 +144,17 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
 function missingExport({ from, subject, toNode }: Question, shown: string): string {
   const where = toNode === undefined || subject === "group" ? "" : ` on ${toNode}`;
   if (subject === "rpc") return `no route or rule sends ${shown} to this cluster${where}`;
-  return `${subject === "group" ? "no entry of groups" : "no route"} exports ${shown} to ${from}${where}`;
+  return `${subject === "group" ? "no entry under groups" : "no route"} exports ${shown} to ${from}${where}`;
 }
 
-/** The limits of an allowed signal, and where it goes. */
+/** Describes the limits on an allowed signal, and where the signal goes. */
 function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
   const { question, rule } = cases[0]!;
   const { from, to, subject, isAtMirror } = question;
   const { maxBytes, rate } = rule.rule;
   const lines: string[] = [];
   if (subject === "name" && isAtMirror)
-    lines.push(`only at mirrors of nodes of ${to}: no route exports it at the bridge`);
+    lines.push(`only at mirrors of ${to}'s nodes, because no route exports it at the bridge's node`);
   if (maxBytes !== undefined) lines.push(`up to ${maxBytes} bytes`);
   if (rate !== undefined)
     lines.push(`up to ${rate.perSecond} per second from all of ${from}, in bursts of up to ${rate.burst}`);
@@ -159,12 +165,15 @@ function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
       `on ${question.toNode === ANY_NODE ? "any mirrored node" : question.toNode}, by a call to its mirror`,
     );
   else if (plan.bridges.has(to))
-    lines.push("on a node that the bridge of the other site chooses, by its own rules");
+    lines.push("on a node that the other site's bridge chooses by its own rules");
   else lines.push(`on ${[...nodes].join(", ")}`);
   return lines;
 }
 
-/** The lines that the console proposes for the same signal. @param rule undefined when no route exports the name */
+/**
+ * Suggests the same configuration entry that the console would for this signal.
+ * @param rule the rule that denied it, or undefined if only a route is missing
+ */
 function howToAllow(
   plan: Plan,
   { from, to, subject, target }: Question,
@@ -190,7 +199,9 @@ function howToAllow(
   // A second route for the same function would be refused, or never used.
   const route = subject === "rpc" && functionExports(plan, from, target).find(({ isRule }) => !isRule);
   if (allow !== undefined && route)
-    return [`to allow it, change to or nodes in ${route.targets[0]!.id}, which already exports the function`];
+    return [
+      `to allow it, change the keys to and nodes of ${route.targets[0]!.id}, which already exports the function`,
+    ];
   if (allow !== undefined) return [`to allow it, add under ${allow.under}:`, ...allow.entry.split("\n")];
   if (reason !== undefined) return [reason];
   return subject === "rpc" && rule === "default:deny"
@@ -198,7 +209,7 @@ function howToAllow(
     : [];
 }
 
-/** @returns the question and its target as the user would write it, or what is wrong with the text */
+/** @returns the question together with its target in the user's spelling, or an error message */
 function parseQuestion(
   text: string,
   clusters: readonly string[],
@@ -218,7 +229,7 @@ function parseQuestion(
   if (operation === OPERATION.GROUP) {
     const target = groupName(written);
     if (target === undefined)
-      return `${written} is not a valid name of a process group. Write it in Erlang syntax: {room,7}.`;
+      return `${written} is not a valid process group name. Write it in Erlang syntax, such as {room,7}.`;
     return { question: { ...between, subject: "group", target }, shown: written };
   }
   const target = /\/\d{1,3}$/.test(written) ? functionName(written) : registeredName(written);
@@ -226,7 +237,7 @@ function parseQuestion(
   return { question: { ...between, subject, target }, shown: writtenName(target) };
 }
 
-/** The name in Erlang syntax without spaces, as patterns match it; undefined for an invalid term. */
+/** Converts a group name to the form that patterns match, which is Erlang syntax without spaces. It is undefined for an invalid term. */
 function groupName(text: string): string | undefined {
   try {
     return inspectTerm(parseTerm(groupPattern(text).text), { compact: true });

@@ -5,3 +5,4 @@ export { type Pattern, pattern } from "../plan/pattern.ts";
 export { RESERVED_NAMES } from "../plan/reserved-names.ts";
 export { deniedRoutes } from "./denied-routes.ts";
 export { type Answer, type Explained, explain } from "./explain.ts";
+export { checkOptionsAsync } from "./warnings.ts";

@@ -1,13 +1,14 @@
 /**
- * Answers a question for many nodes at once, by asking `decide` about one example of each kind of node that the rules tell apart.
- * A pattern is its own best example: as a node name, `billing*` matches only the patterns that cover all of `billing*`.
+ * Answers a question for many nodes at once. The rules divide all possible nodes into classes that they treat alike, and we ask `decide`
+ * about one example of each class. A pattern serves as its own example: used as a node name, `billing*` matches only the patterns that
+ * cover every node starting with `billing`.
  */
 import { intersection } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
 import { type CompiledRule, listMatches } from "../plan/rule.ts";
 import { ANY_NODE, decide, type Question, rulesForNodes } from "./decide.ts";
 
-/** The rule that decides for some sending and receiving nodes, which are given as names or patterns. */
+/** The deciding rule for signals between some nodes. Each node is a name or a pattern. */
 export interface Outcome {
   readonly fromNode: string;
   readonly toNode: string;

@@ -14,7 +14,7 @@ import { deniedEverywhere } from "./outcomes.ts";
 /** How many signals a rule has allowed and denied. */
 export interface RuleCount {
   readonly rule: string;
-  /** Set for a rule with `mode: log`, whose numbers are what it would have decided. */
+  /** Set for a rule with `mode: log`, whose counters show what it would have decided. */
   readonly mode?: "log";
   readonly allowed: number;
   readonly denied: number;
@@ -50,7 +50,7 @@ export class Policy {
     return direction;
   }
 
-  /** The export that serves a request from the node `sender` to run `module:function/arity`; undefined if the request is denied. */
+  /** Finds the export that serves a function call from the node `sender`. It is undefined if the call is denied. */
   functionExport(from: string, mfa: string, sender: string, operation: number): FunctionExport | undefined {
     const key = `${operation} ${directionKey(from, directionKey(sender, mfa))}`;
     let found = this.#functions.get(key);
@@ -68,7 +68,7 @@ export class Policy {
     return this.#decisionOf(verdict, from);
   }
 
-  /** Some cluster in which `from` may run functions; undefined if there is none. */
+  /** Returns one of the clusters in which `from` may run functions, if there is any. */
   runsAt(from: string): string | undefined {
     return this.plan.exports.get(from)?.functions[0]?.targets[0]?.to;
   }
@@ -85,7 +85,7 @@ export class Policy {
     return rule === undefined ? {} : { rule: rule.id };
   }
 
-  /** The rule of the configuration that denies a signal to a name or function on every node of the cluster `to`. */
+  /** Finds the configured rule that denies a signal to a name or function on every node of the cluster `to`. */
   deniedBy({ cluster: from, node: fromNode, operation, target }: AuditRecord, to: string) {
     const at = OPERATIONS.indexOf(operation as Operation);
     if (at < 0) return undefined;
@@ -97,11 +97,11 @@ export class Policy {
 
   /** The counters of each rule, in the order in which the rules were first used. */
   counts(): RuleCount[] {
-    return Array.from(this.#decisions, ([{ id: rule, isTried }, byCluster]) => {
+    return Array.from(this.#decisions, ([{ id: rule, isDryRun }, byCluster]) => {
       const decisions = [...byCluster.values()];
       const sum = (of: "allowed" | "denied"): number =>
         decisions.reduce((all, one) => all + one.tally[of], 0);
-      return { rule, ...(isTried && { mode: "log" }), allowed: sum("allowed"), denied: sum("denied") };
+      return { rule, ...(isDryRun && { mode: "log" }), allowed: sum("allowed"), denied: sum("denied") };
     });
   }
 
@@ -129,13 +129,13 @@ interface CachedDecisions {
   readonly question: Omit<Question, "operation">;
   /** Undefined when the decisions depend on the nodes. */
   readonly always: Decisions | undefined;
-  /** By sending and receiving node. */
+  /** The decisions for each sending node and receiving node. */
   readonly byNode: Map<Atom, Map<Atom, Decisions>>;
 }
 
 /** The decisions about signals from one cluster to another. Looking up a cached decision about a name or pid does not allocate. */
 export class DirectionPolicy {
-  /** Whether everything is allowed, by `trust: full`. */
+  /** Whether the clusters have `trust: full`, which allows everything. */
   readonly trusted: boolean;
   readonly #plan: Plan;
   readonly #between: Pick<Question, "from" | "to">;
@@ -164,7 +164,7 @@ export class DirectionPolicy {
     let cached = names.get(name);
     if (cached === undefined) {
       cached = this.#evaluate({ ...this.#between, subject: "name", target: name.text, isAtMirror });
-      this.#makeRoom();
+      this.#evictIfFull();
       names.set(name, cached);
     }
     return cached.always ?? this.#atNodes(cached, sender, node);
@@ -176,14 +176,14 @@ export class DirectionPolicy {
     return this.#pids.always ?? this.#atNodes(this.#pids, sender, node);
   }
 
-  /** The decision that allows a function on one node; undefined if the function is denied there. */
+  /** Returns the decision that allows a function on one node, or undefined if the function is denied there. */
   rpc(mfa: string, sender: string, node: string, operation: number): Decision | undefined {
     const key = `${operation} ${directionKey(sender, directionKey(node, mfa))}`;
     let decision = this.#functions.get(key);
     if (decision === undefined) {
       const question = { ...this.#between, fromNode: sender, toNode: node, target: mfa, operation };
       decision = this.#decisionOf(decide(this.#plan, { ...question, subject: "rpc" }));
-      this.#makeRoom();
+      this.#evictIfFull();
       this.#functions.set(key, decision);
     }
     return decision.allows ? decision : undefined;
@@ -192,11 +192,13 @@ export class DirectionPolicy {
   #evaluate(question: CachedDecisions["question"]): CachedDecisions {
     const verdicts = this.#verdicts(question);
     const { from, to, subject, target, isAtMirror } = question;
-    const dependsOnNodes = verdicts.some(
-      ({ rule }, operation) =>
-        !rulesForNodes(this.#plan, { from, to, subject, target, operation, isAtMirror }, () => rule).next()
-          .done,
-    );
+    const dependsOnNodes =
+      this.#plan.rules.hasNodeConditions &&
+      verdicts.some(
+        ({ rule }, operation) =>
+          !rulesForNodes(this.#plan, { from, to, subject, target, operation, isAtMirror }, () => rule).next()
+            .done,
+      );
     return {
       question,
       always: dependsOnNodes ? undefined : verdicts.map(this.#decisionOf),
@@ -209,7 +211,7 @@ export class DirectionPolicy {
     let decisions = bySender?.get(node);
     if (decisions !== undefined) return decisions;
     decisions = this.#verdicts(question, sender.text, node.text).map(this.#decisionOf);
-    this.#makeRoom();
+    this.#evictIfFull();
     bySender ??= new Map();
     byNode.set(sender, bySender.set(node, decisions));
     return decisions;
@@ -226,7 +228,7 @@ export class DirectionPolicy {
     );
   }
 
-  #makeRoom(): void {
+  #evictIfFull(): void {
     if (++this.#cached <= MAX_CACHED) return;
     for (const cache of [this.#names, this.#namesAtMirrors, this.#functions]) cache.clear();
     this.#pids = undefined;

@@ -1,6 +1,6 @@
-/** Warnings about routes that open more than it seems, or that cannot work as they are written. */
+/** Warnings about routes that give more access than they seem to, or that cannot work as they are written. */
 import { type OptionPath, registeredName } from "@isthmus/wire";
-import { exampleFunction, validFunctionPattern } from "../plan/mfa.ts";
+import { exampleFunction, functionKey, validFunctionPattern } from "../plan/mfa.ts";
 import {
   type AnyRouteOptions,
   type FunctionRouteOptions,
@@ -15,12 +15,12 @@ import { functionExports } from "./decide.ts";
 import { routeDenial } from "./denied-routes.ts";
 import { functionEffect, isSupervisor } from "./effects.ts";
 
-/** Reports the warnings about all routes of a plan. */
-export function warnAboutRoutes(plan: Plan, warn: Report): void {
+/** Reports the warnings about all routes of a plan. It yields after each route, so that the caller can pause. */
+export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
   const hosts = new Map(
     Object.entries(plan.options.clusters).map(([id, one]) => [id, new Set(isRemote(one) ? [] : one.hosts)]),
   );
-  plan.options.routes.forEach((route, i) => {
+  for (const [i, route] of plan.options.routes.entries()) {
     const path: OptionPath = ["routes", i];
     if (route.function !== undefined) checkFunction(plan, route, i, warn);
     else if (isTuple(route.name)) checkTuple(plan, route, [...path, "name"], warn);
@@ -39,32 +39,32 @@ export function warnAboutRoutes(plan: Plan, warn: Report): void {
         `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove one of them.`,
       );
     checkNodes(plan, hosts, route, path, warn);
-  });
+    yield;
+  }
 }
 
-/** Warns about a name in a route or an `allow` rule that opens far more than one server. */
+/** Warns about a name in a route or an `allow` rule that gives access to far more than one server. */
 export function warnAboutName(name: string, path: OptionPath, warn: Report): void {
   if (name === "*")
     warn(path, "opens every registered name, including those that are added later. List the names instead.");
   else if (RESERVED_NAMES.has(registeredName(name)))
-    warn(path, `opens ${name}, a process of OTP itself. Messages to it can take over the node.`);
+    warn(path, `opens ${name}, which is one of OTP's own processes. Messages to it can take over the node.`);
 }
 
 function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn: Report): void {
   const path: OptionPath = ["routes", i, "function"];
   const effect = functionEffect(route.function, route.from, route.to);
   if (effect !== undefined) warn(path, effect);
-  const first = functionExports(plan, route.from, exampleFunction(validFunctionPattern(route.function))).at(
-    -1,
-  )!;
-  if (!first.targets.some(({ id }) => id === `routes[${i}]`))
+  const own = validFunctionPattern(route.function);
+  const first = functionExports(plan, route.from, exampleFunction(own)).at(-1)!;
+  if (functionKey(first.pattern) !== functionKey(own))
     warn(
       path,
       `is never used, because ${first.targets[0]!.id} already exports ${first.label} and the first matching route wins. Move this route above it.`,
     );
 }
 
-/** These cases are not errors, because earlier releases accepted any tuple as the text of an atom. */
+/** Warns about a tuple that cannot be used as a global or via name. It is not an error, because earlier releases read it as an atom. */
 function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath, warn: Report): void {
   const via = parseViaName(name);
   const asAtom = "It is treated as a locally registered atom, which probably does not exist.";
@@ -72,16 +72,16 @@ function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath
   else if (plan.bridges.has(to))
     warn(
       path,
-      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Put the tuple in the route at that site, and use that route's as for the name here.`,
+      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Put the tuple in the route at that site, export it there under a plain name with the key as, and use that name here.`,
     );
   else if (as === undefined)
     warn(
       path,
-      `is a tuple, but the route lacks the key as. ${asAtom} Add as with the name that callers should use.`,
+      `is a tuple, but the route lacks the key as. ${asAtom} Add the key as with the name that callers should use.`,
     );
 }
 
-/** Where a cluster lists its hosts, the nodes of a route should be among them. */
+/** Warns about a route's nodes that are missing from the receiving cluster's `hosts`, or are listed in the sending cluster's. */
 function checkNodes(
   plan: Plan,
   hostsOf: ReadonlyMap<string, ReadonlySet<string>>,
@@ -102,7 +102,7 @@ function checkNodes(
     else if (hosts.length > 0 && Object.keys(discovery).length === 0)
       warn(
         [...path, "nodes", at],
-        `is not among the hosts of ${to}: ${hosts.join(", ")}. Correct it, or add it there.`,
+        `is not among the hosts of ${to}: ${hosts.join(", ")}. Correct the name, or add the node to hosts.`,
       );
   });
 }

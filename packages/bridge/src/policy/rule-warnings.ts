@@ -1,4 +1,4 @@
-/** Warnings about rules that open more than it seems, or that do not do what their author expects. */
+/** Warnings about rules that give more access than they seem to, or that do not do what their author expects. */
 import { type OptionPath, registeredName, writtenName } from "@isthmus/wire";
 import { groupBy } from "../plan/group-by.ts";
 import { exampleFunction } from "../plan/mfa.ts";
@@ -26,12 +26,12 @@ interface Direction {
 /** The key of a rule that lists its targets. */
 const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const;
 
-/** Reports the warnings about all rules of a plan. */
-export function warnAboutRules(plan: Plan, warn: Report): void {
+/** Reports the warnings about all rules of a plan. It yields after each rule, so that the caller can pause. */
+export function* warnAboutRules(plan: Plan, warn: Report): Generator<void> {
   const directionsOf = ruleDirections(plan);
   const checkDeniedName = deniedNameCheck(plan, warn);
-  plan.rules.written.forEach((compiled, i) => {
-    if (compiled.isTried) return;
+  for (const [i, compiled] of plan.rules.written.entries()) {
+    if (compiled.isDryRun) continue;
     const rule = plan.options.policy![i]!;
     const path: OptionPath = ["policy", i];
     if (compiled.allows)
@@ -42,10 +42,11 @@ export function warnAboutRules(plan: Plan, warn: Report): void {
     });
     checkOrder(plan, compiled, directionsOf(compiled), path, warn);
     checkNodeConditions(plan, rule, path, warn);
-  });
+    yield;
+  }
 }
 
-/** The directions in which some entry exports something. */
+/** The directions that have at least one route, mirror, group or exported function. */
 function usedDirections({ options, exports }: Plan): Direction[] {
   const { routes, mirrors = [], groups = [] } = options;
   const functions = [...exports].flatMap(([from, one]) =>
@@ -89,7 +90,7 @@ function checkOrder(
 ): void {
   const { subject } = rule;
   if (subject === undefined) return;
-  // A pattern is its own most general example: an earlier rule that matches it matches everything that it stands for.
+  // A pattern can be used as the target: an earlier rule that matches the pattern's text also matches every name that the pattern does.
   const targets =
     subject === "pid"
       ? [""]
@@ -110,7 +111,7 @@ function checkOrder(
   });
 }
 
-/** The signals that a rule is meant for. A `deny` without operations is meant for the usual ones, since the rest are denied anyway. */
+/** Yields the signals that a rule covers. For a `deny` without `operations`, it leaves out those that are denied by default. */
 function* questionsFor(
   rule: CompiledRule,
   directions: readonly Direction[],
@@ -167,7 +168,7 @@ function deniedNameCheck(
     const problem =
       renamed === undefined
         ? "is not the name of any route"
-        : `is the as of a route, but rules match the name that the process has in ${renamed.to}`;
+        : `is the name that a route exports with the key as, but rules match the name that the process has in ${renamed.to}`;
     warn(path, `${problem}. Did you mean ${writtenName(guess)}?`);
   };
 }
@@ -187,7 +188,7 @@ function checkNodeConditions(
     if (remote !== undefined)
       warn(
         [...path, key],
-        `never matches in ${remote}, because the rules see another site only as its bridge. Put this rule in the configuration of that site.`,
+        `never matches in ${remote}, because the rules see another site only as its bridge. Put this rule in that site's configuration.`,
       );
   }
   if (rule.fromNodes === undefined) return;

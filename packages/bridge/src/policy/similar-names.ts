@@ -18,7 +18,7 @@ export class SimilarNames<T extends { readonly name: string }> {
     this.#known = known;
   }
 
-  /** The most similar known name among those that `accepts`, if one is similar enough. */
+  /** Returns the most similar known name that passes `accepts`, if any is similar enough. */
   find(name: string, accepts: (one: T) => boolean): string | undefined {
     this.#comparisons += this.#known.length;
     const candidates = this.#comparisons <= MAX_COMPARISONS ? this.#known : this.#close(name);
@@ -45,7 +45,7 @@ export class SimilarNames<T extends { readonly name: string }> {
 }
 
 /**
- * Hashes of the name in lower case and of each text that results from removing one letter. Building those texts would take most of
+ * Hashes of the name in lower case and of each string that results from removing one letter. Building those strings would take most of
  * the time of a large reload, and a collision only adds a candidate.
  */
 function shortened(name: string): number[] {

@@ -41,7 +41,7 @@ const ELIXIR_MODULES = wordsOf([
   "Registry Set Stream String StringIO Supervisor System Task Time Tuple URI Version",
 ]);
 
-/** Says whether a module ships with OTP or with Elixir; undefined for a module of an application or library. */
+/** Says whether a module ships with OTP or with Elixir. The result is undefined for any other module. */
 export function shippedWith(module: string): "OTP" | "Elixir" | undefined {
   if (module.startsWith("Elixir."))
     return ELIXIR_MODULES.has(module.split(".")[1]!) || /^Elixir\.\w+Error$/.test(module)

@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { findErrors } from "../plan/check-options.ts";
 import { compilePlan } from "../plan/plan.ts";
 import type { AnyCheckedOptions, OptionProblem, Report } from "../plan/problems.ts";
@@ -5,17 +6,39 @@ import { warnAboutSetup } from "../plan/setup-warnings.ts";
 import { warnAboutRoutes } from "./route-warnings.ts";
 import { warnAboutRules } from "./rule-warnings.ts";
 
+/** How long {@link checkOptionsAsync} works before it yields to the event loop. */
+const SLICE_MS = 5;
+
 /**
- * Checks the options of a bridge. Errors keep it from starting. If there are none, the result has the warnings: options that open
- * more than it seems, and probable mistakes.
+ * Checks the options of a bridge. It returns the errors that keep the bridge from starting. If there are none, it returns the warnings
+ * about probable mistakes and about options that give more access than they seem to.
  */
 export function checkOptions(options: AnyCheckedOptions): OptionProblem[] {
-  const problems = findErrors(options);
-  if (problems.length > 0) return problems;
+  const problems: OptionProblem[] = [];
+  for (const _ of checkInSteps(options, problems));
+  return problems;
+}
+
+/** Like {@link checkOptions}, but yields to the event loop, so that a running bridge keeps forwarding while a reload is checked. */
+export async function checkOptionsAsync(options: AnyCheckedOptions): Promise<OptionProblem[]> {
+  const problems: OptionProblem[] = [];
+  let sliceStart = performance.now();
+  for (const _ of checkInSteps(options, problems)) {
+    if (performance.now() - sliceStart < SLICE_MS) continue;
+    await setImmediate();
+    sliceStart = performance.now();
+  }
+  return problems;
+}
+
+function* checkInSteps(options: AnyCheckedOptions, problems: OptionProblem[]): Generator<void> {
+  for (const error of findErrors(options)) problems.push(error);
+  if (problems.length > 0) return;
+  yield;
   const warn: Report = (path, message) => void problems.push({ path, message, severity: "warning" });
   const plan = compilePlan(options);
+  yield;
   warnAboutSetup(options, warn);
-  warnAboutRoutes(plan, warn);
-  warnAboutRules(plan, warn);
-  return problems;
+  yield* warnAboutRoutes(plan, warn);
+  yield* warnAboutRules(plan, warn);
 }

@@ -29,6 +29,6 @@ it.each([
   } finally {
     await world.close();
   }
-  // The property would be empty if nearly every probe had the same fate.
+  // The test would prove little if nearly every probe crossed, or nearly every probe was stopped.
   expect(Math.min(counts.crossed, counts.stopped)).toBeGreaterThan(SEEDS);
 });

@@ -34,7 +34,7 @@ function written(term: Term, attachBytes?: number): TermWriter {
   return out;
 }
 
-/** The same, with references to its atoms. */
+/** Like the function above, but atoms are written as atom cache references. */
 function referring(term: Term): TermWriter {
   const out = new TermWriter();
   out.atomReferences = new AtomReferences();
@@ -48,7 +48,7 @@ function operation(term: Term, toAlias = false): string {
   return OPERATIONS[found]!;
 }
 
-it("a request may be behind a term that is too long to be read at once", () => {
+it("a request may be hidden behind a term that is too large to read", () => {
   const long = Array.from({ length: 1_000_001 }, () => 1.5);
   for (const message of [tuple(long, atom("hello")), tuple(1, long, atom("hello"))])
     expect(operation(message)).toBe("spawn");
@@ -116,12 +116,12 @@ describe("the operation of a message", () => {
     for (const term of terms) expect(operation(term), inspectTerm(term)).toBe(expected);
   });
 
-  it("is spawn for requests by which servers of OTP and Elixir run functions", () => {
+  it("is spawn for requests by which OTP and Elixir servers run functions", () => {
     const spec = tuple(atom("os"), atom("cmd"), ["id"]);
     for (const term of [
       ...["call", "block_call", "spawn", "spawn_link"].map((name) => call(mfa(name))),
       cast(mfa("cast")),
-      // rex and event managers take anything as the one who asks
+      // rex and event managers accept any term as the caller
       tuple(pid, mfa("call")),
       tuple(ref, mfa("call")),
       tuple(atom("rex"), mfa("call")),
@@ -140,13 +140,13 @@ describe("the operation of a message", () => {
       call(tuple(atom("apply_once"), tuple(0, 1, spec))),
       call(tuple(atom("get_cookie"), atom("a1@h"))),
       tuple(atom("code_call"), pid, tuple(atom("load_file"), atom("m"))),
-      // however long the caller's name for itself is
+      // even if the term that identifies the caller is large
       tuple(atom("$gen_call"), Array(5000).fill("x"), tuple(atom("start_child"), 1)),
     ])
       expect(operation(term), inspectTerm(term)).toBe("spawn");
   });
 
-  it("is spawn for answers that servers of OTP give without a reference", () => {
+  it("is spawn for replies that OTP servers send without a reference", () => {
     for (const name of ["code_server", "init", "heart", "mnesia_locker", "mnesia_tm", "mnesia_down"])
       for (const answer of [
         tuple(atom(name), tuple(atom("module"), atom("m"))),
@@ -221,7 +221,7 @@ describe("the operation of a message", () => {
     );
   });
 
-  it("is found after long attached binaries", () => {
+  it("is found after large attached binaries", () => {
     const long = Buffer.alloc(70_000);
     const ask = tuple(atom("$gen_call"), tuple(long, [long, 1n << 600_000n], pid), mfa("call"));
     expect(OPERATIONS[classify(written(ask, 65_536), false)]).toBe("spawn");
@@ -300,7 +300,7 @@ describe("a request to run a function", () => {
         expect(rexCall(out), inspectTerm(other)).toBeUndefined();
   });
 
-  it("is read without walking through long arguments", () => {
+  it("is read without walking through large arguments", () => {
     const copier = new TermCopier({ translate: () => {} });
     const copied = (term: Term): TermWriter => {
       const bytes = written(term).take();
@@ -333,7 +333,7 @@ describe("a request to run a function", () => {
     steps.mockRestore();
   });
 
-  it("is not known behind a million terms", () => {
+  it("is not found if a million terms come before it", () => {
     const long: Term = new Array(1_000_000).fill([]);
     const asked = [long, atom("orders"), atom("lookup"), []];
     expect(spawned("erpc", "execute_call", asked, 4)).toBeUndefined();

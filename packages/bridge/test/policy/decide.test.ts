@@ -102,6 +102,15 @@ describe("a rule for one node", () => {
   });
 });
 
+it("explain names the exported name of a renamed route even if the answer depends on the node", () => {
+  const routes = [{ ...ORDERS, as: "far", nodes: ["billing1@h", "billing2@h"] }];
+  const policy = [{ action: "deny", toNodes: ["billing2@h"] }] as const;
+  expect(ask({ routes, policy }, "shop -> billing call orders")).toMatchObject({
+    dependsOnNode: true,
+    text: expect.stringContaining("callers in shop use the name far"),
+  });
+});
+
 it.each([
   ["a*", "*b", "a*b"],
   ["a*x*", "ab*y*z", "ab*x*y*z"],

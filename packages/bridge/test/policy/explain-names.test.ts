@@ -55,7 +55,10 @@ describe("the explanation of a name", () => {
     const mirrors = [{ from: "shop", to: "billing", nodes: ["b*@h"] }];
     const of = (node: string) =>
       explain({ ...CONFIG, policy, mirrors }, `shop -> billing/${node} call carts`);
-    expect(of("b2@h")).toMatchObject({ allowed: true, text: expect.stringContaining("at mirrors of nodes") });
+    expect(of("b2@h")).toMatchObject({
+      allowed: true,
+      text: expect.stringContaining("at mirrors of billing's nodes"),
+    });
     expect(of("c1@h")).toMatchObject({
       allowed: false,
       text: expect.stringContaining("no route exports carts"),

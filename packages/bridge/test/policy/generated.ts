@@ -26,7 +26,7 @@ export interface Probe {
   target: string;
 }
 
-/** @param isReleased only what the first releases understand: no function routes and no several targets */
+/** @param isReleased whether to use only what the first releases support, so no function routes and no priorities */
 export function generate(seed: number, mirrors: MirrorOptions[], isReleased = false) {
   let state = Math.imul(seed + 1, 0x9e3779b1);
   const random = () => {

@@ -18,7 +18,7 @@ function setUp(rules: readonly PolicyRule[]) {
 }
 
 describe("whether a group is seen", () => {
-  it("follows the entries, in their direction, when there are no rules", () => {
+  it("follows the entries in their own direction when there are no rules", () => {
     const { rule, policy } = setUp([]);
     expect([rule("orders"), rule("{room,7}")]).toEqual(["true groups[0]", "true groups[0]"]);
     expect([rule("bills"), rule("orders", "billing", "shop"), rule("orders", "shop", "audit")]).toEqual(
@@ -77,7 +77,7 @@ describe("isthmus check --explain, of a group", () => {
     policyMode: "enforce" | "log" = "enforce",
   ) => explain({ clusters: CLUSTERS, routes: [], groups: GROUPS, policy, policyMode }, question);
 
-  it("names the rule, however the group is written", () => {
+  it("names the rule for every spelling of the group", () => {
     for (const text of ["{room,7}", "{room, 7}"]) {
       expect(ask(`shop -> billing group ${text}`)).toEqual({
         allowed: true,
@@ -92,7 +92,7 @@ describe("isthmus check --explain, of a group", () => {
     const open: PolicyRule = { id: "open", action: "allow", groups: ["*"] };
     expect(ask("shop -> audit group orders", [open])).toMatchObject({
       allowed: false,
-      text: expect.stringContaining("but no entry of groups exports orders to shop"),
+      text: expect.stringContaining("but no entry under groups exports orders to shop"),
     });
     expect(ask("shop -> billing group orders", [{ action: "deny" }], "log")).toMatchObject({
       allowed: true,
@@ -102,7 +102,7 @@ describe("isthmus check --explain, of a group", () => {
 
   it("rejects an invalid term", () => {
     expect(ask("shop -> billing group {room,")).toMatchObject({
-      problem: expect.stringContaining("is not a valid name of a process group"),
+      problem: expect.stringContaining("is not a valid process group name"),
     });
   });
 });

@@ -74,7 +74,7 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
   }
   const mirrorOf = (node: string) => ready().find(({ of }) => of === node)!.name;
 
-  /** A ping follows whatever was sent on the same connection before it. */
+  /** The answer to a ping proves that the peer has read everything that was sent before it. */
   const ping = (from: Core.HiddenNode, node: string) =>
     from.call({ name: "net_kernel", node }, release.tuple(atom("is_auth"), atom(from.name)));
   const flush = (names: readonly string[]) =>
@@ -119,7 +119,7 @@ export async function observe(release: Release, mirrors: MirrorOptions[]) {
       return { bridge: probe.target === "pid" ? [] : await send(probe, bridgeIn("shop")), direct };
     },
 
-    /** How the explanations of a probe contradict what has happened to it. */
+    /** Lists the answers of `explain` that contradict what happened to a probe. */
     contradictions(
       config: Generated,
       probe: Probe,

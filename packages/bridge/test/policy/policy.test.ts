@@ -117,7 +117,7 @@ describe("rules", () => {
     expect(pid("link").rule).toBe("default:pids");
   });
 
-  it("match processes of OTP only by their literal name", () => {
+  it("match OTP's processes only by their literal name", () => {
     const { name } = setUp([{ action: "allow", names: ["*"], to: ["billing"] }]);
     expect(name("call", "anything").allows).toBe(true);
     for (const reserved of RESERVED_NAMES) expect(name("call", reserved).allows, reserved).toBe(false);
@@ -171,7 +171,7 @@ describe("rules", () => {
 });
 
 describe("limits", () => {
-  it("of size: a longer message is denied", () => {
+  it("deny a message that is larger than max_bytes", () => {
     const { name } = setUp([{ action: "allow", names: ["orders"], maxBytes: 100 }]);
     expect([name("call").judge(100, 0), name("call").judge(101, 0)]).toEqual([
       VERDICT.ALLOWED,
@@ -179,13 +179,13 @@ describe("limits", () => {
     ]);
   });
 
-  it("of rate: a burst, then a number per second, for each sending cluster", () => {
+  it("allow each sending cluster a burst, and then a fixed rate", () => {
     const { name, clock, policy } = setUp([
       { action: "allow", names: ["orders"], rate: { perSecond: 10, burst: 3 } },
     ]);
     const judged = (count: number) => Array.from({ length: count }, () => name("call").judge(1, 0));
     expect(judged(4)).toEqual([VERDICT.ALLOWED, VERDICT.ALLOWED, VERDICT.ALLOWED, VERDICT.TOO_MANY]);
-    // one bucket for all that the rule decides
+    // all signals that the rule allows share one token bucket
     expect(name("cast").judge(1, 0)).toBe(VERDICT.TOO_MANY);
     const other = policy.direction("audit", "billing").name(atom("orders"), SHOP1, BILLING1)[0]!;
     expect(other.judge(1, 0)).toBe(VERDICT.ALLOWED);
@@ -221,7 +221,7 @@ describe("two clusters that trust each other", () => {
   const pairs = [{ clusters: ["shop", "next"], trust: "full" } as const];
   const policy = policyOf({ policy: [{ action: "deny" }], pairs });
 
-  it("may do everything in each other, whatever the rules are", () => {
+  it("may send each other any signal, regardless of the rules", () => {
     for (const [from, to] of [
       ["shop", "next"],
       ["next", "shop"],
@@ -238,7 +238,7 @@ describe("two clusters that trust each other", () => {
     }
   });
 
-  it("give nothing to a third", () => {
+  it("give no access to a third cluster", () => {
     for (const [from, to] of [
       ["shop", "billing"],
       ["billing", "shop"],
@@ -309,7 +309,7 @@ describe("functions on a node that is mirrored", () => {
     ];
     expect(rpcAt(rules, "orders:look/1")).toBe("ours");
     expect(rpcAt(rules, "orders:look/1", "billing2@h")).toBeUndefined();
-    // a rule about everything by pid lets nothing run
+    // a rule that allows all signals to pids does not allow functions
     expect(rpcAt([{ action: "allow", pid: true }], "orders:look/1")).toBeUndefined();
   });
 });

@@ -54,7 +54,7 @@ describe("a rule with mode: log", () => {
     expect(audit.denials.recent()).toContainEqual(expect.objectContaining({ rule: "new", forwarded: true }));
     expect(ask("shop -> billing cast orders")).toMatchObject({
       allowed: true,
-      text: expect.stringContaining("not new: mode: log; enforced, it would deny this"),
+      text: expect.stringContaining("not new: it has mode: log, and would deny this if it were enforced"),
     });
   });
 
@@ -67,7 +67,7 @@ describe("a rule with mode: log", () => {
     expect(compiled.counts()).toContainEqual({ rule: "wider", mode: "log", allowed: 1, denied: 1 });
   });
 
-  it("is no part of decisions about functions and groups", () => {
+  it("does not affect decisions about functions and groups", () => {
     const { compiled } = setUp([
       { action: "allow", mode: "log", to: ["billing"], rpc: ["m:f/1"], nodes: ["b@h"] },
       { action: "deny", mode: "log", groups: ["*"] },

@@ -29,7 +29,7 @@ describe.each([
     ["Task.start/3", "runs any function that the caller names"],
     ["Agent.get/4", "runs any function that the caller names"],
     ["Registry.dispatch/3", "runs any function that the caller names"],
-    ["Registry.lookup/2", "returns the pid of any such process"],
+    ["Registry.lookup/2", "can return the pids of processes that you did not export"],
     ["Application.get_env/2", "including its secrets"],
     ["System.*", "runs any operating system command"],
     ["Enum.to_list/1", "is part of Elixir"],
@@ -52,9 +52,12 @@ describe.each([
     expect(problems(text)).toEqual([]),
   );
 
-  it.each(["erlang:apply/3", "Kernel.*", "rpc:call/4"])("is refused if it runs any other: %s", (text) => {
-    expect(problems(text)).toEqual([expect.stringMatching(/^error: .* would allow every function/)]);
-  });
+  it.each(["erlang:apply/3", "Kernel.*", "rpc:call/4"])(
+    "is refused if it can run any other function: %s",
+    (text) => {
+      expect(problems(text)).toEqual([expect.stringMatching(/^error: .* would allow every function/)]);
+    },
+  );
 });
 
 describe("a rule that an earlier one overrules", () => {
@@ -125,7 +128,7 @@ describe("a route", () => {
         { ...TO_BILLING, function: "Elixir.Api:get/1" },
       ],
     ] as const) {
-      expect(problemsOf({ routes: [first, second] })).toEqual(only("a second time: routes[0]"));
+      expect(problemsOf({ routes: [first, second] })).toEqual(only("a second time, after routes[0]"));
       expect(problemsOf({ routes: [first, { ...second, priority: 1 }] })).toEqual([]);
       expect(problemsOf({ routes: [{ ...first, weight: 9 }, second] })).toEqual([]);
     }
@@ -141,7 +144,7 @@ describe("a route", () => {
 
   it.each<[object, string]>([
     [{ name: undefined }, "error: routes.0 lacks the key name or function"],
-    [{ function: "Api.get/1" }, "error: routes.0.function and name are both given"],
+    [{ function: "Api.get/1" }, "error: routes.0.function cannot be combined with name"],
     [{ name: undefined, function: "Api.get/1", as: "x" }, "error: routes.0.as applies only to names"],
     [
       { name: undefined, function: "Billing.*.get/1" },
@@ -162,7 +165,7 @@ describe("a route", () => {
   });
 });
 
-describe("a deny rule that misses its name", () => {
+describe("a deny rule whose name matches no route", () => {
   it("gets a warning if it uses the exported name of a renamed route", () => {
     const policy = [{ action: "deny", names: ["far_orders"] }] as const;
     expect(problemsOf({ routes: [{ ...ORDERS, as: "far_orders" }], policy })).toEqual(

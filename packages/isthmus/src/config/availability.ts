@@ -12,7 +12,7 @@ import { map, secret, withoutUndefined } from "./schema-types.ts";
 
 const database = map({
   url: about(
-    "`postgres://user:password@host/database`, as a string or `{ file: PATH }`.",
+    "The connection URL, `postgres://user:password@host/database`, as a string or `{ file: PATH }`.",
     v.optional(secret),
   ),
   host: about("The host, or the folder of the Unix socket. Default: `PGHOST`.", v.optional(textOf("a host"))),
@@ -24,7 +24,7 @@ const database = map({
     v.optional(textOf("the name of a database")),
   ),
   ca: about(
-    "The CA of the server's certificate. Setting it encrypts the connection. Default: plain TCP.",
+    "A PEM file with the certificate authority (CA) of the server's certificate. Setting it encrypts the connection. Default: plain TCP.",
     v.optional(filePath),
   ),
 });
@@ -81,11 +81,11 @@ export interface AvailabilityConfig {
   readonly fingerprint: string;
   /** The name of the lease. */
   readonly name: string;
-  /** The secret that keeps proxy pids valid after a takeover. It is a function so that it cannot end up in a log. */
+  /** The secret that keeps proxy pids valid after a takeover. It is a function so that logging the configuration cannot reveal it. */
   readonly secret: () => string | undefined;
   /** Creates the lease. */
   readonly open: (context: { readonly logger: Logger; readonly clock: Clock }) => Lease;
-  /** The URL and credentials, which the lease reads again for each request. It is a function so that they cannot end up in a log. */
+  /** The URL and credentials, which the lease reads again for each request. It is a function so that logging cannot reveal them. */
   readonly access: () => object;
 }
 
@@ -144,7 +144,7 @@ function consul(reader: ConfigReader, given: LeaseInput): object {
 function kubernetes(reader: ConfigReader, given: LeaseInput): object {
   const token = reader.secret(given.token, [...AT, "token"]);
   const ca = reader.pem(given.ca, [...AT, "ca"], "authorities");
-  // not read now, because it may not exist on the machine that checks the configuration
+  // the token file is not read now, because it may not exist on the machine that checks the configuration
   const tokenFile = given.token_file === undefined ? undefined : reader.path(given.token_file);
   return withoutUndefined({ url: given.url, token, tokenFile, ca, namespace: given.namespace });
 }

@@ -2,7 +2,7 @@ import { dateProblem, dayOf, type Validity } from "@isthmus/dist-handshake/inter
 
 /** A certificate that the bridge presents to others, and when it is valid. */
 export interface OwnCertificate extends Validity {
-  /** Its path in the file, such as `clusters.shop.tls.certificate`. */
+  /** The configuration key that names the certificate, such as `clusters.shop.tls.certificate`. */
   readonly key: string;
 }
 
@@ -25,8 +25,8 @@ export function decidingCertificate(all: readonly Validity[], isChain: boolean):
 export function expiryWarning(certificate: Validity, effect: string): string | undefined {
   const { from, to } = certificate;
   const problem = dateProblem(certificate, Date.now());
-  if (problem !== undefined) return `${problem}: ${effect}. Renew it.`;
+  if (problem !== undefined) return `${problem}, so ${effect}. Renew it.`;
   const left = to.getTime() - Date.now();
   const isSoon = left < SOON_MS && left < (to.getTime() - from.getTime()) / 5;
-  return isSoon ? `expires on ${dayOf(to)}: then ${effect}. Renew it.` : undefined;
+  return isSoon ? `expires on ${dayOf(to)}. After that, ${effect}. Renew it.` : undefined;
 }

@@ -24,9 +24,12 @@ const listen = {
   ),
 };
 const epmd = {
-  host: about("The host of that epmd. Default: `127.0.0.1`.", v.optional(textOf("a host"))),
+  host: about(
+    "The host of the epmd that the bridge registers with. Default: `127.0.0.1`.",
+    v.optional(textOf("a host")),
+  ),
   port: about(
-    "The port of that epmd, and of the epmds on the nodes' hosts. Default: `ERL_EPMD_PORT`, or 4369.",
+    "The epmd port, both for registering the bridge and for looking up the cluster's nodes. Default: `ERL_EPMD_PORT`, or 4369.",
     v.optional(port),
   ),
   register: about(
@@ -34,7 +37,7 @@ const epmd = {
     v.optional(flag),
   ),
   embedded: about(
-    "Whether the bridge runs an epmd of its own: `auto` if `epmd.port` is free, `always`, or `never`. The embedded epmd listens on loopback and on `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Default: `auto`, or `never` if `epmd.host` is not a loopback address.",
+    "Whether the bridge runs its own epmd: `always`, `never`, or `auto` to run one only if `epmd.port` is free. The embedded epmd listens on loopback and on `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Default: `auto`, or `never` if `epmd.host` is not a loopback address.",
     v.optional(oneOf(["auto", "always", "never"])),
   ),
 };
@@ -68,7 +71,7 @@ const discovery = {
     v.optional(port),
   ),
   ports: about(
-    "A map of node names to ports, for single nodes that do not register with an epmd. It overrides `port`.",
+    "A map of node names to ports, for individual nodes that do not register with an epmd. It overrides `port`.",
     v.optional(mapOf(port, "must be a map of node names to ports.")),
   ),
   addresses: about(
@@ -100,15 +103,15 @@ const ownSchema = map({
 /** A cluster of another site. */
 const remoteSchema = map({
   site: about(
-    "Only for a cluster at another site, instead of `node` and `cookie`: the site's name in `trunk.sites`.",
+    "For a cluster at another site, the site's name in `trunk.sites`. Such a cluster has no `node` and no `cookie`.",
     textOf("the name of a site"),
   ),
   joins: about(
-    "With `site`: the local cluster that it is linked to. Default: the only local cluster.",
+    "For a cluster at another site, the local cluster that it is linked to. Default: the only local cluster.",
     v.optional(clusterName),
   ),
   as: about(
-    "With `site`: the cluster's name in the other site's configuration. Default: the same name as here.",
+    "For a cluster at another site, its name in that site's configuration. Default: the same name as here.",
     v.optional(clusterName),
   ),
 });
@@ -120,7 +123,7 @@ type DiscoveryInput = NonNullable<ClusterInput["discovery"]>;
 
 /** The name given to the topology that is written directly under `discovery`. */
 const ONLY_TOPOLOGY = "discovery";
-/** The strategy that only lists nodes. */
+/** The names of the `epmd` strategy, which only returns a fixed list of nodes. */
 const LIST_STRATEGIES: readonly string[] = ["epmd", "Cluster.Strategy.Epmd"];
 
 export interface ReadCluster {

@@ -1,21 +1,21 @@
-// Loads isthmus.yaml: turns its sections into the bridge's options, and reports what the bridge finds wrong with them at the right line.
+// Loads isthmus.yaml: turns its sections into the bridge's options, has the bridge check them, and reports each problem at its line.
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import {
-  type AnyRouteOptions,
-  type BridgeLimits,
-  type CheckedOptions,
-  type ClusterOptions,
-  checkOptions,
-  type GroupOptions,
-  type MirrorOptions,
-  type PairOptions,
-  type PolicyMode,
-  type PolicyRule,
-  type PoolOptions,
-  type TracingOptions,
-  type TrunkOptions,
+import type {
+  AnyRouteOptions,
+  BridgeLimits,
+  CheckedOptions,
+  ClusterOptions,
+  GroupOptions,
+  MirrorOptions,
+  PairOptions,
+  PolicyMode,
+  PolicyRule,
+  PoolOptions,
+  TracingOptions,
+  TrunkOptions,
 } from "@isthmus/bridge";
+import { checkOptionsAsync } from "@isthmus/bridge/policy";
 import { snakeCase } from "@isthmus/strategies/internal";
 import { isIsthmusError, type OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
@@ -35,7 +35,7 @@ import { readTrunk } from "./trunk.ts";
 /** A checked isthmus.yaml, ready to run. */
 export interface BridgeConfig extends LoadedFile {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
-  /** The name of each strategy, by cluster and topology. */
+  /** The strategy name of each topology, by cluster id and topology name. */
   readonly strategies: ReadonlyMap<string, ReadonlyMap<string, string>>;
   readonly routes: readonly AnyRouteOptions[];
   readonly mirrors: readonly MirrorOptions[];
@@ -52,7 +52,7 @@ export interface BridgeConfig extends LoadedFile {
         readonly host: string;
         readonly port: number;
         readonly hosts: readonly string[];
-        /** The absolute path of its Unix socket. */
+        /** The absolute path of the admin server's Unix socket. */
         readonly socket: string | undefined;
       }
     | undefined;
@@ -133,7 +133,7 @@ async function readBridge(
     }),
   };
   await setImmediate();
-  check(reader, { ...options, ...withoutUndefined({ trunk: trunk?.options, admin: file.admin }) });
+  await check(reader, { ...options, ...withoutUndefined({ trunk: trunk?.options, admin: file.admin }) });
   const { admin, log, shutdown, high_availability } = file;
   const stateFile = file.state_file === undefined ? undefined : reader.path(file.state_file);
   if (stateFile !== undefined && hasFolder?.(dirname(stateFile)) === false)
@@ -195,14 +195,18 @@ function readList<Item extends object, Options>(
   return items.map((item, i) => {
     for (const [short, long] of SHORT)
       if (short in item && long in item)
-        reader.add([key, i, short], `and ${long} have the same meaning. Remove one of them.`, "key");
+        reader.add(
+          [key, i, short],
+          `is shorthand for ${long}, so they cannot be used together. Remove one of them.`,
+          "key",
+        );
     return optionsOf(item);
   });
 }
 
-function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): void {
+async function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): Promise<void> {
   const given = reader.yaml.value;
-  for (const { path, message, severity } of checkOptions(options)) {
+  for (const { path, message, severity } of await checkOptionsAsync(options)) {
     const { place, value } = placeOf(path, given);
     const isNested = typeof value === "object" && typeof place.at(-1) === "string";
     if (severity === "warning") reader.warn(place, message);

@@ -6,14 +6,13 @@ import * as v from "valibot";
 import { about, either, flag, isRecord, map, secretFile } from "./schema-types.ts";
 
 const cookieText = v.pipe(
-  v.string("must be the cookie as text (in quotes when it is a number), { file: PATH }, or { home: true }."),
+  v.string("must be a string (in quotes if it looks like a number), { file: PATH }, or { home: true }."),
   v.nonEmpty("is empty."),
   v.maxLength(255, "is longer than 255 characters."),
   v.check(
-    // Allow a trailing newline, because a release keeps it as part of RELEASE_COOKIE. A Secret made with `echo` has
-    // one.
+    // A Kubernetes Secret made with `echo` ends in a newline, and an Elixir release keeps that as part of RELEASE_COOKIE.
     (value) => !hasControlCharacter(value.replace(/(?<=.)\r?\n$/, "")),
-    "has a line end or another control character; write one line of text.",
+    "contains a line break or another control character. Write the cookie as one line of text.",
   ),
 );
 
@@ -24,8 +23,14 @@ export const cookieSchema = either(
     (input) => "home" in (input as object),
     map({
       home: about(
-        "`true`: `.erlang.cookie` where OTP looks for it.",
-        v.pipe(flag, v.literal(true, "must be true: the cookie in the home folder.")),
+        "Set it to `true` to read `.erlang.cookie` from the places where OTP looks for it.",
+        v.pipe(
+          flag,
+          v.literal(
+            true,
+            "must be true, which reads .erlang.cookie from the home folder. For another file, write { file: PATH }.",
+          ),
+        ),
       ),
     }),
     secretFile,
@@ -38,14 +43,14 @@ export type ReadCookieFile = (path: string, options: { readonly checkPermissions
 
 /** What is needed to find and read a cookie file. */
 export interface CookieSource {
-  /** The configuration file: relative paths start from its folder. */
+  /** The configuration file. Relative paths start from its folder. */
   readonly file: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly readCookieFile: ReadCookieFile;
 }
 
 /**
- * The cookie that a configuration names.
+ * Returns the cookie that a configuration gives, reading it from a file if necessary.
  * @throws IsthmusError `COOKIE_INVALID`, `COOKIE_FILE_UNREADABLE`, `COOKIE_FILE_PERMISSIONS`
  */
 export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: CookieSource): Cookie {
@@ -62,7 +67,7 @@ export function readCookie(given: v.InferOutput<typeof cookieSchema>, source: Co
     try {
       return readCookieFile(path, { checkPermissions: true });
     } catch (error) {
-      // like OTP, tries the next file only when this one is missing, not when it is invalid
+      // like OTP, try the next file only if this one is missing, and fail if it is invalid
       if (!isMissing(error)) throw error;
       missing ??= error;
     }
@@ -76,7 +81,7 @@ export function resolvePath(path: string, { file, env }: Pick<CookieSource, "fil
   return resolve(dirname(file), full);
 }
 
-/** Whether a cookie file does not exist. */
+/** Whether an error says that a cookie file does not exist. */
 export function isMissing(error: unknown): error is IsthmusError {
   if (!isIsthmusError(error) || error.code !== "COOKIE_FILE_UNREADABLE") return false;
   const { cause } = error;

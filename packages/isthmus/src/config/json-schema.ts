@@ -4,7 +4,7 @@ import type { Shape } from "./shapes.ts";
 
 type JsonSchema = Readonly<Record<string, unknown>>;
 
-/** Every value can come from the environment. */
+/** Accepts `${NAME}`, because any value can come from an environment variable. */
 const VARIABLE = { type: "string", pattern: "\\$\\{" };
 
 const LIMITS: Readonly<Record<string, string>> = {

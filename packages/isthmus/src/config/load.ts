@@ -1,4 +1,4 @@
-// The one way in which a configuration file is loaded, whether for a start, a reload or `isthmus check`, and for both isthmus.yaml and
+// Loads a configuration file. A start, a reload and `isthmus check` all use this code, for both isthmus.yaml and
 // form.yaml. It has three steps, and each reports all the problems that it finds:
 //
 // 1. `YamlSource` parses the text and replaces environment variables.
@@ -16,7 +16,7 @@ import { ConfigReader, type ReadConfigOptions } from "./reader.ts";
 import { isRecord } from "./schema-types.ts";
 import { YamlSource } from "./yaml-source.ts";
 
-/** What every loaded configuration has. */
+/** The fields that a loaded isthmus.yaml and a loaded form.yaml have in common. */
 export interface LoadedFile {
   /** The file's absolute path. */
   readonly file: string;
@@ -77,7 +77,7 @@ export async function readConfig<S extends v.GenericSchema, T>(
   if (message !== undefined) yaml.add([], message);
   if (message !== undefined || yaml.value === undefined) refuseProblems();
 
-  // a reload runs inside the bridge, which forwards messages between the steps
+  // yield to the event loop, so that the bridge keeps forwarding messages during a reload
   await setImmediate();
   const { issues = [], output } = v.safeParse(schema, yaml.value);
   for (const issue of issues) addIssue(yaml, issue);
@@ -90,7 +90,7 @@ export async function readConfig<S extends v.GenericSchema, T>(
 
   const secret = isPublic ? yaml.writtenSecret() : undefined;
   if (secret !== undefined)
-    yaml.warn(secret, `is written out in a file that every user can read. Run: chmod 600 ${file}`);
+    yaml.warn(secret, `is a secret, but every user can read this file. Run: chmod 600 ${file}`);
   return {
     ...config,
     file: resolve(file),

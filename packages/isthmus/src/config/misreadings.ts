@@ -32,7 +32,7 @@ const PLACEHOLDERS: Signs = [
 const FROM_FILE = "To read it from a file, write { file: PATH }.";
 
 /** Dummy values that people write instead of a real secret. A random secret does not look like any of these. */
-const STAND_INS: Signs = [
+const DUMMY_SECRETS: Signs = [
   [
     /^(?:Bearer |Basic )?(?:\$[a-z_]+|\$\{[^{}]+\}|<[\w -]+>|__\w+__|@\w+@|x{4,}|\*{3,}|\.{3}|(?:change|replace)[ _-]?(?:me|this)[\w -]*|todo|your[ _-][\w -]+)$/i,
     "looks like a placeholder, but is used as the secret itself. Replace it with the real secret.",
@@ -56,7 +56,7 @@ const STAND_INS: Signs = [
 ];
 
 /** Characters that end up in a secret by accident. */
-const WRAPPINGS: Signs = [
+const STRAY_CHARACTERS: Signs = [
   [
     /^(?:".*"|'.*')$/s,
     "is enclosed in quotes that are part of the secret. Remove them, unless the other side has them too.",
@@ -70,28 +70,27 @@ const WRAPPINGS: Signs = [
 const firstOf = (signs: Signs, text: string): string | undefined =>
   signs.find(([sign]) => sign.test(text))?.[1];
 
-/** Why a secret, from the configuration or from a file that it names, is probably not the real one. */
-export function doubtAboutSecret(text: string): string | undefined {
-  return firstOf([...PLACEHOLDERS, ...STAND_INS, ...WRAPPINGS], text);
+/** Returns a warning if a secret is probably not the real one. The secret may come from the configuration or from its own file. */
+export function secretWarning(text: string): string | undefined {
+  return firstOf([...PLACEHOLDERS, ...DUMMY_SECRETS, ...STRAY_CHARACTERS], text);
 }
 
-/** Why the string at `path` is probably not what was meant. */
-export function doubtAbout(text: string, path: OptionPath, schema: v.GenericSchema): string | undefined {
+/** Returns a warning if the string at `path` is probably not what its author meant. */
+export function valueWarning(text: string, path: OptionPath, schema: v.GenericSchema): string | undefined {
   const key = path.findLast((one) => typeof one === "string");
   // shell syntax is expected in a command, and we do not know what a custom module expects
   if (key === "command" || path.includes("options")) return undefined;
   if (key === "cookie" && /^:["\w]/.test(text))
     return "starts with a colon, which is part of the cookie here. Write the cookie without Elixir's atom syntax.";
-  // the bridge itself warns about stray characters around a cookie, because it also sees the cookies that come from
-  // files
-  if (key === "cookie" && path[0] === "clusters") return firstOf([...PLACEHOLDERS, ...STAND_INS], text);
-  if (holdsSecret(path)) return doubtAboutSecret(text);
+  // the bridge warns about quotes and spaces around a cookie, because it also sees the cookies that come from files
+  if (key === "cookie" && path[0] === "clusters") return firstOf([...PLACEHOLDERS, ...DUMMY_SECRETS], text);
+  if (holdsSecret(path)) return secretWarning(text);
   const placeholder = firstOf(PLACEHOLDERS, text);
   if (placeholder !== undefined || ORDINARY_NAME.test(text)) return placeholder;
   const shapes = shapesAt(schema, path);
   if (!shapes.some(({ isName }) => isName)) return undefined;
   const takesList = typeof path.at(-1) === "number" || shapes.some(({ item }) => item !== undefined);
-  return doubtAboutName(text, String(key), takesList);
+  return nameWarning(text, String(key), takesList);
 }
 
 /** Nearly every value matches this, which saves looking it up in the schema. */
@@ -100,7 +99,7 @@ const ORDINARY_NAME = /^(?![-.])(?:[\w@:/*-]|\.(?!\*))*$/;
 /** Regular expressions and shell globs. `Billing.*` and `shop@10.0.0.*` are fine, but `billing.*` and `Billing_.*` are suspect. */
 const OTHER_PATTERN = /^\^|\$$|[?[\\(#]|.\{[^{}]*,|\.\+|(?:^[a-z]\w*|^|[_@-])\.\*/;
 
-function doubtAboutName(text: string, key: string, takesList: boolean): string | undefined {
+function nameWarning(text: string, key: string, takesList: boolean): string | undefined {
   const parts = listItems(key === "groups" ? text : text.replace(/^(?:~w)?[[(](.*)[\])]a?$/s, "$1"));
   if (parts.length !== 1 || parts[0] !== text) {
     const advice =
@@ -112,7 +111,7 @@ function doubtAboutName(text: string, key: string, takesList: boolean): string |
     return `is read as the single name ${JSON.stringify(text.slice(0, 100))}. ${advice}`;
   }
   if (key === "names" && text.startsWith("{"))
-    return "is a tuple, but rules match plain names. For a global or via name, use the route's as.";
+    return "is a tuple, but rules match plain names. For a global or via name, use the name that its route exports with the key as.";
   const isPlain = /^[:'"{]/.test(text) || ["groups", "rpc", "function"].includes(key);
   if (!isPlain && OTHER_PATTERN.test(text))
     return "is read literally, except that * matches any characters. Regular expressions and other wildcards are not supported.";

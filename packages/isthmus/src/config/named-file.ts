@@ -43,7 +43,7 @@ export function openConfigFile(file: string): { readonly text: string; readonly 
   throw configInvalid(file, [found], () => undefined);
 }
 
-/** The text of {@link openConfigFile}. */
+/** Like {@link openConfigFile}, but returns only the text. */
 export function readConfigFile(file: string): string {
   return openConfigFile(file).text;
 }

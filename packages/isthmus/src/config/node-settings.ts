@@ -1,4 +1,4 @@
-// Settings that a file passes unchanged to one of our own nodes. `clusters.NAME` in isthmus.yaml and `node` in form.yaml both have them.
+// Settings that a file passes unchanged to the node that Isthmus runs. `clusters.NAME` in isthmus.yaml and `node` in form.yaml both have them.
 // To offer another option of `NodeOptions`, add it here, to the bridge's `OwnClusterOptions`, and to `nodeSettings` in its membership.ts.
 import type { NodeOptions } from "@isthmus/core";
 import { about, seconds } from "@isthmus/strategies/internal";

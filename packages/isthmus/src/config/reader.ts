@@ -6,13 +6,13 @@ import { decodeText } from "@isthmus/wire/internal";
 import type * as v from "valibot";
 import { decidingCertificate, expiryWarning, type OwnCertificate } from "./certificates.ts";
 import { type CookieSource, type cookieSchema, readCookie, resolvePath } from "./cookie.ts";
-import { doubtAboutSecret } from "./misreadings.ts";
+import { secretWarning } from "./misreadings.ts";
 import { type ReadNamedFile, readNamedFile } from "./named-file.ts";
 import type { secret } from "./schema-types.ts";
-import { absent } from "./secrets.ts";
+import { placeholderFor } from "./secrets.ts";
 import type { YamlSource } from "./yaml-source.ts";
 
-/** Where values come from, apart from the file itself. */
+/** Access to the environment variables and files that a configuration refers to. */
 export interface Sources extends CookieSource {
   /** Reads certificates and secrets. */
   readonly readFile: ReadNamedFile;
@@ -20,7 +20,7 @@ export interface Sources extends CookieSource {
   readonly onRead: (path: string) => void;
 }
 
-/** Where a configuration's text came from, and how to reach what it refers to. */
+/** Where a configuration's text came from, and how to read the files and variables that it refers to. */
 export interface ReadConfigOptions {
   /** The file's path. Messages show it, and relative paths start from its folder. */
   readonly file: string;
@@ -41,20 +41,21 @@ export interface ReadConfigOptions {
 }
 
 /**
- * Reads the cookies, secrets and certificates that a configuration names, and reports problems to its {@link YamlSource}. Whatever cannot
- * be read is replaced by a stand-in, so that the rest of the file is still checked.
+ * Reads the cookies, secrets and certificates that a configuration names, and reports problems to its {@link YamlSource}. A value that cannot
+ * be read is replaced by a placeholder, so that the rest of the file is still checked.
  */
 export class ConfigReader {
   readonly yaml: YamlSource;
   /** The paths of the files that were read. */
   readonly files = new Set<string>();
-  /** The certificates that we present to others. */
+  /** The certificates that we present to peers. */
   readonly certificates: OwnCertificate[] = [];
   readonly #sources: Sources;
 
   constructor(yaml: YamlSource, options: ReadConfigOptions) {
     const { file, env = process.env, withoutSecrets = false, readFile = readNamedFile } = options;
-    const { readCookieFile = withoutSecrets ? (path) => Cookie.of(absent(path)) : Cookie.fromFile } = options;
+    const { readCookieFile = withoutSecrets ? (path) => Cookie.of(placeholderFor(path)) : Cookie.fromFile } =
+      options;
     this.yaml = yaml;
     this.#sources = {
       file,
@@ -75,12 +76,12 @@ export class ConfigReader {
       () => readCookie(given, this.#sources),
       (message) => this.add(path, `cannot be used. ${message}`),
     );
-    return cookie ?? Cookie.of(absent(path));
+    return cookie ?? Cookie.of(placeholderFor(path));
   }
 
   /**
    * Reads the PEM file that is named at `path`.
-   * @param what `certificate` is our own, and `authorities` are the CAs that verify others
+   * @param what the expected content. `certificate` is our own certificate, and `authorities` are the CAs that verify peers.
    * @returns undefined if there is no name, or the file cannot be used
    */
   pem(
@@ -116,15 +117,15 @@ export class ConfigReader {
     const bytes = this.withoutSecrets
       ? undefined
       : this.#read(given.file, given.check_permissions ?? true, at);
-    if (bytes === undefined) return absent(given.file);
+    if (bytes === undefined) return placeholderFor(given.file);
     const decoded = decodeText(bytes);
     const text = typeof decoded === "string" ? decoded.replace(/(?<![\r\n ])[\r\n ]+$/, "") : "";
     if (typeof decoded !== "string") this.add(at, `cannot be used: the file ${decoded.problem}.`);
     else if (text === "" || text.includes("\n"))
       this.add(at, "cannot be used: the file must have exactly one line.");
-    const doubt = doubtAboutSecret(text);
-    if (doubt !== undefined) this.warn(at, `names a file whose content ${doubt}`);
-    return text || absent(given.file);
+    const warning = secretWarning(text);
+    if (warning !== undefined) this.warn(at, `names a file whose content ${warning}`);
+    return text || placeholderFor(given.file);
   }
 
   /** Calls `run`. If it throws an IsthmusError, passes the message to `failed` and returns undefined. */
@@ -161,7 +162,7 @@ export class ConfigReader {
     const all = validitiesIn(pem);
     const deciding = decidingCertificate(all, isOwn);
     if (isOwn) this.certificates.push({ key: pathText(path), ...deciding });
-    const refused = typeof path.at(-1) === "number" ? "the peers that it has signed" : "all peers";
+    const refused = typeof path.at(-1) === "number" ? "the peers that this CA has signed" : "all peers";
     const warning = expiryWarning(
       deciding,
       isOwn ? "peers refuse the bridge" : `the bridge refuses ${refused}`,

@@ -18,8 +18,8 @@ const nodePattern = v.pipe(name("a node name, or a pattern of node names"), v.tr
 const groupPatterns = oneOrMany(pattern("a pattern of group names"));
 const balance = v.optional(oneOf(["first_up", "round_robin", "least_busy"]));
 const between = {
-  from: about("The cluster that gets access.", clusterName),
-  to: about("The cluster that gives access.", clusterName),
+  from: about("The cluster whose nodes use what this entry exports.", clusterName),
+  to: about("The cluster that has the exported processes, functions or nodes.", clusterName),
 };
 
 const NAME = "the registered name of a process";
@@ -39,7 +39,7 @@ export const routeSchema = map({
     v.optional(name("the name that callers use")),
   ),
   node: about(
-    "The node that runs the process or function. With a `*`, every connected node that matches.",
+    "The node that runs the process or function. A pattern with `*` stands for every connected node that matches it.",
     v.optional(nodePattern),
   ),
   nodes: about("Several nodes or patterns, instead of `node`.", v.optional(oneOrMany(nodePattern))),
@@ -48,11 +48,11 @@ export const routeSchema = map({
     balance,
   ),
   ready: about(
-    "A node gets calls only while this name is registered on it. Use the last child of your supervision tree. Default: for functions, nodes that have finished booting are preferred.",
+    "A node gets calls only while this name is registered on it. Use the last child of your supervision tree. Default: none. Function routes then prefer nodes that have finished booting.",
     v.optional(name(NAME)),
   ),
   priority: about(
-    "For several routes that export the same name or function. The lowest priority that can answer gets the calls. Default: `0`.",
+    "If several routes export the same name or function, the available route with the lowest priority gets the calls. Default: `0`.",
     v.optional(whole(0, 1_000_000)),
   ),
   weight: about(
@@ -149,7 +149,7 @@ export const ruleSchema = map({
   ),
   action: about("What happens to a signal that matches: `allow` or `deny`.", oneOf(["allow", "deny"])),
   mode: about(
-    "Use `log` to try a rule out. What it would have done is counted and logged, but the later rules decide. Default: `enforce`.",
+    "Use `log` for a dry run. The rule's decisions are counted and logged, but the rules after it decide. Default: `enforce`.",
     v.optional(oneOf(["enforce", "log"])),
   ),
   from: about("The sending cluster, or a list of clusters. Default: any.", v.optional(clusterNames)),
@@ -223,7 +223,7 @@ export const pairSchema = map({
   ),
   trust: about(
     "Must be `full`. Every operation of the distribution protocol is then allowed in both directions.",
-    v.literal("full", "must be full."),
+    v.literal("full", "must be full, which is the only level of trust."),
   ),
   visible: about(
     "If `true`, `nodes()`, `global` and `pg` see the other cluster's nodes. RabbitMQ and Mnesia need this. Default: `false`.",

@@ -1,5 +1,5 @@
 // Building blocks for the schemas of isthmus.yaml and form.yaml: maps, lists, names and secrets. The schemas of single values (`flag`,
-// `whole`, `oneOf` and so on) are the strategies' own. Every message continues a sentence that starts with the key.
+// `whole`, `oneOf` and so on) come from `@isthmus/strategies`. Every message continues a sentence that starts with the key.
 import {
   about,
   accepted,
@@ -26,7 +26,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 /** Keys that existed in earlier versions and have been removed. */
-const GONE: ReadonlyMap<string, string> = new Map([
+const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
   ["narrow", "was removed together with the support for OTP 23. Remove it, and run OTP 25 or later."],
   ["max_narrowed", "was removed together with the support for OTP 23. Remove it."],
   ["long_message_bytes", "was removed. Fragments are now reassembled up to max_message_bytes. Remove it."],
@@ -52,7 +52,7 @@ function unknownKey(key: string, entries: v.ObjectEntries): string {
   const guesses = likelyKeys(key, known).map((one) => JSON.stringify(one));
   const hint =
     guesses.length === 0 ? `Use one of ${known.join(", ")}.` : `Did you mean ${guesses.join(" or ")}?`;
-  return GONE.get(key) ?? `is not a key here. ${hint}`;
+  return REMOVED_KEYS.get(key) ?? `is not a key here. ${hint}`;
 }
 
 /** Other names that people may use for a key, taken from Erlang, Node.js or another section of our own file. */
@@ -120,7 +120,7 @@ export const textOrFalse = (what: string) =>
     textOf(`${what}, or false`),
   );
 
-/** The snake_case keys for an object of default limits. @param facts the description of each limit */
+/** Builds a schema entry with a snake_case key for each limit in `defaults`. @param facts the description of each limit */
 export const limitsOf = <T extends object>(
   defaults: T,
   min: number,
@@ -170,7 +170,7 @@ export const secret = either(
   textOf("a string (in quotes if it looks like a number) or { file: PATH }"),
 );
 
-/** `name@host`, also in the quoted forms that `iex` and `erl` print. */
+/** A node name, written as `name@host` or in the quoted forms that `iex` and `erl` print. */
 export const nodeName = v.pipe(
   v.string("must be a node name: name@host."),
   v.transform(plainNodeName),
@@ -192,7 +192,7 @@ export const log = map({
   ),
 });
 
-/** The keys of `shutdown` that both commands have. */
+/** The keys of `shutdown` that isthmus.yaml and form.yaml have in common. */
 export const shutdownEntries = {
   drain_seconds: about(
     "How long calls in flight and connection attempts may continue after SIGTERM or SIGINT. A second signal stops the process immediately.",
@@ -200,7 +200,7 @@ export const shutdownEntries = {
   ),
 };
 
-/** The type of {@link withoutUndefined}. */
+/** The result of {@link withoutUndefined}, in which every field that may be undefined is optional instead. */
 export type Given<T> = { readonly [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
   readonly [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined>;
 };

@@ -53,7 +53,8 @@ const pool = map({
 const limits = map(
   limitsOf(DEFAULT_BRIDGE_LIMITS, 1, {
     maxMessageBytes: "The largest message, in bytes. The sender of a larger one gets `system_limit`.",
-    maxIdentities: "How many incarnations of other clusters' nodes a cluster may know about.",
+    maxIdentities:
+      "How many nodes of other clusters a cluster may see pids from. A node counts again after each restart.",
     maxRelations:
       "How many links, monitors and function calls in flight a cluster may have. Each needs 1 KB of memory.",
     maxWaitingBytes: "How many bytes may be queued for nodes that the bridge is still connecting to.",
@@ -84,11 +85,11 @@ export const wholeSchema = map({
     listOf(ruleSchema, "rules"),
   ),
   policy_mode: about(
-    "`enforce` applies the rules. `log` forwards the signals that they deny, and logs them.",
+    "With `enforce`, denied signals are refused. With `log`, they are logged and forwarded anyway.",
     v.optional(oneOf(["enforce", "log"]), "enforce"),
   ),
   silent_after_ms: about(
-    `A node that has not responded at all for this long gets no new calls while another node can take them. A slow call does not make a node silent. \`0\` turns the check off. Default: \`${DEFAULT_SILENT_AFTER_MS}\`.`,
+    `A node that has not responded at all for this long gets no new calls while another node can take them. A node that is only slow to answer a call is not affected. \`0\` turns the check off. Default: \`${DEFAULT_SILENT_AFTER_MS}\`.`,
     v.optional(milliseconds(0)),
   ),
   trunk: about("The connections to the bridges of other sites.", v.optional(trunkSchema)),
@@ -97,7 +98,7 @@ export const wholeSchema = map({
     v.optional(pool),
   ),
   high_availability: about(
-    "Runs several bridges with the same configuration, of which only the one that holds a lease is active. Use it when you need something that a `pool` cannot do.",
+    "Runs several bridges with the same configuration, of which only the one that holds a lease is active. Use it for features that a `pool` does not support, such as full trust and `presence`.",
     v.optional(leaseSchema),
   ),
   admin: about(

@@ -12,8 +12,8 @@ const HIDDEN_KEYS = [...SECRET_KEYS, "connect", "proxy", "servers", "url", "otlp
 /** Names of strategy options that hold secrets. */
 const SECRET_OPTION = /cookie|secret|token|pass(word|phrase)|credential|(access|api|private)_?key/i;
 
-/** A stand-in for a secret that is not available, so that the rest of the file can be checked. Equal references get equal stand-ins. */
-export function absent(reference: unknown): string {
+/** A placeholder for an unavailable secret, so that the rest of the file can be checked. The same reference gives the same placeholder. */
+export function placeholderFor(reference: unknown): string {
   return `a-secret-that-is-not-on-this-machine: ${createHash("sha256").update(JSON.stringify(reference)).digest("hex")}`;
 }
 

@@ -1,5 +1,5 @@
-// A strategy checks its own options, but does not know the file that they come from. This applies what only the file can tell: the
-// folder that relative paths start from, and how numbers were spelled.
+// Prepares a strategy's options. The strategy validates them itself, but it does not know the configuration file. So this module
+// resolves relative paths from the file's folder, and restores the original spelling of numbers.
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import type { OptionSchemas } from "@isthmus/strategies";
@@ -28,7 +28,7 @@ export function strategyOptions(
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    // only warn about plain lists, because an option that accepts other forms may split a string itself
+    // warn only if the option is a plain list, because other options may split a string themselves
     const isList = options?.some((one) => typeof one === "object" && one.type === "array");
     if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
@@ -48,15 +48,15 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (isAbsolute(name) || old === path) return path;
   const rule = "Relative paths start from the configuration's folder.";
   if (!existsSync(old)) {
-    // another program may be about to write it to the working directory
+    // warn even though the file may appear later, because its writer may expect the working directory
     if (!reader.withoutSecrets && !existsSync(path))
-      reader.warn(at, `means ${path}, which does not exist. ${rule}`);
+      reader.warn(at, `refers to ${path}, which does not exist. ${rule}`);
     return path;
   }
   if (existsSync(path)) {
     reader.warn(
       at,
-      `means ${path}, and not ${old}, which also exists. ${rule} Write the full path of the one you mean.`,
+      `refers to ${path}, and not to ${old}, which also exists. ${rule} Write the full path of the one you mean.`,
     );
     return path;
   }

@@ -53,8 +53,8 @@ export const tlsSchema = map({
     "Whether a node that connects must have a certificate for the host in its name. Without this, a node can claim any name, and rules with `from_nodes` cannot be enforced. Default: `false`.",
     v.optional(flag),
   ),
-  dial: about("The same keys, for outgoing connections only.", v.optional(tlsSideSchema)),
-  accept: about("The same keys, for incoming connections only.", v.optional(tlsSideSchema)),
+  dial: about("Overrides the keys of `tls` for outgoing connections.", v.optional(tlsSideSchema)),
+  accept: about("Overrides the keys of `tls` for incoming connections.", v.optional(tlsSideSchema)),
 });
 
 /**

@@ -25,11 +25,11 @@ function ratioOf(written: string | number): number {
   return ratio <= 1 ? ratio : Number.NaN;
 }
 
-/** The key `tracing`. */
+/** The schema of the `tracing` section. */
 export const tracingSchema = map({
   otlp: about(
-    "The URL of a collector that accepts OTLP over HTTP, such as `http://collector:4318`. The path `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`; without that, spans are not exported.",
-    v.optional(textOf("the address of a collector")),
+    "The URL of a collector that accepts OTLP over HTTP, such as `http://collector:4318`. The path `/v1/traces` is appended. Default: `OTEL_EXPORTER_OTLP_ENDPOINT`. If that is unset too, spans are not exported.",
+    v.optional(textOf("the URL of a collector")),
   ),
   sample: about(
     "The share of calls that become spans, written as `1%` or `0.01`. Default: the ratio of `OTEL_TRACES_SAMPLER`, or `1%`.",
@@ -205,7 +205,7 @@ class Variables {
     return this.get(own) === undefined ? `OTEL_EXPORTER_OTLP_${setting}` : own;
   }
 
-  /** `name=value,name=value`, with percent-encoding. */
+  /** Parses a variable of the form `name=value,name=value`, with percent-encoding. */
   pairs(name: string): (readonly [string, string])[] {
     const entries = (this.get(name) ?? "").split(",").filter((entry) => entry.trim() !== "");
     const pairs = entries.map((entry) => /^([^=]+)=(.*)$/s.exec(entry)?.slice(1));

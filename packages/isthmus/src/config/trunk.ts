@@ -48,7 +48,7 @@ const listen = map({
     v.optional(v.pipe(textOf("a path"), v.startsWith("/", "must start with a slash."))),
   ),
   max_connections: about(
-    "The maximum number of unauthenticated connections. One more closes the oldest. Default: `256`.",
+    "The maximum number of unauthenticated connections. When the limit is reached, a new connection closes the oldest one. Default: `256`.",
     v.optional(whole(1, 100_000)),
   ),
   tls: about("With a certificate, other sites connect with `wss://`.", v.optional(listenTls)),
@@ -94,7 +94,7 @@ const limits = map(
     keepAliveMs: "Milliseconds between keep-alive pings.",
     silenceMs: "The connection is closed after this many milliseconds without any data.",
     graceMs:
-      "For how many milliseconds the link to the site waits for a new connection before it is given up.",
+      "How many milliseconds the bridge waits for a reconnection before it treats the site as disconnected.",
     handshakeMs: "The handshake timeout, in milliseconds.",
   }),
 );
@@ -137,7 +137,7 @@ export interface ReadTrunk {
   readonly addresses: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Replaces an invalid address, so that the rest of the file can still be checked. */
+/** Stands in for the transport of an invalid address, so that the rest of the file can still be checked. */
 const NO_WIRE: OpenWire = () => Promise.reject(new TypeError("The address is not valid."));
 
 export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
@@ -152,7 +152,7 @@ export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
       if (address.startsWith("ws://") && !isLoopback(new URL(address).hostname.replace(/^\[|\]$/g, "")))
         reader.warn(
           [...AT, "sites", site, "connect"],
-          `has an address without encryption, ${address}: all messages can be read in the network. Use wss://.`,
+          `has the unencrypted URL ${address}, so anyone on the network path can read all messages. Use wss://.`,
         );
   // a site that connects to all others needs no listener
   const listeners = withoutUndefined({ listen, nats: acceptsSites ? nats : undefined });
@@ -185,7 +185,7 @@ function readNats(reader: ConfigReader, given: NonNullable<TrunkInput["nats"]>):
   const isValid = (server: string): boolean => /^(nats|tls):\/\//.test(server) && URL.canParse(server);
   servers.forEach((server, i) => {
     if (!isValid(server))
-      reader.add([...at, "servers", i], "must be the address of a server, nats://host:port.");
+      reader.add([...at, "servers", i], "must be the URL of a NATS server, such as nats://host:4222.");
   });
   const pem = (key: "ca" | "certificate" | "key"): string | undefined =>
     reader.pem(tls?.[key], [...at, "tls", key], KINDS[key])?.toString("utf8");

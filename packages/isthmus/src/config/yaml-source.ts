@@ -1,11 +1,12 @@
 // Holds a configuration file's text and values, and maps a value's path back to its line. All problems and warnings are
 // collected here, no matter which code finds them.
+import { setImmediate } from "node:timers/promises";
 import { type OptionPath, pathText } from "@isthmus/wire";
 import type * as v from "valibot";
 import { LineCounter } from "yaml";
-import { doubtAbout, FOREIGN_TAG, TEMPLATE } from "./misreadings.ts";
+import { FOREIGN_TAG, TEMPLATE, valueWarning } from "./misreadings.ts";
 import type { ConfigProblem, ShownLine } from "./problem.ts";
-import { absent, hasPassword, holdsSecret, isSecret, isShown } from "./secrets.ts";
+import { hasPassword, holdsSecret, isSecret, isShown, placeholderFor } from "./secrets.ts";
 import { expandVariables } from "./variables.ts";
 import { KEY_WITH_VALUE, parseYaml, YamlSyntaxError } from "./yaml-syntax.ts";
 import { COMPLEX_KEY, type Span, type Tree, TreeBuilder } from "./yaml-tree.ts";
@@ -32,7 +33,7 @@ export class YamlSource {
   /** The paths of values with a variable that could not be replaced. */
   readonly #unresolved = new Set<string>();
   /** Warnings that a value was probably misread, by its path. */
-  readonly #doubts = new Map<string, string>();
+  readonly #misreadings = new Map<string, string>();
 
   private constructor(text: string, options: YamlOptions) {
     // in YAML a lone CR also ends a line, but the library would read the whole file as one line
@@ -63,9 +64,9 @@ export class YamlSource {
    */
   add(path: OptionPath, message: string, on: "key" | "value" = "value"): void {
     if (on === "value" && this.#unresolved.has(pathText(path))) return;
-    const doubt = this.#doubts.get(pathText(path));
+    const warning = this.#misreadings.get(pathText(path));
     this.problems.push(
-      this.#problem(path, doubt === undefined ? message : `${message} The value ${doubt}`, on),
+      this.#problem(path, warning === undefined ? message : `${message} The value ${warning}`, on),
     );
   }
 
@@ -78,7 +79,7 @@ export class YamlSource {
     for (const [span, paths] of this.#uses) {
       const text = this.#text.slice(span.start, span.end);
       const path = paths.find(
-        (one) => (holdsSecret(one) || hasPassword(text)) && !this.#doubts.has(pathText(one)),
+        (one) => (holdsSecret(one) || hasPassword(text)) && !this.#misreadings.has(pathText(one)),
       );
       if (path !== undefined && this.#isHidden(span)) return path;
     }
@@ -117,17 +118,18 @@ export class YamlSource {
       this.problems.push({ ...this.#position(error.at), key: "", message: error.message });
       return;
     }
-    const message = "appears twice here. Keep the first, and move the entries of this one there.";
+    const message = "appears twice here. Merge the two into one key.";
     for (const { at, key } of this.#builder.duplicates)
       this.problems.push({ ...this.#position(at), key: keyText([key]), message });
+    await setImmediate();
     this.#value = this.#plain(this.#root, []) ?? {};
   }
 
   #plain({ scalar, items, entries, hasForeignTag }: Tree, path: OptionPath): unknown {
-    if (hasForeignTag) this.#doubt(path, FOREIGN_TAG);
+    if (hasForeignTag) this.#warnOfMisreading(path, FOREIGN_TAG);
     if (items !== undefined) return items.map((item, i) => this.#plain(item, [...path, i]));
     if (entries !== undefined) {
-      if (entries.has(COMPLEX_KEY)) this.#doubt(path, TEMPLATE);
+      if (entries.has(COMPLEX_KEY)) this.#warnOfMisreading(path, TEMPLATE);
       // as in Docker Compose, top-level keys that start with x- only hold anchors
       const used = [...entries].filter(([key]) => path.length > 0 || !key.startsWith("x-"));
       return Object.fromEntries(used.map(([key, { value }]) => [key, this.#plain(value, [...path, key])]));
@@ -144,18 +146,18 @@ export class YamlSource {
     const failures = new Set<string>();
     const text = expandVariables(written, env, (message) => failures.add(message));
     if (failures.size === 0) {
-      this.#doubt(path, doubtAbout(text, path, schema));
+      this.#warnOfMisreading(path, valueWarning(text, path, schema));
       return text;
     }
-    if (withoutSecrets && isSecret(path)) return absent(text);
+    if (withoutSecrets && isSecret(path)) return placeholderFor(text);
     for (const message of failures) this.problems.push(this.#problem(path, message, "value"));
     this.#unresolved.add(pathText(path));
     return text;
   }
 
-  #doubt(path: OptionPath, message: string | undefined): void {
-    if (message === undefined || this.#doubts.has(pathText(path))) return;
-    this.#doubts.set(pathText(path), message);
+  #warnOfMisreading(path: OptionPath, message: string | undefined): void {
+    if (message === undefined || this.#misreadings.has(pathText(path))) return;
+    this.#misreadings.set(pathText(path), message);
     this.warn(path, message);
   }
 
@@ -164,7 +166,7 @@ export class YamlSource {
     return !this.#uses.get(span)?.every((path) => isShown(this.#options.schema, path));
   }
 
-  /** Points at the value or its key. If the path does not exist, points at the nearest key above it. */
+  /** Creates a problem that points at the value or its key. If the path does not exist, it points at the nearest key above it. */
   #problem(path: OptionPath, message: string, on: "key" | "value"): ConfigProblem {
     const { tree, keyAt, isExact } = this.#find(path);
     const at = (on === "key" || !isExact ? keyAt : undefined) ?? tree?.at ?? 0;

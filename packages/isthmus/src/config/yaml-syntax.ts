@@ -1,4 +1,4 @@
-// Parses YAML text into the library's document, within limits, and describes syntax errors in our own words. The library's messages
+// Parses YAML text with the `yaml` library, limits its size and depth, and describes syntax errors in our own words. The library's messages
 // are not used because they quote the file, which may contain secrets.
 import { setImmediate } from "node:timers/promises";
 import { invisibleCharacter } from "@isthmus/wire/internal";
@@ -6,7 +6,7 @@ import { Composer, type CST, type ErrorCode, Lexer, type LineCounter, Parser, ty
 
 /** How deeply maps and lists may be nested. */
 export const MAX_DEPTH = 100;
-/** Every key, value, punctuation mark, space and line break counts. A route has about 30. */
+/** Every key, value, punctuation mark, space and line break is a token. A route has about 30 tokens. */
 const MAX_TOKENS = 3_000_000;
 /**
  * Once a file reaches this many tokens, we count the rest before we continue parsing. Counting is much cheaper than
@@ -50,7 +50,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   UNEXPECTED_TOKEN: "This is not allowed here.",
 };
 
-/** `cookie:secret`, where the value has become part of the key. */
+/** Matches `cookie:secret`, where a missing space has made the value part of the key. */
 export const KEY_WITH_VALUE = /^([\w-]+:)(?=[^\s/])/;
 
 /**
@@ -114,7 +114,7 @@ function describe({ code, pos: [at], message }: YAMLError, text: string): string
 /** A word processor's quote at the start of a value. YAML treats it as an ordinary letter. */
 const TYPOGRAPHIC_QUOTE = /[“”„«‘’](?<=[:\-[{,][ \t]*.)/u;
 
-/** Rejects lookalike characters outside comments. Nobody really names a process "orders\u00a0". */
+/** Rejects lookalike characters outside comments. An invisible character in a name is almost always a copy-and-paste mistake. */
 function refuseLookalikes(text: string): void {
   const values = text.replace(/(?<=^|[ \t])#.*/gm, (comment) => " ".repeat(comment.length));
   const found = invisibleCharacter(values);

@@ -21,11 +21,11 @@ export interface Tree {
   /** The number of values in the tree, with aliases expanded. */
   readonly size: number;
   readonly depth: number;
-  /** Whether it has a tag such as `!secret`, which only other tools understand. */
+  /** Whether the value has a tag such as `!secret`, which only other tools understand. */
   readonly hasForeignTag: boolean;
-  readonly scalar?: Span & { readonly value: unknown; readonly written: string };
-  readonly items?: readonly Tree[];
-  readonly entries?: ReadonlyMap<string, { readonly keyAt: number; readonly value: Tree }>;
+  readonly scalar?: (Span & { readonly value: unknown; readonly written: string }) | undefined;
+  readonly items?: readonly Tree[] | undefined;
+  readonly entries?: ReadonlyMap<string, { readonly keyAt: number; readonly value: Tree }> | undefined;
 }
 
 /** Replaces a key that is itself a map or list, which is how YAML reads an unquoted `{{ template }}`. */
@@ -62,15 +62,7 @@ export class TreeBuilder {
     if (size > MAX_VALUES) throw tooMany(at);
     if (depth > MAX_DEPTH) throw new YamlSyntaxError(at, TOO_DEEP);
     const hasForeignTag = node.tag !== undefined && !node.tag.startsWith("tag:yaml.org,2002:");
-    const tree = {
-      at,
-      size,
-      depth,
-      hasForeignTag,
-      ...(scalar && { scalar }),
-      ...(items && { items }),
-      ...(entries && { entries }),
-    };
+    const tree = { at, size, depth, hasForeignTag, scalar, items, entries };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, tree);
     return tree;
   }

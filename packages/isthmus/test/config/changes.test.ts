@@ -46,7 +46,7 @@ const read = {
   form: async (text: string) => void (await parseFormConfig(text, options)),
 };
 
-/** Whether a text is taken. A refusal must be one that helps. */
+/** Whether a configuration is accepted. If it is refused, the message must be helpful. */
 async function isTaken(command: keyof typeof read, text: string): Promise<boolean> {
   try {
     await read[command](text);
@@ -60,7 +60,7 @@ async function isTaken(command: keyof typeof read, text: string): Promise<boolea
     for (const { line, key, message } of problems) {
       expect(line, message).toBeLessThanOrEqual(text.split("\n").length);
       expect(error.message).toContain(`isthmus.yaml:${line}:`);
-      // a text of ours, which says what to do
+      // the message must be our own, and say what to do
       expect(`${key} ${message}`).toMatch(/^\S* \S.*\w.*([.?")]|Run: .+)$/s);
       expect(message).not.toMatch(
         /undefined|\[object|NaN|Invalid (type|key|format|value)|Expected|^is not valid\. $/,
@@ -99,14 +99,14 @@ const VALUES = [
   "\u0001",
 ];
 
-/** A part of a text, and what can stand in its place. */
+/** A range of the file, and the strings that can replace it. */
 interface Place {
   readonly start: number;
   readonly end: number;
   readonly others: readonly string[];
 }
 
-/** Every item of every map and list of a text in JSON: removed, doubled, with its key or its value misspelt, with another value. */
+/** Lists the changes to a JSON file: each map or list item is removed, duplicated, misspelt, or given another value. */
 function placesIn(text: string, random: Random): Place[] {
   const found: Place[] = [];
   const visit = (node: unknown): void => {
@@ -182,7 +182,7 @@ describe("a complete file", () => {
   });
 
   it.each(files)(
-    "with any one change is taken or refused with a message: %s",
+    "with any one change is accepted or refused with a message: %s",
     { timeout: 600_000 },
     async (command, yaml) => {
       const text = json(yaml);
@@ -196,7 +196,7 @@ describe("a complete file", () => {
     },
   );
 
-  it.each(files)("with any two changes is taken or refused with a message: %s", async (command, yaml) => {
+  it.each(files)("with any two changes is accepted or refused with a message: %s", async (command, yaml) => {
     const text = json(yaml);
     const random = numbers(2);
     const places = placesIn(text, random);

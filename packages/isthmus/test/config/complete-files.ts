@@ -1,4 +1,4 @@
-/** Files in which every key of the schemas stands, and which are in order. `${LEASE}` is one of {@link LEASES}. */
+/** Valid files that together use every key of the schemas. `${LEASE}` is one of {@link LEASES}. */
 export const RUN = `clusters:
   shop:
     node: to_billing@10.0.0.5

@@ -129,7 +129,7 @@ shutdown: { drain_seconds: 0 }
     expect(config.shutdown).toEqual({ drainSeconds: 0 });
   });
 
-  it("has rules, in which a list of one may be written as text", async () => {
+  it("has rules, in which a list of one may be written as a string", async () => {
     const { policy, policyMode, watch } = await parse(`${SMALL}
 policy:
   - { id: first, action: deny, from: shop, from_nodes: ["shop1@*"], to_nodes: b*, names: orders, operations: cast }
@@ -176,24 +176,30 @@ watch_config: true
     ["{ action: deny, pid: false }", "policy[0].pid: must be true. Otherwise, remove the key."],
     [
       "{ action: deny, names: x, pid: true }",
-      "policy[0].pid: and names are both given. A rule is about one of them, so write two rules.",
+      "policy[0].pid: cannot be combined with names in one rule. Write two rules.",
     ],
-    ["{ action: allow }", "policy[0]: lacks what it allows: names, groups, pid or rpc."],
+    ["{ action: allow }", "policy[0]: does not say what it allows. Add names, groups, pid or rpc."],
     ["{ action: deny, max_bytes: 5 }", "policy[0].max_bytes: applies only to allow rules"],
     ["{ action: allow, names: x, nodes: a@10.0.0.1 }", "policy[0].nodes: applies only to rpc rules."],
-    ["{ action: allow, to: billing, rpc: 'm:f/1' }", "policy[0]: lacks the key nodes: which nodes run"],
-    ["{ action: allow, rpc: 'm:f/1', nodes: a@10.0.0.1 }", "policy[0]: must have one cluster in to"],
+    [
+      "{ action: allow, to: billing, rpc: 'm:f/1' }",
+      "policy[0]: lacks the key nodes. List the nodes that run",
+    ],
+    [
+      "{ action: allow, rpc: 'm:f/1', nodes: a@10.0.0.1 }",
+      "policy[0]: must name exactly one cluster under to",
+    ],
     ["{ action: deny, rpc: 'm' }", "policy[0].rpc: must be module:function/arity"],
     [
       "{ action: allow, to: billing, rpc: ['m:f/1', 'erlang:apply/3'], nodes: a@10.0.0.1 }",
-      "policy[0].rpc[1]: would allow every function: erlang:apply calls any function that it is given.",
+      "policy[0].rpc[1]: would allow every function, because erlang:apply calls any function that it is given.",
     ],
     [
       "{ action: allow, pid: true, rate: { per_second: 0 } }",
       "policy[0].rate.per_second: must be a whole number from 1",
     ],
     ["{ action: allow, pid: true, rate: { burst: 5 } }", "policy[0].rate: lacks the key per_second."],
-    ["{ id: a, action: deny }\n  - { id: a, action: deny }", "policy[1].id: is the id of policy[0] too"],
+    ["{ id: a, action: deny }\n  - { id: a, action: deny }", "policy[1].id: is also the id of policy[0]"],
     ["deny", "policy[0]: must be a map of keys and values."],
   ])("reports the problem of the rule %s", async (rule, expected) => {
     const { problems } = await problemsOf(`${SMALL}policy:\n  - ${rule}\n`);
@@ -259,7 +265,7 @@ watch_config: true
 });
 
 describe("the environment", () => {
-  it("is expanded in texts, not in keys", async () => {
+  it("is expanded in values, not in keys", async () => {
     const env = { HOST: "10.0.0.5", COOKIE: "a$b{c}${HOST}", PORT: "4380", WHO: "orders" };
     const { clusters, routes } = await parse(
       `clusters:
@@ -274,7 +280,7 @@ routes: [{ from: shop, to: billing, name: "\${WHO}-\${WHO}", node: "x@\${HOST}" 
     expect(clusters["shop"]).toMatchObject({ node: "bridge@10.0.0.5", epmd: { port: 4380 } });
     expect(ownCluster(clusters, "billing").node).toBe("bridge@10.0.0.5");
     expect(routes[0]).toMatchObject({ name: "orders-orders", nodes: ["x@10.0.0.5"] });
-    // what comes in is not looked at again
+    // a variable's value is not expanded again
     expect(sameCookie(ownCluster(clusters, "shop").cookie, Cookie.of("a$b{c}${HOST}"))).toBe(true);
     expect(sameCookie(ownCluster(clusters, "billing").cookie, Cookie.of("pre-a$b{c}${HOST}-post"))).toBe(
       true,
@@ -326,7 +332,7 @@ describe("problems", () => {
     [
       "a cluster too few",
       small(/ {2}billing:[\s\S]*cookie: def\n/.exec(SMALL)![0], "").replace(/routes:[\s\S]*/, ""),
-      "1:1 clusters: must have at least two clusters: the bridge is between them.",
+      "1:1 clusters: must have at least two clusters for the bridge to link.",
     ],
     ["clusters as a list", "clusters: [shop, billing]", "1:11 clusters: must be a map of names to clusters."],
     [
@@ -383,13 +389,13 @@ describe("problems", () => {
     [
       "a cookie that is a number",
       small("abc", "0123"),
-      "4:13 clusters.shop.cookie: must be the cookie as text (in quotes when it is a number), { file: PATH }, or { home: true }.",
+      "4:13 clusters.shop.cookie: must be a string (in quotes if it looks like a number), { file: PATH }, or { home: true }.",
     ],
     ["an empty cookie", small("abc", '""'), "4:13 clusters.shop.cookie: is empty."],
     [
       "a cookie with a line end",
       small("abc", "|\n      abc\n      def"),
-      "4:13 clusters.shop.cookie: has a ",
+      "4:13 clusters.shop.cookie: contains a line break or another control character. Write the cookie as one line of text.",
     ],
     [
       "a cookie that is too long",
@@ -410,7 +416,7 @@ describe("problems", () => {
     [
       "home: false",
       small("abc", "{ home: false }"),
-      "4:21 clusters.shop.cookie.home: must be true: the cookie in the home folder.",
+      "4:21 clusters.shop.cookie.home: must be true, which reads .erlang.cookie from the home folder. For another file, write { file: PATH }.",
     ],
     [
       "a port out of range",
@@ -465,17 +471,17 @@ describe("problems", () => {
     [
       "short names among long ones",
       small("[shop1@10.0.0.11]", "[shop1@host]"),
-      "5:26 clusters.shop.discovery.hosts[0]: is a short name, but the bridge has a long one in shop (bridge@10.0.0.5); all nodes of a cluster have the same kind.",
+      "5:26 clusters.shop.discovery.hosts[0]: is a short name, but the bridge has a long name in shop (bridge@10.0.0.5). Nodes with long and short names cannot connect to each other.",
     ],
     [
       "long names among short ones",
       small("bridge@10.0.0.5", "bridge@host"),
-      "5:26 clusters.shop.discovery.hosts[0]: is a long name, but the bridge has a short one in shop (bridge@host); all nodes of a cluster have the same kind.",
+      "5:26 clusters.shop.discovery.hosts[0]: is a long name, but the bridge has a short name in shop (bridge@host). Nodes with long and short names cannot connect to each other.",
     ],
     [
       "a short target in a cluster of long names",
       small("billing1@10.0.1.21", "billing1@host"),
-      "10:52 routes[0].node: is a short name, but the bridge has a long one in billing (billing_bridge@10.0.0.5); all nodes of a cluster have the same kind.",
+      "10:52 routes[0].node: is a short name, but the bridge has a long name in billing (billing_bridge@10.0.0.5). Nodes with long and short names cannot connect to each other.",
     ],
     [
       "a static port of an unknown node",
@@ -485,12 +491,12 @@ describe("problems", () => {
     [
       "a static port of the wrong kind",
       small("{ hosts: [shop1@10.0.0.11] }", "{ ports: { shop1@h: 9000 } }"),
-      "5:27 clusters.shop.discovery.ports.shop1@h: is a short name, but the bridge has a long one in shop (bridge@10.0.0.5); all nodes of a cluster have the same kind.",
+      "5:27 clusters.shop.discovery.ports.shop1@h: is a short name, but the bridge has a long name in shop (bridge@10.0.0.5). Nodes with long and short names cannot connect to each other.",
     ],
     [
       "one identity in one epmd",
       small("billing_bridge", "bridge"),
-      "7:11 clusters.billing.node: registers bridge with the epmd at 127.0.0.1:4369, and so does shop: one of them needs another name, or another epmd.port.",
+      "7:11 clusters.billing.node: registers bridge with the epmd at 127.0.0.1:4369, and so does the cluster shop. Give one of them another node name or another epmd.port.",
     ],
     [
       "one port for two",
@@ -498,7 +504,7 @@ describe("problems", () => {
         "cookie: def",
         "cookie: def\n    listen: { port: 9100 }",
       ),
-      "10:21 clusters.billing.listen.port: is the port of shop too. Give each its own port, or use 0 for any free port.",
+      "10:21 clusters.billing.listen.port: is also the port of shop. Give each its own port, or use 0 for any free port.",
     ],
     [
       "a name that no cluster can have",
@@ -513,12 +519,12 @@ describe("problems", () => {
     [
       "a route from nowhere",
       small("from: shop", "from: shpo"),
-      '10:13 routes[0].from: names no cluster. Did you mean "shop"? There are: shop, billing.',
+      '10:13 routes[0].from: names no cluster. Did you mean "shop"? Use one of: shop, billing.',
     ],
     [
       "a route to nowhere",
       small("to: billing", "to: warehouse"),
-      "10:23 routes[0].to: names no cluster. There are: shop, billing.",
+      "10:23 routes[0].to: names no cluster. Use one of: shop, billing.",
     ],
     [
       "a route to where it comes from",
@@ -526,12 +532,12 @@ describe("problems", () => {
         "to: billing, name: orders, node: billing1@10.0.1.21",
         "to: shop, name: orders, node: s@10.0.0.1",
       ),
-      "10:23 routes[0].to: is the cluster that the route comes from; a route leads into another one.",
+      "10:23 routes[0].to: is the same cluster as from. A route needs two different clusters.",
     ],
     [
       "a route without a node",
       small(", node: billing1@10.0.1.21", ""),
-      "10:5 routes[0]: lacks the node where the process is.",
+      "10:5 routes[0]: lacks the key node. Add the node that runs the process.",
     ],
     [
       "a route with no nodes",
@@ -541,7 +547,7 @@ describe("problems", () => {
     [
       "node and nodes",
       small("node: billing1@10.0.1.21", "node: a@10.0.0.1, nodes: [b@10.0.0.1]"),
-      "10:46 routes[0].node: and nodes have the same meaning. Remove one of them.",
+      "10:46 routes[0].node: is shorthand for nodes, so they cannot be used together. Remove one of them.",
     ],
     [
       "an unknown balance",
@@ -556,7 +562,7 @@ describe("problems", () => {
     [
       "the bridge's own name",
       small("name: orders", "name: net_kernel"),
-      "10:38 routes[0].name: is a name that the bridge's own node uses. Export the process under another name with as.",
+      "10:38 routes[0].name: is a name that the bridge's own node uses. Use the key as to export the process under another name.",
     ],
     [
       "a name that no atom can have",
@@ -587,7 +593,7 @@ describe("problems", () => {
     [
       "a key given twice",
       small("cookie: abc", "cookie: abc\n    cookie: xyz"),
-      "5:5 cookie: appears twice here. Keep the first, and move the entries of this one there.",
+      "5:5 cookie: appears twice here. Merge the two into one key.",
     ],
     [
       "a tab",
@@ -625,7 +631,7 @@ describe("problems", () => {
       '10:13 : A "," is missing inside { } or [ ], or a list in there is written with "-".',
     ],
     [
-      "no blank after a colon",
+      "no space after a colon",
       small("node: ", "node:"),
       '3:5 : A space is missing after the ":" of this key.',
     ],
@@ -691,7 +697,7 @@ isthmus.yaml:10:32: routes[0].nam is not a key here. Did you mean "name"?
     ]);
   });
 
-  it("hide all that is below a misspelt key", async () => {
+  it("hide every value below a misspelt key", async () => {
     const { message } = await problemsOf(
       "clusters:\n  x: { discovry: { hosts: [a@h, s3cret] }, node: bad }\n",
     );
@@ -716,7 +722,7 @@ isthmus.yaml:10:32: routes[0].nam is not a key here. Did you mean "name"?
     ["a folded block", "clusters:\n  x:\n    cookie: >-\n      s3cret\n    node: 1"],
     ["given twice", "clusters:\n  x:\n    cookie: s3cret\n    cookie: s3cret"],
     ["with a second colon", "clusters:\n  x:\n    cookie: s3cret: more"],
-    ["behind a colon without a blank", "clusters:\n  x:\n    cookie:s3cret\n    node: a@h"],
+    ["behind a colon without a space", "clusters:\n  x:\n    cookie:s3cret\n    node: a@h"],
     ["the same between braces", "clusters:\n  x: { node: a@h, cookie:s3cret }"],
     ["with a quote that is not closed", 'clusters:\n  x:\n    cookie: "s3cret\n'],
     ["with a bad escape", 'clusters:\n  x:\n    cookie: "\\s3cret"'],
@@ -736,7 +742,7 @@ isthmus.yaml:10:32: routes[0].nam is not a key here. Did you mean "name"?
   });
 });
 
-/** Whether two cookies are one, by the only thing that shows them: their digest. */
+/** Compares two cookies by their digests, because a cookie does not reveal its value. */
 function sameCookie(one: unknown, other: Cookie): boolean {
   const digestOf = (cookie: Cookie): string => {
     const hash = createHash("sha256");

@@ -13,7 +13,7 @@ import { wholeSchema } from "../../src/config/schema.ts";
 import { keysAt } from "../../src/config/shapes.ts";
 import { wholeSchema as formSchema, parseFormConfig } from "../../src/form/config.ts";
 
-/** What an example needs that shows only some keys: the clusters that it names. */
+/** Completes a partial example with the clusters that it names. */
 function clustersOf(text: string): string {
   const named = Array.from(
     text.matchAll(/\b(?:from: |to: |clusters: \[\w+, )([a-z]\w*)/g),
@@ -62,7 +62,7 @@ beforeAll(() => {
 });
 afterAll(() => certificates.remove());
 
-/** What the files have that an example names. */
+/** The contents of the files that examples name. */
 function content(path: string): string {
   if (path.endsWith("/database")) return "postgres://isthmus@db.example/isthmus\n";
   if (!/\.(pem|key|crt)$/.test(path)) return `${SECRET}\n`;
@@ -109,8 +109,11 @@ it.each(["two-clusters/isthmus.yaml", "trunk/north.yaml", "trunk/south.yaml", "g
     const config = await parseConfig(readFileSync(join(root, "examples", name), "utf8"), {
       file: "isthmus.yaml",
       env: {
-        ...{ SHOP_COOKIE: "a", BILLING_COOKIE: "b", TRUNK_SECRET: "0123456789abcdef" },
-        ...{ SHOP_EPMD_PORT: "4501", BILLING_EPMD_PORT: "4502" },
+        SHOP_COOKIE: "a",
+        BILLING_COOKIE: "b",
+        TRUNK_SECRET: "0123456789abcdef",
+        SHOP_EPMD_PORT: "4501",
+        BILLING_EPMD_PORT: "4502",
       },
     });
     expect(Object.keys(config.clusters).sort()).toEqual(["billing", "shop"]);

@@ -20,7 +20,7 @@ const env = {
   BILLING_EPMD_PORT: "4370",
 };
 
-/** The configurations of `isthmus run` in a file: the file, blocks of a page, or texts of a ConfigMap. */
+/** The configurations of `isthmus run` in a file: the file, blocks of a page, or the values of a ConfigMap. */
 function configurationsIn(path: string): string[] {
   const text = read(path);
   const texts = path.endsWith(".md")
@@ -39,7 +39,7 @@ it("no configuration that we show causes a warning", async () => {
   let count = 0;
   for (const path of files)
     for (const text of configurationsIn(path)) {
-      // a page may write a secret out; a file that is copied may not
+      // a page may show a literal secret, but a file that users copy must not
       const isPublic = !path.endsWith(".md");
       const options = { file: "isthmus.yaml", env, withoutSecrets: true, isPublic };
       const config = await parseConfig(text, options).catch((error: Error) => String(error.message));
@@ -50,7 +50,7 @@ it("no configuration that we show causes a warning", async () => {
       else found.push(...config.warnings.map(({ key, message }) => `${path}: ${key} ${message}`));
     }
   expect(count).toBeGreaterThan(5);
-  // probes of Kubernetes need it, and a network policy guards the port
+  // Kubernetes probes need the admin server on all addresses, and a network policy guards its port
   const isMeant = (one: string): boolean => /^deploy\/kubernetes\S+ admin\.listen\.host /.test(one);
   expect(found.filter((one) => !isMeant(one))).toEqual([]);
 });

@@ -27,7 +27,7 @@ function load(bytes: Buffer) {
 const parse = (text: string) => parseConfig(text, { file: "isthmus.yaml", env: {} });
 
 describe("a configuration file", () => {
-  it("is UTF-8, as editors of Windows save it, too", async () => {
+  it("may be UTF-8 as Windows editors save it", async () => {
     const { routes } = await load(Buffer.from(`\ufeff${TEXT.replaceAll("\n", "\r\n")}`));
     expect(routes[0]!.name).toBe("café");
     expect((await parse(TEXT.replaceAll("\n", "\r"))).routes).toEqual(routes);

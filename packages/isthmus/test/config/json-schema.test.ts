@@ -30,7 +30,7 @@ it("every strategy is in the reference, and each option with its meaning", () =>
   });
 });
 
-it("the page of the reference says all of each option, there or where it points", () => {
+it("the reference page describes each option fully, or points to a place that does", () => {
   const chapters = strategiesPage().split("\n## ");
   const linesOf = (name: string) => chapters.find((text) => text.startsWith(`${name}\n`))!.split("\n");
   const entry = (strategy: string, option: string) =>

@@ -14,7 +14,7 @@ it.each([
   expect(paths.filter((path, i) => paths.indexOf(path) !== i)).toEqual([]);
 });
 
-it("knows the place, the default and the need of a key", () => {
+it("knows a key's path and default, and whether it is required", () => {
   expect(keyFacts(wholeSchema)).toEqual(
     expect.arrayContaining([
       { path: "clusters.NAME.node", description: expect.stringMatching(/^Required\. .*name@host/) },

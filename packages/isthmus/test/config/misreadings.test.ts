@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { parseConfig } from "../../src/config/config.ts";
-import { doubtAboutSecret } from "../../src/config/misreadings.ts";
+import { secretWarning } from "../../src/config/misreadings.ts";
 import type { ReadConfigOptions } from "../../src/config/reader.ts";
 import { parseFormConfig } from "../../src/form/config.ts";
 import { refusalOf } from "./support.ts";
@@ -52,7 +52,7 @@ describe("a name in a deny rule", () => {
     ["names: admin_?", "Regular expressions"],
     ["names: admin_{read,write}", "Regular expressions"],
     ["to_nodes: billing[12]@*", "Regular expressions"],
-    ['names: "{:global, :admin}"', "use the route's as"],
+    ['names: "{:global, :admin}"', "use the name that its route exports with the key as"],
     ["names: $ADMIN", "write ${NAME}"],
     ['names: "{{ .Values.admin }}"', "template"],
     ["names: !not admin", "YAML tag"],
@@ -115,7 +115,7 @@ describe("a secret", () => {
         .update(String(i))
         .digest(encodings[i % 3]!),
     );
-    expect(secrets.filter((secret) => doubtAboutSecret(secret) !== undefined)).toEqual([]);
+    expect(secrets.filter((secret) => secretWarning(secret) !== undefined)).toEqual([]);
   });
 
   it.each([

@@ -35,7 +35,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Timers of the watch run when the test says so. */
+/** The test decides when the watcher's timers fire. */
 const due: (() => void)[] = [];
 
 async function start(text: string): Promise<Daemon> {
@@ -91,7 +91,9 @@ describe("a running bridge", () => {
     writeFileSync(file, `${BASE}routes: []\n`);
     expect(await running.reload()).toBe(true);
     expect(running.status().configuration).toEqual({
-      ...{ file, digest: digest(`${BASE}routes: []\n`), refused: undefined },
+      file,
+      digest: digest(`${BASE}routes: []\n`),
+      refused: undefined,
     });
   });
 
@@ -120,7 +122,7 @@ describe("a running bridge", () => {
     await expect(fetch(`http://127.0.0.1:${daemon.adminPort}/livez`)).rejects.toThrow();
   });
 
-  it("also changes administration, limits, trunk, clusters, cookies and the log", async () => {
+  it("also changes the admin server, limits, trunk, clusters, cookies and the log", async () => {
     const { reload, status } = bound(await start(BASE));
     const [shop] = status().clusters;
     const trunk =
@@ -152,7 +154,7 @@ describe("a running bridge", () => {
     });
   });
 
-  it("keeps the administration where it is when the new place is taken", async () => {
+  it("keeps the admin server running when its new port is in use", async () => {
     const running = await start(`${BASE}admin: { listen: { port: 0 } }\n`);
     const taken = running.status().bridge!.clusters[0]!.port;
     writeFileSync(file, `${BASE}admin: { listen: { port: ${taken} } }\n`);
@@ -192,7 +194,7 @@ describe("a running bridge", () => {
     expect(daemon.status().bridge).toBeUndefined();
   });
 
-  it("changes nothing when a scope of groups is a process of OTP", async () => {
+  it("changes nothing when a pg scope has the name of an OTP process", async () => {
     const { reload, status } = bound(await start(BASE));
     writeFileSync(
       file,

@@ -74,9 +74,9 @@ describe("mirrors", () => {
     ["{ from: shop, to: billing, ports: 9299-9200 }", "mirrors[0].ports must be a range of ports"],
     ["{ from: shop, to: billing, ports: 0-70000 }", "mirrors[0].ports must be a range of ports"],
     ["{ from: shop, to: billing, ports: { from: 1 } }", "mirrors[0].ports lacks the key to"],
-    ["{ from: shop, to: shop }", "mirrors[0].to is the cluster that the mirror comes from"],
+    ["{ from: shop, to: shop }", "mirrors[0].to is the same cluster as from. A mirror needs"],
     ["{ from: shop, to: billng }", 'Did you mean "billing"?'],
-    ["{ from: shop, to: billing, as: x@10.0.0.5 }", "mirrors[0].as must have {name} in it"],
+    ["{ from: shop, to: billing, as: x@10.0.0.5 }", "mirrors[0].as must contain {name}"],
     ['{ from: shop, to: billing, as: "{name}" }', "mirrors[0].as must be a node name"],
     ["{ from: shop, to: billing, max: 0 }", "mirrors[0].max must be a whole number from 1"],
   ])("report the problem of %s", async (mirror, message) => {
@@ -133,11 +133,11 @@ describe("groups", () => {
   });
 
   it.each([
-    ["{ from: shop, to: billing }", "groups[0] lacks the key groups: which groups they are"],
+    ["{ from: shop, to: billing }", "groups[0] lacks the key groups. List the process groups to export"],
     ["{ from: shop, to: billing, groups: [] }", "groups[0].groups must not be an empty list"],
     [
       "{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, groups: a }",
-      "groups[0].phoenix_pubsub and groups have the same meaning. Remove one of them.",
+      "groups[0].phoenix_pubsub is shorthand for groups, so they cannot be used together. Remove one of them.",
     ],
     ["{ from: shop, to: billing, phoenix_pubsub: shop }", "groups[0].phoenix_pubsub must be the name of"],
     [
@@ -158,7 +158,9 @@ describe("groups", () => {
     expect(await problems("policy: [{ action: allow, groups: a, rate: { per_second: 1 } }]")).toContain(
       "policy[0].rate has no meaning for groups",
     );
-    expect(await problems("policy: [{ action: allow, groups: a, names: b }]")).toContain("are both given");
+    expect(await problems("policy: [{ action: allow, groups: a, names: b }]")).toContain(
+      "cannot be combined with",
+    );
   });
 });
 
@@ -181,7 +183,7 @@ describe("pairs", () => {
     ["[shop, biling], trust: full", "pairs[0].clusters[1] names no cluster. Did you mean"],
     ["[shop, shop], trust: full", "pairs[0].clusters names one cluster twice"],
     ["[shop], trust: full", "pairs[0].clusters"],
-    ["[shop, billing], trust: some", "pairs[0].trust must be full."],
+    ["[shop, billing], trust: some", "pairs[0].trust must be full,"],
     ["[shop, billing]", "pairs[0] lacks the key trust."],
   ])("report the problem of %s", async (text, message) => {
     expect(await problems(`pairs: [{ clusters: ${text} }]\n`)).toContain(message);
@@ -194,7 +196,7 @@ trunk: { site: north, sites: { south: { connect: "wss://south.example", secret: 
 `;
     expect(await problems(`${far}pairs: [{ clusters: [south, shop], trust: full }]\n`)).toBe("");
     expect(await problems(`${far}pairs: [{ clusters: [audit, south], trust: full }]\n`)).toContain(
-      "pairs[0].clusters has south, which is of another site and not joined with audit.",
+      "pairs[0].clusters includes south, which is at another site and is not linked to audit.",
     );
   });
 });

@@ -2,7 +2,7 @@ import { isIsthmusError } from "@isthmus/wire";
 import type { OwnClusterOptions } from "../../../bridge/src/plan/options.ts";
 import type { BridgeConfig } from "../../src/config/config.ts";
 
-/** The message with which a configuration is refused; empty when it is taken. */
+/** The error message for a configuration, or an empty string if it is accepted. */
 export async function refusalOf(parsed: Promise<unknown>): Promise<string> {
   try {
     await parsed;

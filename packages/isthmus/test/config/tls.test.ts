@@ -94,12 +94,12 @@ describe("the dates of a certificate", () => {
     try {
       vi.setSystemTime(to.getTime() - 3_600_000);
       expect(await warningsOf(`{ ${ALL} }`)).toContain(
-        `clusters.shop.tls.certificate expires on ${dayOf(to)}: then peers refuse the bridge. Renew it.`,
+        `clusters.shop.tls.certificate expires on ${dayOf(to)}. After that, peers refuse the bridge. Renew it.`,
       );
       vi.setSystemTime(to.getTime() + 60_000);
       expect(await warningsOf(`{ ${ALL} }`)).toEqual([
-        `clusters.shop.tls.certificate expired on ${dayOf(to)}: peers refuse the bridge. Renew it.`,
-        `clusters.shop.tls.ca expired on ${dayOf(to)}: the bridge refuses all peers. Renew it.`,
+        `clusters.shop.tls.certificate expired on ${dayOf(to)}, so peers refuse the bridge. Renew it.`,
+        `clusters.shop.tls.ca expired on ${dayOf(to)}, so the bridge refuses all peers. Renew it.`,
       ]);
       vi.setSystemTime(from.getTime() - 60_000);
       expect((await warningsOf(`{ ${ALL} }`)).join()).toContain("tls.certificate is not valid before");
@@ -108,7 +108,7 @@ describe("the dates of a certificate", () => {
     }
   });
 
-  it("are those of the link of a chain that ends first, and of the authority that ends last", async () => {
+  it("come from the first certificate of a chain to expire, and from the last CA to expire", async () => {
     const script = `openssl req -x509 -key ca.key -out short.pem -days 1 -subj /CN=short
       cat node.pem short.pem > chain.pem; cat short.pem ca.pem > both.pem`;
     execFileSync("sh", ["-ec", script], { cwd: made.folder });
@@ -118,10 +118,10 @@ describe("the dates of a certificate", () => {
     vi.useFakeTimers({ toFake: ["Date"], now: to.getTime() + 60_000 });
     try {
       expect(await warningsOf(chain)).toEqual([
-        `clusters.shop.tls.certificate has a CA in its chain that expired on ${day}: peers refuse the bridge. Renew it.`,
+        `clusters.shop.tls.certificate has a CA in its chain that expired on ${day}, so peers refuse the bridge. Renew it.`,
       ]);
       expect(await warningsOf("{ certificate: node.pem, key: node.key, ca: [short.pem, ca.pem] }")).toEqual([
-        `clusters.shop.tls.ca[0] expired on ${day}: the bridge refuses the peers that it has signed. Renew it.`,
+        `clusters.shop.tls.ca[0] expired on ${day}, so the bridge refuses the peers that this CA has signed. Renew it.`,
       ]);
       vi.setSystemTime(to.getTime() + 2 * 86_400_000);
       expect((await warningsOf(chain)).join()).toContain("tls.ca expired on");

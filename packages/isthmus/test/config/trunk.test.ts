@@ -43,11 +43,11 @@ describe("a cluster of another site", () => {
     const config = await parse(rule(""));
     expect(config.policy).toEqual([{ action: "allow", to: ["billing"], rpc: ["m:f/1"] }]);
     expect(await problems(rule(", nodes: billing1@10.0.1.1"))).toContain(
-      "policy[0].nodes has no meaning for a cluster of another site, whose bridge chooses the node. Remove it.",
+      "policy[0].nodes has no meaning for a cluster at another site, whose bridge chooses the node. Remove it.",
     );
   });
 
-  it("joins the only cluster of this one, and needs no nodes", async () => {
+  it("joins the only local cluster, and needs no nodes", async () => {
     const config = await parse(NORTH + TRUNK);
     expect(config.clusters["billing"]).toEqual({ site: "south" });
     expect(config.routes).toEqual([{ from: "shop", to: "billing", name: "orders" }]);
@@ -79,8 +79,11 @@ ${rest}${TRUNK}`;
 
   it.each([
     ["{ site: sout, joins: crm }", 'clusters.billing.site names no site. Did you mean "south"?'],
-    ["{ site: south }", "clusters.billing lacks the key joins: which of shop, crm it is joined with."],
-    ["{ site: south, joins: billing }", "clusters.billing.joins names no cluster of this site"],
+    [
+      "{ site: south }",
+      "clusters.billing lacks the key joins. Set it to the local cluster that this one is linked to: shop or crm.",
+    ],
+    ["{ site: south, joins: billing }", "clusters.billing.joins names no local cluster"],
     ["{ site: south, joins: crm, cookie: s3cret }", "Use one of site, joins, as."],
   ])("reports the problem of %s", async (far, message) => {
     const said = await problems(three(far));
@@ -92,17 +95,17 @@ ${rest}${TRUNK}`;
     const far = "{ site: south, joins: crm }";
     const routes = (route: string) => problems(three(far, `routes: [${route}]\n`));
     expect(await routes("{ from: shop, to: billing, name: a }")).toContain(
-      "routes[0].from is not joined with billing, which joins crm",
+      "routes[0].from is not linked to billing. Only crm",
     );
     expect(await routes("{ from: crm, to: billing, name: a, node: b@10.0.0.1 }")).toContain(
-      "routes[0].node has no meaning here: the bridge of billing chooses the node.",
+      "routes[0].node has no meaning here, because billing is at another site, whose bridge chooses the node.",
     );
   });
 
   it("needs a trunk, and a cluster of this site", async () => {
-    expect(await problems(NORTH)).toContain("clusters.billing.site needs the key trunk: which site this is");
+    expect(await problems(NORTH)).toContain("clusters.billing.site needs the key trunk. Add a trunk section");
     expect(await problems(`clusters: { a: { site: south }, b: { site: south } }\n${TRUNK}`)).toContain(
-      "clusters must have at least one cluster of this site.",
+      "clusters must have at least one local cluster",
     );
   });
 });
@@ -123,10 +126,10 @@ describe("the trunk", () => {
       secret: SECRET,
       limits: { graceMs: 60_000, windowBytes: 2_097_152 },
     });
-    // NATS is one way, whatever the number of its servers
+    // all NATS servers together count as one transport
     expect(south.open?.length).toBe(2);
     expect(addresses.get("south")).toEqual(["ws://a:1/trunk", "nats://n:4222", "nats://m:4222"]);
-    // no site connects to us, so that there is no listener
+    // no site connects to us, so there is no listener
     expect(options).not.toHaveProperty("nats");
   });
 
@@ -145,12 +148,12 @@ describe("the trunk", () => {
   });
 
   it.each([
-    ["{}", "", "trunk.sites names no site"],
+    ["{}", "", "trunk.sites is empty"],
     [`{ north: { secret: ${SECRET}, connect: ws://a } }`, "", "trunk.sites.north is the name of this site"],
     [
       `{ south: { secret: ${SECRET} } }`,
       "",
-      "trunk.sites.south has no address, and the trunk does not listen",
+      "trunk.sites.south has no address and the trunk does not listen",
     ],
     ["{ south: { connect: ws://a } }", "", "A trunk needs a secret, or certificates, or both."],
     [
@@ -189,7 +192,7 @@ describe("the trunk", () => {
     [
       `{ south: { secret: ${SECRET} } }`,
       "nats: { servers: s3cret },",
-      "trunk.nats.servers[0] must be the address",
+      "trunk.nats.servers[0] must be the URL",
     ],
     [
       `{ south: { secret: ${SECRET} } }`,
@@ -210,7 +213,7 @@ describe("the trunk", () => {
   it("has a port of its own", async () => {
     const text = trunk(`{ south: { secret: ${SECRET} } }`, "listen: { port: 4390 },");
     expect(await problems(`${text}admin: { listen: { port: 4390 } }\n`)).toContain(
-      "admin.listen.port is the port of the trunk too",
+      "admin.listen.port is also the port of the trunk",
     );
   });
 });

@@ -33,30 +33,33 @@ admin: {}
     ],
     [
       "routes: [{ from: shop, to: billing, name: rex, node: b@10.0.0.7 }]",
-      "routes[0].name opens rex, a process",
+      "routes[0].name opens rex, which is one of OTP's own processes",
     ],
     ['policy: [{ action: allow, names: "*" }]', "policy[0].names opens every registered name"],
-    ["policy: [{ action: allow, names: [orders, init] }]", "policy[0].names[1] opens init, a process of OTP"],
-    ["admin: { listen: { host: 0.0.0.0 } }", "admin.listen.host shows the state of the bridge to everyone"],
+    [
+      "policy: [{ action: allow, names: [orders, init] }]",
+      "policy[0].names[1] opens init, which is one of OTP's own processes",
+    ],
+    ["admin: { listen: { host: 0.0.0.0 } }", "admin.listen.host shows the bridge's status to everyone"],
     [
       "policy: [{ action: allow, from: shop, from_nodes: admin@*, pid: true }]",
       "policy[0].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name.",
     ],
     [
       "pairs: [{ clusters: [shop, billing], trust: full }]",
-      "pairs[0].trust opens everything: any node of shop can run any code on any node of billing, and the reverse.",
+      "pairs[0].trust lets any node of shop run any code on any node of billing, and vice versa.",
     ],
     [
       'mirrors: [{ from: billing, to: shop, as: "{name}@{host}" }]',
-      "mirrors[0].as makes nodes of billing dial hosts of the other cluster",
+      "mirrors[0].as shows real node names to billing, whose nodes may then dial",
     ],
     [
       "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, presence: true }]",
-      "groups[0].presence makes nodes of shop and billing dial hosts of the other cluster",
+      "groups[0].presence shows real node names to shop and billing, whose nodes may then dial",
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'ws://b.example/x', secret: 0123456789abcdef0 } } }",
-      "trunk.sites.b.connect has an address without encryption, ws://b.example/x",
+      "trunk.sites.b.connect has the unencrypted URL ws://b.example/x",
     ],
     [
       "trunk: { site: a, sites: { b: { connect: 'wss://b.example', secret: &one 0123456789abcdef0 }, c: { connect: 'wss://c.example', secret: *one } } }",
@@ -78,7 +81,7 @@ admin: {}
     ],
     [
       "policy: [{ action: allow, from: shop, to: billing, rpc: ['orders:get/1', 'System.cmd/2'], nodes: b@10.0.0.7 }]",
-      "policy[0].rpc[1] lets shop call System.cmd in billing. That runs any operating system command",
+      "policy[0].rpc[1] lets shop call System.cmd in billing. That function runs any operating system command",
     ],
     [
       "policy: [{ action: allow, names: orders, funs: true }]",
@@ -90,19 +93,19 @@ admin: {}
     ],
     [
       'groups: [{ from: shop, to: billing, groups: "*" }]',
-      "groups[0].groups shows shop the members of every group of billing, now or later",
+      "groups[0].groups lets shop see and send to the members of every group in billing",
     ],
-    ["policy_mode: log", "policy_mode forwards what the rules deny."],
+    ["policy_mode: log", "policy_mode is log, so the bridge forwards signals even if the rules deny them."],
     ["admin: { listen: { port: 4369 } }", "admin.listen.port is the port of epmd on this machine."],
     [
       "mirrors: [{ from: shop, to: billing, ports: 4300-4400 }]",
-      "mirrors[0].ports include the port of epmd.",
+      "mirrors[0].ports includes the port of epmd.",
     ],
   ])("names the effect of %s", async (text, ...expected) => {
     expect(await warningsOf(`${text}\n`)).toEqual(expected.map((one) => expect.stringContaining(`4 ${one}`)));
   });
 
-  it("causes no warning for a rule that is only tried, or names one function", async () => {
+  it("causes no warning for a rule that has mode: log, or names one function", async () => {
     for (const rule of [
       "{ action: allow, mode: log, pid: true, operations: [spawn] }",
       "{ action: allow, to: billing, rpc: 'System.version/0', operations: [call, spawn], nodes: b@10.0.0.7 }",
@@ -111,7 +114,7 @@ admin: {}
       expect(await warningsOf(`policy: [${rule}]\n`)).toEqual([]);
   });
 
-  it("is one cookie for two clusters, also where secrets are not there", async () => {
+  it("causes a warning for a cookie that two clusters share, even if secrets are unavailable", async () => {
     const same = SAFE.replace("BILLING", "SHOP");
     const found = [expect.stringContaining("3 clusters.billing.cookie is also the cookie of shop")];
     expect(await warningsOf("", same)).toEqual(found);
@@ -120,7 +123,7 @@ admin: {}
     expect(shown(await parseConfig(SAFE, options))).toEqual([]);
   });
 
-  it("is a state file without a folder, on the machine where the bridge runs", async () => {
+  it("causes a warning if the state file's folder is missing on the bridge's machine", async () => {
     const text = `${SAFE}state_file: /nowhere/state.json\n`;
     const parse = (hasFolder: boolean) =>
       parseConfig(text, { file: "isthmus.yaml", env, hasFolder: (path) => hasFolder && path === "/nowhere" });
@@ -130,13 +133,15 @@ admin: {}
     ]);
   });
 
-  it("is no option of a strategy in a file that every user can read, unless it is a secret", async () => {
+  it("causes a warning for a strategy's option in a world-readable file only if it is a secret", async () => {
     const dns = (config: string) => SAFE.replace('SHOP}"', `SHOP}", discovery: { strategy: ${config} }`);
     const read = async (config: string) =>
       shown(await parseConfig(dns(config), { file: "isthmus.yaml", env, isPublic: true }));
     expect(await read("dns_poll, config: { query: shop.example, node_basename: shop }")).toEqual([]);
     expect(await read("gossip, config: { secret: a-long-s3cret }")).toEqual([
-      expect.stringContaining("clusters.shop.discovery.config.secret is written out in a file"),
+      expect.stringContaining(
+        "clusters.shop.discovery.config.secret is a secret, but every user can read this file",
+      ),
     ]);
   });
 
@@ -146,7 +151,7 @@ admin: {}
     ['headers: { authorization: "Bearer ${KEY:-s3cret}" }', 1],
     ['otlp: "https://me:${SHOP}@collector.example"', 0],
     ['otlp: "https://me:s3cret@collector.example"', 1],
-  ])("is a secret only where it is written out: %s", async (keys, count) => {
+  ])("causes a warning for a secret only if the file contains its value: %s", async (keys, count) => {
     const options = { file: "isthmus.yaml", env, isPublic: true };
     const warnings = shown(await parseConfig(`${SAFE}tracing: { ${keys} }\n`, options));
     expect(warnings.filter((one) => one.includes("chmod"))).toHaveLength(count);
@@ -186,7 +191,7 @@ admin: {}
     try {
       const written = SAFE.replace('"${BILLING}"', "s3cret-for-billing");
       expect(await load(written, 0o644)).toEqual([
-        `3 clusters.billing.cookie is written out in a file that every user can read. Run: chmod 600 ${file}`,
+        `3 clusters.billing.cookie is a secret, but every user can read this file. Run: chmod 600 ${file}`,
       ]);
       expect(await load(written, 0o640)).toEqual([]);
       const address = `trunk: { site: a, sites: { b: { connect: "wss://b.example/x", secret: "\${TRUNK}" } } }\n`;
@@ -217,7 +222,7 @@ describe("a probable mistake", () => {
     const route =
       "routes: [{ from: shop, to: billing, name: orders, nodes: [billing1@10.0.0.7, biling2@10.0.0.8] }]\n";
     expect(await warningsOf(route, listed)).toEqual([
-      "4 routes[0].nodes[1] is not among the hosts of billing: billing1@10.0.0.7, billing2@10.0.0.8. Correct it, or add it there.",
+      "4 routes[0].nodes[1] is not among the hosts of billing: billing1@10.0.0.7, billing2@10.0.0.8. Correct the name, or add the node to hosts.",
     ]);
     const found = listed.replace("hosts: [billing1", "strategy: gossip, hosts: [billing1");
     expect(await warningsOf(route, found)).toEqual([]);

@@ -39,7 +39,7 @@ async function start(text: string): Promise<void> {
     clock: {
       now: systemClock.now,
       after: (ms, run) => {
-        // the bridge has timers of a second, too
+        // the bridge has other one-second timers too
         if (ms !== 1000 || !new Error().stack!.includes("reloads.ts")) return systemClock.after(ms, run);
         due = run;
         return { cancel: () => undefined };
