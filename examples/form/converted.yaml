@@ -7,8 +7,8 @@ node:
   name: ${RELEASE_NODE}
   cookie: ${RELEASE_COOKIE}
 
-# libcluster disconnects nodes that discovery no longer lists (except with epmd, local-epmd, erlang-hosts and
-# gossip). isthmus form does that only for a topology with removal: immediately.
+# Most libcluster strategies disconnect a node that they no longer find (epmd, local-epmd, erlang-hosts and gossip
+# do not). isthmus form stays connected to such a node, unless you add "removal: immediately" to the topology.
 topologies:
   pods:
     strategy: kubernetes

@@ -1,4 +1,5 @@
-// If the tested node is a BEAM, the user does not have to provide an echo process. This file starts one there over rpc.
+// Starts the echo process (see run.ts) over rpc. This works only on a BEAM. For other nodes, the user provides the
+// process.
 
 import { type Term, Tuple } from "@isthmus/etf";
 import { bytesFrom, type Peer, same } from "./peer.ts";
@@ -14,8 +15,8 @@ export interface Beam {
 }
 
 /**
- * The Erlang source of the echo process. It is interpreted, so no module has to be loaded. All its processes
- * exit when `Owner` does.
+ * The Erlang source of the echo process. It is interpreted, so no module has to be loaded. The echo process and the
+ * workers that it spawns exit when the process `Owner` exits.
  */
 const ECHO = `(fun() ->
   Start = fun Start() ->
@@ -56,8 +57,8 @@ const ECHO = `(fun() ->
 end)().`;
 
 /**
- * Starts the echo process by rpc. It lives as long as the connection of `peer`.
- * @returns undefined for a node that is not a BEAM
+ * Starts the echo process over rpc. The process exits when the connection of `peer` closes.
+ * @returns undefined if the node is not a BEAM
  */
 export async function startEcho(peer: Peer, name: string): Promise<Beam | undefined> {
   if (!peer.has("SPAWN")) return undefined;

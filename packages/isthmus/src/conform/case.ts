@@ -3,11 +3,11 @@ import type { Trial } from "./trial.ts";
 /** One test case of `isthmus conform`. */
 export interface Case {
   /**
-   * For example `7.35`, where 7 is the section. Numbers never change and are never reused, because users pass them to
-   * `--skip`.
+   * The case's number, such as `7.35` for a case in section 7. Numbers never change and are never reused, because users
+   * pass them to `--skip`.
    */
   readonly number: string;
-  /** A sentence that describes the expected behaviour, which is OTP's. */
+  /** The title of the case: a sentence that describes how OTP behaves. */
   readonly says: string;
   /** The first OTP release that behaves this way, or {@link ALWAYS} if every supported release does. */
   readonly since: string;
@@ -23,7 +23,7 @@ export interface Case {
 
 /** A known OTP bug that makes some BEAM versions fail a case. */
 export interface Fault {
-  /** Ranges of erts versions. The lower bound is inclusive and the upper bound is exclusive. */
+  /** The affected erts versions, as ranges of `[first affected, first fixed]`. */
   readonly erts: readonly (readonly [string, string])[];
   /** A sentence that names the release with the fix. */
   readonly fixed: string;
@@ -37,7 +37,10 @@ export interface Section {
   readonly cases: readonly Case[];
 }
 
-/** The oldest supported release. The cases use the handshake that OTP 23 introduced. */
+/**
+ * The `since` value of a case that every supported release passes. OTP 23 is the oldest, because the cases use its
+ * handshake.
+ */
 export const ALWAYS = "23";
 
 export function define(

@@ -4,7 +4,7 @@ import type { FLAG } from "@isthmus/dist-handshake";
 
 export type FlagName = keyof typeof FLAG;
 
-/** What a control message means, regardless of which variant carries it. */
+/** The meaning of a control message. For example, SEND and REG_SEND both have the kind `send`. */
 export type Kind =
   | "send"
   | "link"
@@ -39,16 +39,16 @@ export interface Control {
   readonly op: number;
   readonly name: string;
   readonly kind: Kind;
-  /** The elements after the operation. */
+  /** The elements of the tuple that follow the operation code. */
   readonly fields: readonly Field[];
   /** Whether the body is a separate term that follows the control message. */
   readonly hasPayload: boolean;
-  /** The flag that both nodes must have. */
+  /** The distribution flag that both nodes must announce before they use this message. */
   readonly flag: FlagName | undefined;
 }
 
 /**
- * Each row has the operation, name, kind, fields and required flag. A `+` means that a payload follows the control
+ * Each row has the operation code, name, kind, fields and required flag. A `+` means that a payload follows the control
  * message.
  */
 const ROWS = [

@@ -41,7 +41,10 @@ export async function readChallenge(wire: Wire): Promise<Identity & { readonly c
   return { ...identityIn(message, 13), challenge: message.readUInt32BE(9) };
 }
 
-/** Runs the rest of the initiator's handshake after the status has been read. @param ours our challenge for the node */
+/**
+ * Finishes a handshake that we started, from the point where the node sends its challenge.
+ * @param ours our challenge for the node
+ */
 export async function prove(wire: Wire, local: Local, ours = randomInt(2 ** 32)): Promise<Identity> {
   const { challenge, ...node } = await readChallenge(wire);
   wire.frame(raw("r", u32(ours), local.digest(challenge)));
@@ -50,21 +53,22 @@ export async function prove(wire: Wire, local: Local, ours = randomInt(2 ** 32))
 }
 
 export async function readAcknowledgement(wire: Wire, local: Local, ours: number): Promise<void> {
-  const message = await read(wire, "a", "the acknowledgement of the cookie", 17);
+  const message = await read(wire, "a", "the challenge acknowledgement", 17);
   if (!message.subarray(1).equals(local.digest(ours)))
-    throw new Deviation(`The node's digest of the challenge ${ours} is wrong.`);
+    throw new Deviation(`The node sent a wrong digest for the challenge ${ours}.`);
   wire.isHandshake = false;
 }
 
 /**
- * Runs the initiator's whole side of the handshake. It replaces an existing connection with the same name.
+ * Runs a whole handshake as the connecting side. If the node already has a connection from our name, we ask it to
+ * replace that connection.
  */
 export async function initiate(wire: Wire, local: Local): Promise<Identity> {
   wire.frame(nameMessage(local));
   return proceed(wire, local, await readStatus(wire));
 }
 
-/** Continues the initiator's side of the handshake, given the status that it has read. */
+/** Continues a handshake that we started, after the node has answered with `status`. */
 export function proceed(wire: Wire, local: Local, status: string, ours?: number): Promise<Identity> {
   if (status === "alive") wire.frame(raw("strue"));
   else if (status !== "ok" && status !== "ok_simultaneous")
@@ -72,7 +76,7 @@ export function proceed(wire: Wire, local: Local, status: string, ours?: number)
   return prove(wire, local, ours);
 }
 
-/** Runs the rest of the acceptor's handshake after the status has been sent. */
+/** Finishes a handshake that the node started, from the point where we send our challenge. */
 export async function admit(wire: Wire, local: Local, challenge = randomInt(2 ** 32)): Promise<void> {
   wire.frame(challengeMessage(local, challenge));
   wire.frame(raw("a", local.digest(await readReply(wire, local, challenge))));
@@ -83,7 +87,7 @@ export async function admit(wire: Wire, local: Local, challenge = randomInt(2 **
 export async function readReply(wire: Wire, local: Local, ours: number): Promise<number> {
   const message = await read(wire, "r", "the reply to the challenge", 21);
   if (!message.subarray(5).equals(local.digest(ours)))
-    throw new Deviation(`The node's digest of the challenge ${ours} is wrong.`);
+    throw new Deviation(`The node sent a wrong digest for the challenge ${ours}.`);
   return message.readUInt32BE(1);
 }
 
@@ -96,11 +100,14 @@ async function read(wire: Wire, tag: string, what: string, leastBytes: number): 
   return message;
 }
 
-/** @param at the offset of the creation, which is followed by the name */
+/**
+ * Reads the node's identity from a name or challenge message.
+ * @param at the offset of the creation field
+ */
 function identityIn(message: Buffer, at: number): Identity {
   const end = at + 6 + message.readUInt16BE(at + 4);
   if (end > message.length)
-    throw new Deviation("The length of the node's name goes beyond the end of the handshake message.");
+    throw new Deviation("The node's handshake message is too short for the name length that it declares.");
   return {
     name: message.toString("latin1", at + 6, end),
     flags: message.readBigUInt64BE(1),

@@ -13,19 +13,19 @@ export class NotAsked extends Error {}
 
 /** A distribution header without atoms. */
 export const HEADER = raw(131, 68, 0);
-/** The limit on received signals that no case has consumed yet. Only a faulty node reaches it. */
+/** The maximum number of received signals that may wait for a case to consume them. Only a faulty node sends this many. */
 const MAX_WAITING = 10_000;
 
 export function termOf(part: Part): Term {
   return decode(raw(131, bytesOf(part)));
 }
 
-/** Whether a received term equals the expected one. */
+/** Whether a received term equals the expected term. */
 export function same(term: Term | undefined, part: Part): boolean {
   return term !== undefined && equals(term, termOf(part));
 }
 
-/** @throws Deviation if the received term differs from the expected one */
+/** @throws Deviation if the received term differs from the expected term */
 export function expectSame(what: string, term: Term | undefined, part: Part): void {
   if (!same(term, part)) throw new Deviation(`${what} is ${shown(term)}, not ${shown(termOf(part))}.`);
 }
@@ -48,7 +48,7 @@ export class Peer {
   readonly node: Identity;
   /** The flags that both nodes announced. */
   readonly flags: bigint;
-  /** Our process. */
+  /** The pid of the process that we simulate. */
   readonly self: Buffer;
   answersTicks = true;
   /** The number of ticks received from the node. */
@@ -84,7 +84,7 @@ export class Peer {
     return pid(this.local.name, id, 0, this.local.creation);
   }
 
-  /** A pid of the tested node that no process has. It uses the highest id and serial that OTP 25 accepts. */
+  /** A pid on the tested node that belongs to no process. It has the highest id and serial that OTP 25 accepts. */
   get missing(): Buffer {
     return pid(this.node.name, 0x7fff, 0x1fff, this.node.creation);
   }
@@ -114,7 +114,7 @@ export class Peer {
     return [CONTROLS[name].op, ...CONTROLS[name].fields.map((field) => all[field])];
   }
 
-  /** Sends a valid control message. @throws NotAsked when the node lacks its flag */
+  /** Sends a valid control message. @throws NotAsked if the node lacks the flag that the message requires */
   signal(name: ControlName, fields: Fields): void {
     const { flag, hasPayload } = CONTROLS[name];
     this.needs(flag);
@@ -131,7 +131,7 @@ export class Peer {
     return raw(112, 131, control, payload === undefined ? "" : raw(131, payload));
   }
 
-  /** Builds the control message that sends to a registered name or a pid. */
+  /** Builds the control message for a send: REG_SEND for a registered name, or SEND for a pid. */
   controlTo(to: string | Buffer): Buffer {
     return tuple(...this.elements(typeof to === "string" ? "REG_SEND" : "SEND", { to }));
   }
@@ -155,10 +155,7 @@ export class Peer {
     return (body as Tuple).elements[1]!;
   }
 
-  /**
-   * Waits for the first signal of this kind that matches `key`, and checks that its other fields match
-   * `rest`.
-   */
+  /** Waits for the first signal of this kind that has the fields in `key`, and checks that it also has the fields in `rest`. */
   async expect(kind: Kind, key: Fields, rest: Fields = {}): Promise<Signal> {
     const signal = await this.take(`the signal "${kind}"`, matching(kind, key));
     for (const [field, part] of Object.entries(rest))
@@ -179,7 +176,7 @@ export class Peer {
       if (at >= 0) return this.#waiting.splice(at, 1)[0]!;
       if (this.#end !== undefined) throw this.#end instanceof Closed ? new Closed(awaited) : this.#end;
       if (Date.now() >= end)
-        throw new Deviation(`The node did not send ${awaited} in ${timeoutMs / 1000} s.`);
+        throw new Deviation(`The node did not send ${awaited} within ${timeoutMs / 1000} s.`);
       await wakeable(end, (wake) => {
         this.#wake = wake;
       });

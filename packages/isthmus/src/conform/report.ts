@@ -10,7 +10,7 @@ const MARKS: Readonly<Record<Outcome, string>> = {
   "not asked": "-",
 };
 const INDENT = " ".repeat(14);
-/** For a failed case, this many messages from the end of a connection are printed. */
+/** How many of a connection's last messages are printed when a case fails. */
 const LAST_LINES = 4;
 const BYTES_IN_ROW = 32;
 
@@ -26,7 +26,7 @@ export function describeCase({ number, says, since, onRequest }: Case): string {
   return `  ${number.padEnd(5)} ${says} (OTP ${since}+${onRequest === undefined ? "" : `, --${onRequest}`})`;
 }
 
-/** @param allBytes whether to print the bytes of a passed case too */
+/** @param allBytes whether to print all exchanged bytes, even if the case passed */
 export function describeResult(result: Result, allBytes: boolean): string {
   const { number, says, since, outcome, reason, bytes } = result;
   const lines = [`${MARKS[outcome].padEnd(7)} ${number.padEnd(5)} ${says} (OTP ${since}+)`];
@@ -37,8 +37,8 @@ export function describeResult(result: Result, allBytes: boolean): string {
 }
 
 /**
- * Picks the messages that are most likely to explain a failure: the last ones of the newest connection, and of the
- * connection that was used last.
+ * Picks the messages that are most likely to explain a failure. These are the last messages of two connections: the
+ * most recently opened and the most recently used.
  */
 function lastOf(bytes: readonly Line[]): readonly Line[] {
   const newest = Math.max(...bytes.map(({ connection }) => connection));
@@ -77,7 +77,10 @@ export function summary({ node, results }: Report): string {
   return `${node}: ${parts.join(", ")}`;
 }
 
-/** A Markdown table with a row per section and a column per node. A cell shows how many cases passed, and lists the ones that did not. */
+/**
+ * Formats a Markdown table with a row per section and a column per node. Each cell shows how many cases passed, and
+ * lists the failed cases.
+ */
 export function table(sections: readonly Section[], reports: readonly Report[]): string {
   const cell = ({ cases }: Section, report: Report): string => {
     const results = report.results.filter(({ number }) => cases.some((one) => one.number === number));

@@ -19,7 +19,7 @@ export interface RunOptions extends Access {
   readonly cases: readonly Case[];
   /** The registered name of the echo process, for a node that is not a BEAM. */
   readonly process: string | undefined;
-  /** `net_ticktime` of a node that is not a BEAM. */
+  /** The tick time (`net_ticktime`) to assume if the node is not a BEAM. */
   readonly tickSeconds: number;
   readonly slow: boolean;
   readonly dangerous: boolean;
@@ -31,7 +31,7 @@ export interface RunOptions extends Access {
 export interface NodeFacts {
   readonly node: string;
   readonly flags: readonly string[];
-  /** For a BEAM, its OTP release and erts version. */
+  /** The OTP release, if the node is a BEAM. */
   readonly otp?: string;
   readonly erts?: string;
   readonly process?: string;
@@ -50,7 +50,7 @@ export interface Result extends Pick<Case, "number" | "says" | "since"> {
 
 /** The results of all cases for one node. */
 export interface Report extends NodeFacts {
-  /** The case after which the node stopped answering. */
+  /** If the node stopped answering, the number of the last case that ran. */
   readonly endedBy?: string;
   readonly results: readonly Result[];
 }
@@ -72,9 +72,9 @@ export async function runCases(options: RunOptions): Promise<Report> {
       const { number, says, since, onRequest, fault } = one;
       const trial = new Trial(subject, number);
       let verdict: Pick<Result, "outcome" | "reason">;
-      if (endedBy !== undefined) verdict = notAsked(`The node stopped answering after ${endedBy}.`);
+      if (endedBy !== undefined) verdict = notAsked(`The node stopped answering after case ${endedBy}.`);
       else if (onRequest === "slow" && !options.slow)
-        verdict = notAsked("This case waits for a timer. Run it with --slow.");
+        verdict = notAsked("This case waits for a timeout on the node. Run it with --slow.");
       else if (onRequest === "dangerous" && !options.dangerous)
         verdict = notAsked("This case crashes some nodes. Run it with --dangerous.");
       else {
@@ -114,7 +114,10 @@ async function judge(trial: Trial, ask: Case["ask"]): Promise<Pick<Result, "outc
   }
 }
 
-/** Stops the workers that a case has started. @returns the problem, if the node has stopped answering */
+/**
+ * Stops the workers that a case has started.
+ * @returns an error message if the node no longer answers
+ */
 async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<string | undefined> {
   const trial = new Trial({ ...subject, timeoutMs: Math.max(subject.timeoutMs, MIN_WAIT_MS) }, "after");
   const attempt = () =>
@@ -125,7 +128,7 @@ async function tidyUp(subject: Subject, workers: readonly Buffer[]): Promise<str
       if (subject.process !== undefined) await trial.answers(peer);
       await peer.close();
     });
-  // Retry under another name, because the node may be busy or may still hold the last connection.
+  // Try a second time, with a new node name. The node may be busy, or may not have dropped our previous connection yet.
   const verdict = (await attempt()).outcome === "passed" ? undefined : await attempt();
   await trial.end();
   return verdict?.reason;
@@ -136,7 +139,7 @@ async function inspectNode(
   options: RunOptions,
 ): Promise<{ subject: Subject; facts: NodeFacts; beam: Beam | undefined; first: Trial }> {
   let first: Trial | undefined;
-  let advice = "Check its address, and that it is running.";
+  let advice = "Check that the node is running and that the address is correct.";
   try {
     for (let slot = 1; ; slot++) {
       const socket = await openSocket(options);
@@ -148,7 +151,7 @@ async function inspectNode(
       };
       first = new Trial(base, "first");
       const [wire, local] = [first.adopt(socket), first.local()];
-      advice = "Check that it speaks the handshake of OTP 23, and whether it needs --tls-ca.";
+      advice = "Check that the node supports the OTP 23 handshake. If the node uses TLS, pass --tls-ca.";
       wire.frame(nameMessage(local));
       const status = await readStatus(wire);
       if ((status === "alive" || status === "nok") && slot < SLOTS) {
@@ -156,7 +159,7 @@ async function inspectNode(
         await first.end();
         continue;
       }
-      advice = `Check the cookie, and that the node allows names such as ${local.name}.`;
+      advice = `Check the cookie. If the node restricts who may connect, allow names such as ${local.name}.`;
       const peer = new Peer(wire, local, await proceed(wire, local, status));
       advice = "Use that name instead.";
       if (peer.node.name !== options.node)
@@ -169,7 +172,7 @@ async function inspectNode(
       if (beam === undefined) {
         // A simple node may serve only one connection at a time.
         await peer.close();
-        advice = `The process "${process}" must answer gen_server:call with the request.`;
+        advice = `The process "${process}" must answer each gen_server:call by returning the request unchanged.`;
         first = new Trial(subject, "echo");
         await first.answers(await first.connect()).catch((error: unknown) => {
           if (process !== undefined) throw error;

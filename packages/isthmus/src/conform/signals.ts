@@ -8,7 +8,7 @@ export interface Signal extends Partial<Record<Field, Term>> {
   readonly control: Control;
 }
 
-/** With one of these flags, frames start with a distribution header. */
+/** If either of these flags is negotiated, every frame starts with a distribution header. */
 export const HEADER_FLAGS = FLAG.DIST_HDR_ATOM_CACHE | FLAG.FRAGMENTS;
 
 /** A message whose remaining fragments have not arrived yet. */
@@ -18,7 +18,7 @@ interface Sequence {
   left: bigint;
 }
 
-/** Reads the frames of one direction as strictly as OTP does. */
+/** Decodes the frames that one side of a connection sends, and rejects the frames that OTP would reject. */
 export class SignalDecoder {
   readonly #flags: bigint;
   readonly #cache = new Map<number, Atom>();
@@ -45,7 +45,9 @@ export class SignalDecoder {
   #read(frame: Buffer): Signal | undefined {
     if ((this.#flags & HEADER_FLAGS) === 0n) {
       if (frame[0] !== 112)
-        throw new Error("Distribution headers were not negotiated, so the frame must start with 112.");
+        throw new Error(
+          "Distribution headers were not negotiated, so the frame must start with the byte 112.",
+        );
       return this.#signal(frame.subarray(1), undefined);
     }
     const tag = frame[0] === 131 ? frame[1] : undefined;
@@ -54,7 +56,7 @@ export class SignalDecoder {
       return this.#signal(rest, atoms);
     }
     if ((tag !== 69 && tag !== 70) || (this.#flags & FLAG.FRAGMENTS) === 0n)
-      throw new Error("The frame must start with a distribution header that the negotiated flags allow.");
+      throw new Error("The distribution header is missing, or is of a type that was not negotiated.");
     const [id, number] = [frame.readBigUInt64BE(2), frame.readBigUInt64BE(10)];
     let sequence = this.#sequences.get(id);
     if (tag === 69 && sequence === undefined && id !== 0n && number !== 0n) {
@@ -88,14 +90,18 @@ export class SignalDecoder {
     return { atoms, rest: bytes.subarray(at) };
   }
 
-  /** @param atoms the atoms of the frame's header. Without a header, each term starts with 131. */
+  /**
+   * Decodes a control message and its payload.
+   * @param atoms the atoms in the frame's distribution header, or undefined if the frame has no header
+   */
   #signal(bytes: Buffer, atoms: readonly Atom[] | undefined): Signal {
     const reader = new TermReader();
     reader.reset(bytes, 0, bytes.length, atoms);
     const term = (): Term => {
       if (atoms === undefined && bytes[reader.offset++] !== 131)
-        throw new Error("A term must start with 131.");
-      if (bytes[reader.offset] === 80) throw new Error("OTP does not accept a compressed term here.");
+        throw new Error("A term must start with the version byte 131.");
+      if (bytes[reader.offset] === 80)
+        throw new Error("The frame contains a compressed term, which OTP does not accept.");
       return reader.term();
     };
     const message = term();

@@ -1,7 +1,7 @@
-// Builds terms directly as bytes in the external format, without the leading 131. A normal encoder would choose the tags itself and
-// refuse invalid terms, and the cases need control over both.
+// Builds terms directly as bytes in the external term format, without the version byte 131. The cases cannot use a
+// normal encoder, because they need to choose the tags and to build invalid terms.
 
-/** An encoded term, an integer, or the text of an atom. */
+/** A term, given as its encoded bytes, as an integer, or as a string that stands for an atom. */
 export type Part = Buffer | number | bigint | string;
 
 export function bytesOf(part: Part): Buffer {
@@ -56,7 +56,7 @@ export function list(terms: readonly Part[], tail = NIL): Buffer {
   return terms.length === 0 ? tail : Buffer.concat([tagged(108, terms.length), ...terms.map(bytesOf), tail]);
 }
 
-/** An Erlang string, which is a list of characters. */
+/** Encodes a string as a charlist. */
 export function chars(text: string): Buffer {
   return list([...text].map((character) => int(character.codePointAt(0)!)));
 }

@@ -25,15 +25,15 @@ export class Transcript {
   readonly lines: Line[] = [];
   #connections = 0;
 
-  /** Returns the recorder for a new connection. */
+  /** Returns a function that records the messages of a new connection. */
   connection(lengthBytes: number): NonNullable<WireOptions["record"]> {
     const connection = ++this.#connections;
     let flags = -1n;
-    /** Whether the node has received a challenge, so that its messages may contain a digest. */
+    /** Whether we have sent the node a challenge. From then on, any handshake message may contain a digest. */
     let isChallenged = false;
     /**
-     * The side that sent the first message. An "N" message from that side is its name, and from the other
-     * side it is the challenge.
+     * The side that opened the connection. The tag "N" means a name message from this side, but a challenge from the
+     * other side.
      */
     let dialler: Line["from"] | undefined;
     const decoders: Partial<Record<Line["from"], SignalDecoder>> = {};
@@ -45,8 +45,8 @@ export class Transcript {
         const tag = message.toString("latin1", 0, 1);
         isChallenged ||= from === "kit" && (tag === "r" || (tag === "N" && flags !== -1n));
         if (tag === "N" && message.length >= 9) flags &= message.readBigUInt64BE(1);
-        // Mask all messages except those known to be harmless, because a faulty node may send its digest under a wrong
-        // tag.
+        // A faulty node may send its digest under the wrong tag, so mask every message that is not known to be
+        // harmless.
         const open = /^[Nnsc]$/.test(tag) ? hex.length : 2 * (lengthBytes + (tag === "r" ? 5 : 1));
         if (isChallenged) hex = hex.slice(0, open).padEnd(hex.length, "x");
         dialler ??= from;

@@ -27,14 +27,14 @@ export interface Access {
   readonly port: number;
   readonly cookie: Cookie;
   readonly tls: TlsSide | undefined;
-  /** The port on which the tested node will look for the epmd of our host. */
+  /** The port of the epmd on our host. We register there so that the tested node can connect to us. */
   readonly epmdPort: number;
   readonly timeoutMs: number;
 }
 
 /** The node under test. */
 export interface Subject extends Access {
-  /** The prefix of our node names. Every run uses the same names, because a BEAM keeps each one as an atom forever. */
+  /** The prefix of our node names. The names are not random, because a BEAM stores each name as an atom that is never freed. */
   readonly prefix: string;
   /** The host part of our node names, and the address at which the tested node can reach us. */
   readonly home: { readonly name: string; readonly address: string };
@@ -45,19 +45,19 @@ export interface Subject extends Access {
   readonly tickSeconds: number;
 }
 
-/** All flags except those for distribution headers, which a case must request explicitly. */
+/** The distribution flags that we announce by default. A case that needs distribution headers adds the flags for them. */
 export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
 /** Our creation has its highest bit set, to catch nodes that store it in a signed integer. */
 const CREATION = 0x8765_4321;
 /** The frame size limit. No case makes a node send more than this. */
 const MAX_FRAME_BYTES = 16 * 1024 * 1024;
-/** After a node has answered, it gets this much more time to close a connection that it should close. */
+/** How long to wait for a node to close the connection if the node still answered a call after our invalid input. */
 const GRACE_MS = 250;
 
 /** The minimum time to wait before concluding that a node is down or cannot reach us. */
 export const MIN_WAIT_MS = 5000;
 
-/** Chooses the host part of our node names from a connection to the node. */
+/** Chooses the host part of our node names, and our address, based on the addresses of a socket to the node. */
 export function homeFor(node: string, { localAddress = "", remoteAddress = "" }: Socket): Subject["home"] {
   const { host } = parseNodeName(node);
   if (localAddress === remoteAddress || remoteAddress.startsWith("127."))
@@ -91,7 +91,7 @@ export class Trial {
   readonly #cleanUps: (() => unknown)[] = [];
   #names = 0;
 
-  /** @param label makes this case's node names differ from those of other cases */
+  /** @param label becomes part of our node names, so that each case uses different names */
   constructor(subject: Subject, label: string) {
     this.subject = subject;
     this.#label = label.replaceAll(".", "_");
@@ -100,7 +100,7 @@ export class Trial {
   /** The name of the echo process. @throws NotAsked if the node has none */
   get process(): string {
     if (this.subject.process !== undefined) return this.subject.process;
-    throw new NotAsked("This case needs an echo process. Name one with --process.");
+    throw new NotAsked("This case needs an echo process. Pass its registered name with --process.");
   }
 
   /** Creates an identity for our side of a connection, with an unused node name. */
@@ -129,7 +129,7 @@ export class Trial {
     return new Peer(wire, local, await initiate(wire, local));
   }
 
-  /** Runs each variant until one fails, and skips those that cannot run against this node. */
+  /** Runs `ask` for each variant, and stops at the first failure. Variants that do not apply to this node are skipped. */
   async each<T>(variants: Readonly<Record<string, T>>, ask: (variant: T) => Promise<void>): Promise<void> {
     const leftOut: NotAsked[] = [];
     for (const [name, variant] of Object.entries(variants)) {
@@ -141,13 +141,13 @@ export class Trial {
     if (leftOut.length === Object.keys(variants).length) throw leftOut[0];
   }
 
-  /** Checks that the echo process returns `term`. @param expected the reply to expect, if it differs from `term` */
+  /** Sends `term` to the echo process, and checks that the reply is `expected`. */
   async echoes(peer: Peer, term: Part, expected = term): Promise<void> {
     expectSame("The echo", await peer.call(this.process, term), expected);
   }
 
   /**
-   * Sends a request that an echo process may or may not implement.
+   * Sends one of the optional requests that an echo process can implement, such as `spawn`.
    * @throws NotAsked if the process just echoes the request
    */
   async ask(peer: Peer, to: string | Buffer, name: string, ...args: readonly Part[]): Promise<Term> {
@@ -163,7 +163,7 @@ export class Trial {
     return pidIn('The answer to "self"', await this.ask(peer, this.process, "self"));
   }
 
-  /** Starts another process like the echo process, which the case is free to stop. */
+  /** Starts a worker: a second echo process, which the case may link to, monitor or stop. */
   async worker(peer: Peer): Promise<Buffer> {
     const worker = pidIn('The answer to "spawn"', await this.ask(peer, this.process, "spawn"));
     this.workers.push(worker);
@@ -176,13 +176,13 @@ export class Trial {
     for (let pause = 5; ; pause *= 2) {
       const exits = await this.ask(peer, worker, "exits");
       if (!Array.isArray(exits) || exits.length >= reasons.length || Date.now() >= end)
-        return expectSame("The list of exit reasons that the process got", exits, list(reasons));
+        return expectSame("The list of exit reasons that the node's process received", exits, list(reasons));
       await sleep(Math.min(pause, 500));
     }
   }
 
   /**
-   * Waits for a reply on this connection, which proves that the node has read everything sent before.
+   * Makes a call and waits for the reply, which proves that the node has read all earlier frames on this connection.
    * @throws NotAsked if the node has no echo process and does not answer pings
    */
   async answers(peer: Peer): Promise<void> {
@@ -191,7 +191,7 @@ export class Trial {
     else await this.echoes(peer, "still_there");
   }
 
-  /** Checks that the node closes a new connection after receiving what `send` sends. */
+  /** Opens a connection, runs `send` on it, and checks that the node then closes the connection. */
   async closesOn(send: (peer: Peer) => unknown, changes: Partial<Identity> = {}): Promise<void> {
     const peer = await this.connect(changes);
     await send(peer);
@@ -205,10 +205,10 @@ export class Trial {
     if (!(await peer.wire.closesWithin(GRACE_MS))) throw new Deviation("The node kept the connection.");
   }
 
-  /** Checks that the node aborts the handshake by closing the connection, after sending at most a status. */
+  /** Checks that the node aborts the handshake. It may send a status, but must then close the connection. */
   async refuses(wire: Wire): Promise<void> {
     try {
-      while ((await wire.next("the end of the connection"))[0] === "s".charCodeAt(0));
+      while ((await wire.next("a TCP close"))[0] === "s".charCodeAt(0));
     } catch (error) {
       if (error instanceof Closed) return;
       throw error;
@@ -217,8 +217,9 @@ export class Trial {
   }
 
   /**
-   * Listens as `local`, and makes the node send `{hello, 1}` to our process `inbox`.
-   * @returns a function that waits for the node's next connection, and returns it before the handshake
+   * Makes the node connect to us. We listen under the name of `local`, and ask the echo process to send `{hello, 1}` to
+   * the process `inbox` on that node.
+   * @returns a function that waits for the next incoming connection. No handshake has run on that connection yet
    */
   async dialled(local: Local): Promise<() => Promise<Wire>> {
     const { home, epmdPort, tls, timeoutMs } = this.subject;
@@ -251,7 +252,10 @@ export class Trial {
     return async () => {
       const arrived = arrivals.next().then(
         ({ value: [socket] }) => socket as Socket,
-        () => new NotAsked(`The node did not connect to ${local.name}. Check whether a firewall blocks it.`),
+        () =>
+          new NotAsked(
+            `The node did not connect to ${local.name}. Check whether a firewall blocks connections to this host.`,
+          ),
       );
       const socket = await Promise.race([
         arrived,

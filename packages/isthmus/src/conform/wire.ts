@@ -13,11 +13,11 @@ export class Closed extends Deviation {
 
 /** The framing and limits of a {@link Wire}. */
 export interface WireOptions {
-  /** The size of the length prefix of handshake messages, which is 4 over TLS. @default 2 */
+  /** The size in bytes of the length prefix of handshake messages. Over TLS, the size is 4. @default 2 */
   readonly lengthBytes?: 2 | 4;
   /** How long to wait for the node to answer. @default no limit */
   readonly timeoutMs?: number;
-  /** A larger message causes a {@link Deviation}. @default no limit */
+  /** The size limit for incoming messages. A larger message throws a {@link Deviation}. @default no limit */
   readonly maxBytes?: number;
   /** Called with the bytes of every message, in both directions. */
   readonly record?: (from: "kit" | "node", bytes: Buffer, isHandshake: boolean) => void;
@@ -70,7 +70,7 @@ export class Wire {
     this.write(this.framed(...parts));
   }
 
-  /** Sends bytes as they are. */
+  /** Sends bytes without adding a length prefix. */
   write(bytes: Buffer): void {
     if (!this.open) return;
     this.#options.record?.("kit", bytes, this.isHandshake);
@@ -112,9 +112,10 @@ export class Wire {
       const isTooLarge = needed > (this.#options.maxBytes ?? Infinity);
       if (isTooLarge || this.socket.destroyed || Date.now() >= end) {
         if (this.#size > 0) this.#options.record?.("node", this.#joined(), this.isHandshake);
-        if (isTooLarge) throw new Deviation(`The node announced a message of ${needed - head} bytes.`);
+        if (isTooLarge)
+          throw new Deviation(`The node announced a message of ${needed - head} bytes, which is too large.`);
         if (this.socket.destroyed) throw new Closed(awaited);
-        throw new Deviation(`The node did not send ${awaited} in ${timeoutMs / 1000} s.`);
+        throw new Deviation(`The node did not send ${awaited} within ${timeoutMs / 1000} s.`);
       }
       await wakeable(end, (wake) => {
         this.#wake = wake;
@@ -134,7 +135,7 @@ export class Wire {
   }
 }
 
-/** Waits until the time `end`, or until the `wake` function that is passed to `keep` is called. */
+/** Sleeps until the time `end`. The callback `keep` receives a function that ends the sleep early. */
 export function wakeable(end: number, keep: (wake: () => void) => void): Promise<void> {
   return new Promise((resolve) => {
     // If our own event loop was blocked, let it deliver pending data before we report a timeout.

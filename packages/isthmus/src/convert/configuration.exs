@@ -1,4 +1,4 @@
-# Stands in for Config and Application. It evaluates only the parts of the configuration that the code asks for.
+# Emulates Elixir's Config and Application modules. It evaluates only the parts of the configuration that the code asks for.
 defmodule Configuration do
   def call(module, name, [], _, _) when {module, name} in [{Mix, :env}, {Kernel, :config_env}, {Config, :config_env}], do: env()
 

@@ -14,8 +14,8 @@ type Pair<Value> = readonly [key: string, value: Value];
 const SYSTEM = atom("system");
 
 /**
- * The topology keys that name a connection function. Each lists the functions that match our default and so can be left
- * out.
+ * The topology keys that name a function. Each key lists the functions that do what `isthmus form` does by default. If
+ * a topology uses one of them, the key is left out of the output.
  */
 const FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   connect: ["net_kernel:connect_node", "net_kernel:connect"],
@@ -30,15 +30,15 @@ node:
   name: \${RELEASE_NODE}
   cookie: \${RELEASE_COOKIE}
 
-# libcluster disconnects nodes that discovery no longer lists (except with epmd, local-epmd, erlang-hosts and
-# gossip). isthmus form does that only for a topology with removal: immediately.
+# Most libcluster strategies disconnect a node that they no longer find (epmd, local-epmd, erlang-hosts and gossip
+# do not). isthmus form stays connected to such a node, unless you add "removal: immediately" to the topology.
 topologies:
 `;
 
 /**
- * Converts a libcluster configuration into one for `isthmus form`. It also accepts the format of skycluster and
- * libcluster 1, which has a single strategy and no `topologies`. Settings with no equivalent become comments.
- * @param origin where the configuration comes from, for the first comment
+ * Converts a libcluster configuration into a configuration for `isthmus form`. It also accepts the format of skycluster
+ * and libcluster 1, which has a single strategy and no `topologies`. Settings with no equivalent become comments.
+ * @param origin the file or node that the configuration comes from, which the output names in its first line
  * @throws IsthmusError `TOPOLOGIES_MISSING`
  */
 export async function convert(
@@ -55,13 +55,13 @@ export async function convert(
   }
   if (known.length + others.length === 0) {
     const message = `${origin} has no libcluster topologies and no dns_cluster query.`;
-    const hint = "If they are set at run time, ask a running node with --node.";
+    const hint = "If the application sets them at run time, use --node to read them from a running node.";
     throw isthmusError("TOPOLOGIES_MISSING", [message, ...notes, hint].join(" "));
   }
   const head = [`Generated from ${origin} by isthmus convert.`, ...notes];
   if (known.length === 0)
     head.push(
-      "No topology is chosen. Uncomment the ones that apply, or set the variables with --env NAME=VALUE.",
+      "Every topology below is commented out. Uncomment the topologies that apply, or convert again with --env NAME=VALUE.",
     );
   if (debug === true) head.push("To replace libcluster's debug: true, add log: { level: debug }.");
   const parts = [comment(head), HEAD, await convertAll(known, own.length > 0 || old)];
@@ -84,7 +84,10 @@ async function convertAll(all: readonly Pair<unknown>[], old?: boolean): Promise
   return (await Promise.all(texts)).join("").replace(/^(?=.)/gm, "  ");
 }
 
-/** Writes one topology as YAML, preceded by comments about what could not be converted or behaves differently. */
+/**
+ * Writes one topology as YAML. Comments above it list the options that could not be converted, and any differences from
+ * libcluster.
+ */
 async function convertTopology(name: string, given: unknown, old?: boolean): Promise<string> {
   const { strategy, config, ...others } = optionsOf(given);
   if (typeof strategy !== "string" || strategy.includes("#{")) {
@@ -98,7 +101,9 @@ async function convertTopology(name: string, given: unknown, old?: boolean): Pro
   if (typeof config === "string") comments.push(`Not converted: ${source("config", config) ?? config}`);
   const converted: Options = { strategy: (strategy === module && factory?.strategyName) || strategy };
   if (strategy !== module)
-    comments.push(`The options are for ${module}. If the variable selects another strategy, change them.`);
+    comments.push(
+      `An environment variable selects the strategy. The options below are for the default, ${module}, so change them if you use another strategy.`,
+    );
   for (const [key, why] of refused(factory, options)) {
     comments.push(`Not converted: ${why}`);
     delete options[key];
@@ -167,7 +172,7 @@ function plainPair([key, value]: Pair<Term>): Pair<unknown> {
   return [key, plain(value)];
 }
 
-/** The entries of a keyword list or map. A pair that starts with a module name does not count as a keyword entry. */
+/** The entries of a keyword list or map. Empty for any other term, including a list of `{Module, options}` pairs. */
 function pairsOf(value: Term): Pair<Term>[] {
   if (kindOf(value) === "map")
     return Array.from(value as Iterable<[Term, Term]>, ([key, item]) => [String(plain(key)), item]);
@@ -181,8 +186,11 @@ function pairsOf(value: Term): Pair<Term>[] {
 }
 
 /**
- * Converts a tuple. `{:system, type, "NAME", default}` becomes a variable, a tuple of numbers becomes an IP address,
- * `{Module, :function, arguments}` becomes a list, and `{Module, options}` becomes an object.
+ * Converts a tuple to a YAML value:
+ * - `{:system, type, "NAME", default}` becomes `${NAME:-default}`.
+ * - A tuple of numbers becomes an IP address.
+ * - `{Module, :function, arguments}` becomes a list.
+ * - `{Module, options}` becomes an object.
  */
 function plainTuple(elements: readonly Term[]): unknown {
   const [first, second, third] = elements;

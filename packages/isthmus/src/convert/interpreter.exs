@@ -34,7 +34,7 @@ defmodule Interpreter do
     patterns = Enum.map(parameters || [], &with({:\\, _, [pattern, _]} <- &1, do: pattern))
     defaults = for {{:\\, _, [_, default]}, place} <- Enum.with_index(parameters || []), do: {place, default}
 
-    # Each smaller arity calls the full function with the missing defaults.
+    # Default arguments define functions with fewer parameters, which call the full function with the defaults filled in.
     for count <- 1..length(defaults)//1 do
       given = Macro.generate_arguments(length(patterns) - count, __MODULE__)
       all = for {place, default} <- Enum.take(defaults, -count), reduce: given, do: (all -> List.insert_at(all, place, default))
@@ -162,7 +162,8 @@ defmodule Interpreter do
 
   defp eval({option, {name, _, _} = function}, _) when option in @functions and name in [:fn, :&], do: {option, unknown(function)}
 
-  # Skip the arguments of unrelated children, whose environment variables would only add branches to explore.
+  # Skip the arguments of child specs that have nothing to do with clustering. Their environment variables would only
+  # add branches to explore.
   defp eval({{:__aliases__, _, _} = name, argument}, scope) when not is_atom(argument) do
     module = value(name, scope)
     {module, if(inspect(module) =~ ~r/Cluster|Supervisor/ or Project.has?(module, :starts), do: value(argument, scope))}

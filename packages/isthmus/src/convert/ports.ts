@@ -1,12 +1,12 @@
 /** A strategy's options, as they are written in YAML. */
 export type Options = Record<string, unknown>;
 
-/** The multicast group of skycluster, and of libcluster before 3.3. */
+/** The default multicast address in skycluster, and in libcluster before version 3.3. */
 const OLD_GROUP = "230.1.1.251";
 
 /**
- * Maps a libcluster strategy to ours, and adjusts the options so that it behaves the same.
- * @param old whether libcluster is older than 3.3
+ * Picks the Isthmus strategy that replaces a libcluster strategy, and adjusts the options to keep the same behaviour.
+ * @param old whether the project's libcluster is older than 3.3
  */
 export function port(module: string, options: Options, old?: boolean) {
   const as = (strategy: string, options: Options, ...comments: string[]) => ({ strategy, options, comments });
@@ -24,13 +24,13 @@ export function port(module: string, options: Options, old?: boolean) {
         return as(
           "gossip",
           others,
-          "With broadcast_only, libcluster sent to this multicast group without joining it. isthmus form joins the group.",
+          "broadcast_only is left out. libcluster only sent to this multicast group, but isthmus form also joins the group.",
         );
       if (old === false || broadcast_only || "multicast_addr" in options) break;
       if (old) return as("gossip", { ...options, multicast_addr: OLD_GROUP });
       return as("gossip", options, `If your libcluster is older than 3.3, set multicast_addr: ${OLD_GROUP}`);
     }
-    // Our strategy also queries SRV records by default, but dns_cluster does not.
+    // By default, dns_cluster queries only A and AAAA records, whereas our strategy also queries SRV records.
     case "DNSCluster":
       if ("resource_types" in options || "dns_rr_types" in options) break;
       return as(module, { ...options, resource_types: ["a", "aaaa"] });
@@ -41,7 +41,7 @@ export function port(module: string, options: Options, old?: boolean) {
       if (naming === "ip_name" && all["ip_type"] !== "public")
         return as("ec2", { ...others, ip_type: naming });
       const comment =
-        "Node names look like app@10.0.0.1, or like app@ip-10-0-0-1 with ip_type: ip_name. For other names, use the custom strategy.";
+        'Node names look like app@10.0.0.1 by default. For names like app@ip-10-0-0-1, set "ip_type: ip_name". For other names, use the custom strategy.';
       return as("ec2", all, comment);
     }
     case "Cluster.EcsStrategy":
@@ -58,7 +58,7 @@ export function port(module: string, options: Options, old?: boolean) {
     }
     case "ClusterDigitalOcean.TagStrategy":
       return as("digitalocean", options);
-    // This strategy uses the instance's name for both parts of the node name.
+    // This libcluster strategy uses the instance's name both before and after the @ of the node name.
     case "ClusterGCE.Strategy.Labels":
       return as("gce", { node_basename: "*", host: "hostname", ...options });
     case "LibclusterEtcd.Strategy":
@@ -76,7 +76,7 @@ export function port(module: string, options: Options, old?: boolean) {
         others["ssl"] = verify || { rejectUnauthorized: false };
         if (verify)
           ported.comments.push(
-            "If the database uses a private CA, set NODE_EXTRA_CA_CERTS to its certificate.",
+            "If the database uses a private CA, set NODE_EXTRA_CA_CERTS to the CA's certificate file.",
           );
       }
       if (!("channel_name" in options))
@@ -100,7 +100,7 @@ export function port(module: string, options: Options, old?: boolean) {
       return as(
         "custom",
         custom,
-        "This tries to connect to node_basename on every device of the tailnet, whatever its hostname.",
+        "This topology does not filter by hostname. It tries to connect to a node on every device in the tailnet.",
       );
     }
   }

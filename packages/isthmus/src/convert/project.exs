@@ -20,7 +20,7 @@ defmodule Project do
     end)
   end
 
-  # Lists the applications of an umbrella that the given file's application does not depend on, and that may belong to
+  # Lists the umbrella applications that are not dependencies of the application being converted. They may belong to
   # another release.
   def siblings do
     Run.cached(:siblings, fn ->

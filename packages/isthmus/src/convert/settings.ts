@@ -16,13 +16,16 @@ export interface Settings {
   readonly options: Term;
   /** Comments for the top of the generated file. */
   readonly notes: readonly string[];
-  /** The topologies of the branches that were not chosen, each with its condition. */
+  /**
+   * The topologies in conditional branches of the application that the output does not use, each with the branch's
+   * condition.
+   */
   readonly others: readonly (readonly [condition: string, topologies: Term])[];
   /** The version of libcluster, if it is known. */
   readonly version: string | undefined;
 }
 
-/** The files of the Elixir program, in load order. The last one is the entry point. */
+/** The .exs files that make up the interpreter, in load order. The last file is the entry point. */
 const PARTS = [
   "sandbox",
   "value",
@@ -38,30 +41,35 @@ const PARTS = [
 
 const MAX_SECONDS = 120;
 const MAX_MEMORY_MIB = 1024;
-/** Makes all of the BEAM's allocators share one fixed-size area, so that even a single huge allocation fails. */
+/**
+ * Emulator flags that cap the BEAM's memory. All allocators share one fixed-size area, so the cap also stops a single
+ * huge allocation.
+ */
 const MEMORY_FLAGS = `+MMscs ${MAX_MEMORY_MIB} +MMsco true +MMscrpm false +Musac false`;
-const ADVICE = "Set the environment variables that it reads with --env, or ask a running node with --node.";
+const ADVICE =
+  "Use --env to set the application's environment variables, or use --node to read the settings from a running node.";
 
 /**
- * Runs `elixir` to interpret the application that a file belongs to.
+ * Finds a project's libcluster settings by running our interpreter on its source. This needs `elixir`.
  * @param given a configuration file, a module's file, or a project folder
- * @param env `NAME=VALUE`, or `NAME` for a variable that is not set. Any other variable stays a variable in the output
+ * @param env the values of `--env`: `NAME=VALUE`, or `NAME` for an unset variable. Variables that are not listed appear
+ * as `${NAME}` in the output
  * @throws IsthmusError `CONFIG_UNREADABLE`, `ELIXIR_MISSING`, `ELIXIR_INVALID`, `ELIXIR_FAILED`
  */
 export async function evaluate(given: string, env: readonly string[]): Promise<Settings> {
   const file = startFile(given);
   readConfigFile(file);
-  // Pass the program as an argument, because in the standalone binary these files are not on disk.
+  // Pass the source to `elixir -e`, because in the standalone binary the .exs files are not on disk.
   const script = PARTS.map((part) =>
     readFileSync(new URL(`../../src/convert/${part}.exs`, import.meta.url), "utf8"),
   );
   const arguments_ = ["--erl", `+S 1 +fnu ${MEMORY_FLAGS}`, "-e", script.join("\n"), "--", file, ...env];
   const { stdout } = await promisify(execFile)("elixir", arguments_, {
-    // A BEAM that runs out of memory would otherwise write erl_crash.dump into the project.
+    // Keep the BEAM from writing erl_crash.dump into the project if it runs out of memory.
     env: { ...process.env, ERL_CRASH_DUMP_SECONDS: "0" },
     maxBuffer: 2 ** 26,
     timeout: MAX_SECONDS * 1000,
-    // After SIGTERM, the BEAM would exit with status 0.
+    // With SIGTERM, the BEAM would exit with status 0, and a timeout would look like success.
     killSignal: "SIGKILL",
   }).catch((cause: ExecFileException) => Promise.reject(failure(file, cause)));
   const answer = decode(Buffer.from(stdout.trimEnd().split("\n").at(-1)!, "base64")) as Tuple;
@@ -80,14 +88,14 @@ export async function evaluate(given: string, env: readonly string[]): Promise<S
 function startFile(given: string): string {
   if (existsSync(join(given, "mix.exs"))) return join(given, "mix.exs");
   if (!existsSync(given) || !statSync(given).isDirectory()) return given;
-  const message = `The folder ${given} has no mix.exs. Give the folder of a Mix project or one of its Elixir files, or ask a running node with --node.`;
+  const message = `The folder ${given} has no mix.exs. Pass the folder of a Mix project, or an Elixir file in the project. To read the settings from a running node instead, use --node.`;
   throw isthmusError("CONFIG_UNREADABLE", message, { context: { file: given } });
 }
 
 function failure(file: string, cause: ExecFileException): Error {
   if (cause.code === "ENOENT") {
     const message =
-      "There is no elixir in PATH. Install Elixir 1.14 or later, or ask a running node with --node.";
+      "There is no elixir in PATH. Install Elixir 1.14 or later, or use --node to read the settings from a running node.";
     return isthmusError("ELIXIR_MISSING", message);
   }
   if (cause.killed)
@@ -103,7 +111,7 @@ function failure(file: string, cause: ExecFileException): Error {
   return isthmusError("ELIXIR_FAILED", `elixir failed: ${cause.stderr}`, { cause });
 }
 
-/** The version of libcluster in the `mix.lock` of the project that a folder belongs to. */
+/** Reads libcluster's version from the nearest `mix.lock` in this folder or above it. */
 function lockedVersion(folder: string): string | undefined {
   const lock = join(folder, "mix.lock");
   if (existsSync(lock))
@@ -114,7 +122,7 @@ function lockedVersion(folder: string): string | undefined {
 /**
  * Reads libcluster's configuration from a running node.
  * @param cookieFile the file that holds the node's cookie. By default, the current user's cookie is used
- * @throws IsthmusError the codes of connections and calls
+ * @throws IsthmusError if connecting to the node or calling it fails
  */
 export function ask(name: string, cookieFile: string | undefined): Promise<Settings> {
   return askNode(name, cookieFile, async (call) => {

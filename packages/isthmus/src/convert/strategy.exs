@@ -13,7 +13,7 @@ defmodule Strategy do
 
   def settle(other), do: other
 
-  # Keeps the options that our strategy understands, and drops those that only Ecto and Postgrex use.
+  # Keeps the options that our strategy understands, and drops the options that only Ecto and Postgrex use.
   defp postgres(config) do
     config = Keyword.take(config, @database ++ ~w(url socket_dir ssl ssl_opts channel_name heartbeat_interval)a)
 
@@ -39,7 +39,7 @@ defmodule Strategy do
         do: Supervision.call(module, callback, [message, elem(started, 1)])
 
     seen = Process.delete(:seen)
-    # If the nodes depend on an Unknown, we may have seen only some of them.
+    # If the list of nodes depends on a value that we could not evaluate, the list may be incomplete.
     sure? = Enum.all?(Run.all(:asked) -- before, &is_binary(elem(&1, 0)))
 
     if topology = (length(seen) == 1 && seen[:topology]) || (sure? && topology(seen, config)) do

@@ -16,7 +16,7 @@ defmodule Reader do
     main = best(runs)
     sides = for run <- Enum.uniq_by(runs, & &1.options) -- [main], run.whole, do: run
     deciding = for run <- runs, run.changed, {key, _} <- run.given, not is_map_key(given, key), uniq: true, do: key
-    # If other branches also have topologies, choose the main run only if it assumes nothing but unset variables.
+    # When several branches have topologies, we pick a branch only if it applies with the environment variables unset.
     assumed = Enum.filter(deciding, &(is_map_key(main.given, &1) or (not is_binary(&1) and List.keymember?(main.asked, &1, 0))))
     undecided? = main.idle or Enum.any?(sides, &(Map.take(&1.given, assumed) != Map.take(main.given, assumed)))
 
@@ -128,8 +128,8 @@ defmodule Reader do
     end
   end
 
-  # Explains why there are topologies without the --env variables, but none with them. The variables are named as the
-  # cause only if we could evaluate the whole branch that they select.
+  # Explains why the topologies disappear when the --env values are applied. We blame those values only if we could
+  # evaluate the whole branch that they select.
   defp why_none(run, usual) do
     case Enum.filter(run.unknown -- Enum.flat_map(usual, & &1.unknown), & &1.place) do
       [] -> ["With these --env values, the application starts no topology."]
@@ -137,7 +137,7 @@ defmodule Reader do
     end
   end
 
-  # Runs the application again and again, each time with one more assumption about a variable or an unknown value.
+  # Evaluates the application repeatedly. Each run adds an assumption about a variable or an unknown value.
   # Assumptions that changed the topologies are explored first.
   defp explore(_, queue, runs) when queue == [] or length(runs) == @runs, do: Enum.sort_by(runs, &map_size(&1.given))
 
@@ -145,8 +145,8 @@ defmodule Reader do
     run = in_own_process(start, given)
     run = Map.put(run, :changed, run.options != before.options)
     main = Enum.find(runs, & &1.whole)
-    # Queue a run for each value that this run was the first to branch on. Revisit values from earlier runs only while
-    # we are still searching for topologies. A run makes at most two assumptions about Unknown values.
+    # Queue another run for each new condition that this run reached. Conditions from earlier runs are tried again only
+    # while we are still searching for topologies. A run makes at most two assumptions about Unknown values.
     closed = if run.changed and not (run.whole and main != nil), do: main[:asked] || [], else: before.asked
 
     more =
@@ -215,8 +215,8 @@ defmodule Reader do
     for {module, {path, traits}} <- Project.index(), path == Project.file() or trait in traits, not Project.sibling?(path), do: module
   end
 
-  # Returns the topologies found in the configuration and in `values`, libcluster's other options, and its whole
-  # configuration.
+  # Returns `{topologies, libcluster's other options, libcluster's whole configuration}`. The topologies come from the
+  # configuration and from `values`.
   defp configured(values) do
     siblings = Enum.map(Project.siblings(), &String.to_atom(Path.basename(&1)))
     {own, others} = Keyword.split(Keyword.drop(Configuration.of([]), siblings), [:libcluster, :skycluster])
@@ -224,7 +224,7 @@ defmodule Reader do
     {flat(topologies) ++ (Enum.uniq(search([others, values])) -- flat(topologies)), options, own}
   end
 
-  # Looks for topologies in the configuration, in a script, and in functions that nothing else in their module calls.
+  # Looks for topologies in the configuration, in a script, and in functions that have no caller in their own module.
   defp pieces do
     file = Project.file()
 

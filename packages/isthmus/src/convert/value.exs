@@ -24,7 +24,8 @@ defmodule Run do
   end
 end
 
-# An expression that only the running application can evaluate. It may stand for an exception, or for a part of the URL in `url`.
+# An expression that only the running application can evaluate. `raises` is true if the expression raises an exception.
+# If the expression is a part of a URL, such as its host, `url` holds that URL.
 defmodule Unknown, do: defstruct([:source, :place, :url, raises: false])
 
 # A list of names that comes from splitting an environment variable at commas or spaces.

@@ -5,16 +5,16 @@ import { Atom, atom, decode, type Term, Tuple, tuple } from "@isthmus/etf";
 /** A function that other modules can call. */
 export interface BeamFunction {
   readonly name: string;
-  /** Names of the parameters in the source; undefined for patterns. */
+  /** The parameter names in the source. An entry is undefined if the parameter is a pattern instead of a variable. */
   readonly parameters: readonly (string | undefined)[];
   /**
-   * For a shorter arity that Elixir generates from default arguments, the positions of the parameters that the caller
-   * passes.
+   * Elixir generates extra functions with fewer parameters when a function has default arguments. For such a function,
+   * this lists the indexes in `parameters` that the caller still passes.
    */
   readonly given?: readonly number[];
   /** The clauses of the function's spec, in the compiler's abstract format. Empty if it has no spec. */
   readonly spec: readonly Term[];
-  /** The first paragraph of its documentation. */
+  /** The first paragraph of the function's documentation. */
   readonly summary: string | undefined;
 }
 
@@ -27,7 +27,7 @@ export interface BeamType {
   readonly exported: boolean;
 }
 
-/** The type information in a compiled module's debug information. */
+/** The functions and types of a compiled module. */
 export interface BeamModule {
   /** The module's atom, such as `lists` or `Elixir.MyApp.Catalog`. */
   readonly name: string;
@@ -48,12 +48,12 @@ export function listOf(term: Term | undefined): readonly Term[] {
 /**
  * Reads a `.beam` file.
  * @returns undefined if the debug information is missing or encrypted
- * @throws IsthmusError the codes of `@isthmus/etf`
+ * @throws IsthmusError if a term in the file cannot be decoded
  */
 export function readBeam(file: Uint8Array): BeamModule | undefined {
   const chunks = chunksOf(file);
   const bytes = chunks.get("Dbgi");
-  // the chunk holds `{debug_info_v1, Backend, Data}`, but an encrypted chunk is not a valid term
+  // The chunk normally holds the term `{debug_info_v1, Backend, Data}`. An encrypted chunk lacks the version byte 131.
   if (bytes?.[0] !== 131) return undefined;
   const [, backend, data] = partsOf(decode(bytes));
   const [first] = partsOf(data);
@@ -66,7 +66,7 @@ export function readBeam(file: Uint8Array): BeamModule | undefined {
   return Array.isArray(first) ? erlangModule(first, summaries) : undefined;
 }
 
-/** The chunks of an IFF file, by name. The file may be compressed, as it is in a release. */
+/** Splits a `.beam` file into its chunks, by name. The file may be gzipped, as it is in a release. */
 function chunksOf(file: Uint8Array): Map<string, Buffer> {
   const compressed = file[0] === 0x1f && file[1] === 0x8b;
   const bytes = Buffer.from(compressed ? gunzipSync(file, { maxOutputLength: 2 ** 28 }) : file);
@@ -163,20 +163,23 @@ function elixirModule(
   return { name, functions: [...functions.values(), ...withDefaults], types };
 }
 
-/** Names each parameter after the first clause that has a variable in that position. */
+/** Finds a name for each parameter. The name comes from the first clause that has a variable in that position. */
 function parametersOf(clauses: readonly (Term | undefined)[]): (string | undefined)[] {
   const [first, ...others] = clauses.map((patterns) => listOf(patterns).map(variableOf));
   return (first ?? []).map((name, index) => name ?? others.map((names) => names[index]).find(Boolean));
 }
 
-/** The name in `{var, Line, 'Title'}`, or in Elixir's `{title, Metadata, Context}`. */
+/**
+ * Returns the name of a variable, given its AST node: `{var, Line, 'Title'}` in Erlang, or `{title, Metadata, Context}`
+ * in Elixir.
+ */
 function variableOf(pattern: Term): string | undefined {
   const [first, , third] = partsOf(pattern);
   if (!(first instanceof Atom && third instanceof Atom)) return undefined;
   return first === atom("var") ? third.text : first.text;
 }
 
-/** The type of a struct that does not declare one. Its fields can hold anything. */
+/** Builds the type `t()` for a struct whose module does not declare it. Every field gets the type `term()`. */
 function structType(name: string, fields: readonly ReadonlyMap<Term, Term>[]): BeamType {
   const form = (kind: string, ...rest: Term[]): Term => tuple(atom(kind), 0, ...rest);
   const exact = (key: Term, value: Term): Term =>
@@ -186,7 +189,7 @@ function structType(name: string, fields: readonly ReadonlyMap<Term, Term>[]): B
   return { body, variables: [], opaque: false, exported: true };
 }
 
-/** The first paragraph of the documentation of each function, from `{docs_v1, ..., Docs}` of EEP 48. */
+/** Extracts the first paragraph of each function's documentation from the `Docs` chunk, whose format EEP 48 defines. */
 function summariesOf(docs: Term): Map<string, string> {
   const summaries = new Map<string, string>();
   for (const entry of listOf(partsOf(docs)[6])) {

@@ -11,7 +11,7 @@ import { type Profile, TypeWriter } from "./typescript.ts";
 export interface BeamSource {
   /** The modules to generate function types for. */
   readonly modules: readonly string[];
-  /** The `.beam` file of a module; undefined when there is none. */
+  /** Returns the contents of a module's `.beam` file, or undefined if the file is not found. */
   read(module: string): Promise<Uint8Array | undefined>;
 }
 
@@ -36,7 +36,7 @@ export async function generateTypes(
     if (modules.length === 0) {
       throw isthmusError(
         "DEBUG_INFO_MISSING",
-        "The modules have no debug information, which releases remove. Use the .beam files from your build, " +
+        "The modules have no debug information. Releases strip it by default. Use the .beam files from your build, " +
           'such as _build/dev/lib/shop/ebin, or keep the debug information in the release with strip_beams: [keep: ["Dbgi"]].',
       );
     }
@@ -49,8 +49,8 @@ export async function generateTypes(
 }
 
 /**
- * Reads modules from `.beam` files. To resolve types, it also reads the other applications of the same build, in
- * `../../*\/ebin`.
+ * Reads modules from `.beam` files. Types from other modules are looked up in `libraries`, and in the other
+ * applications of the same build.
  * @param paths `.beam` files, or folders that contain them
  * @param libraries folders with further applications, such as Elixir's `lib`
  * @throws IsthmusError `BEAM_MISSING`
@@ -60,7 +60,7 @@ export function beamFiles(paths: readonly string[], libraries: readonly string[]
     const isFolder = existsSync(path) && statSync(path).isDirectory();
     const found = isFolder ? beamsIn(path) : existsSync(path) && path.endsWith(".beam") ? [path] : [];
     if (found.length > 0) return found;
-    const message = `There is no .beam file at ${path}. Compile the project, and give its ebin folder, such as _build/dev/lib/shop/ebin.`;
+    const message = `There is no .beam file at ${path}. Compile the project, and pass its ebin folder, such as _build/dev/lib/shop/ebin.`;
     throw isthmusError("BEAM_MISSING", message);
   });
   const builds = new Set(wanted.map((file) => resolve(dirname(file), "..", "..")));
@@ -85,9 +85,9 @@ function beamsIn(folder: string): string[] {
 }
 
 /**
- * Reads modules from a running node, by asking it for their `.beam` files.
+ * Fetches `.beam` files from a running node.
  * @param names application names, or module names such as `MyApp.Catalog`
- * @throws IsthmusError `BEAM_MISSING`, and the codes of calls
+ * @throws IsthmusError `BEAM_MISSING`, or the error of a failed call to the node
  */
 export async function beamsOfNode(names: readonly string[], call: CallNode): Promise<BeamSource> {
   const read = async (module: string): Promise<Uint8Array | undefined> => {

@@ -5,20 +5,26 @@
 import { type Atom, atom, type Term } from "@isthmus/etf";
 import { type BeamFunction, type BeamModule, type BeamType, listOf, partsOf } from "./beam.ts";
 
-/** Which language's conventions the client follows: `ConnectOptions.profile` of `@isthmus/client`. */
+/**
+ * Whether the client converts values by Elixir's or Erlang's conventions. See `ConnectOptions.profile` in
+ * `@isthmus/client`.
+ */
 export type Profile = "elixir" | "erlang";
 
 /** The context in which a type is translated. */
 interface Scope {
   readonly module: BeamModule;
-  /** Maps each type variable to its constraint in the spec, or to the type that was substituted for it. */
+  /** Maps each type variable to its constraint (the `when` part of a spec), or to the TypeScript type that replaces it. */
   readonly variables: ReadonlyMap<string, Term | { readonly type: string }>;
-  /** Whether the type describes an argument, for which callers need constructors such as `atom()`, or a result. */
+  /** True for the type of an argument, and false for the type of a result. Arguments need wrappers such as `atom()`. */
   readonly input: boolean;
 }
 const NO_VARIABLES: Scope["variables"] = new Map();
 
-/** A type's TypeScript as a result and as an argument. `$` stands for the type's own parameter. */
+/**
+ * The two TypeScript translations of a type: for results and for arguments. `$` is a placeholder for the type
+ * parameter, as in `Set<$>`.
+ */
 type Pair = readonly [result: string, argument: string];
 
 function pick([result, argument]: Pair, { input }: Scope): string {
@@ -26,8 +32,8 @@ function pick([result, argument]: Pair, { input }: Scope): string {
 }
 
 /**
- * Erlang's built-in types that take no parameters. Each has its result form and, if different, its argument form. Types
- * that are not listed become `unknown`.
+ * Erlang's built-in types that take no parameters. Each row has the Erlang names, the TypeScript type for results, and
+ * optionally a different type for arguments. Types that are not listed become `unknown`.
  */
 const BUILT_IN = new Map(
   [
@@ -51,7 +57,7 @@ const BUILT_IN = new Map(
     ["nil", "never[]", "readonly never[]"],
     ["list nonempty_list", "unknown[]", "readonly unknown[]"],
     ["tuple record", "unknown[]", "TupleOf<unknown[]>"],
-    // This type fits every map, because it says nothing about the values.
+    // `map()` says nothing about its keys and values, so any object is accepted as an argument.
     ["map", "{ [name: string]: unknown }", "object"],
   ].flatMap(([names, result, argument = result]) =>
     names!.split(" ").map((name): [string, Pair] => [name, [result!, argument!]]),
@@ -82,7 +88,7 @@ const KNOWN: Readonly<Record<string, Pair>> = {
   "elixir.struct": ["{ [name: string]: unknown }", "object"],
 };
 
-/** The maximum nesting of types. */
+/** Types that are nested more deeply than this become `unknown`. */
 const MAX_DEPTH = 100;
 
 /** The names that the generated file may import. */
@@ -101,13 +107,19 @@ export interface Opaque<Name extends string> {
 }
 `;
 
-/** Writes the TypeScript for modules. Create a new writer after loading the modules that were missing. */
+/**
+ * Generates the TypeScript for a set of modules. If `missing` is not empty after `write`, load those modules and start
+ * again with a new writer.
+ */
 export class TypeWriter {
-  /** Modules whose types are needed and not in `known`. */
+  /** The modules that a type refers to, but that have not been loaded yet. */
   readonly missing = new Set<string>();
   readonly #known: ReadonlyMap<string, BeamModule | undefined>;
   readonly #profile: Profile;
-  /** The names of declared types, by module, type and direction. */
+  /**
+   * The TypeScript name of each type declared so far. A type has separate entries for its use as an argument and as a
+   * result.
+   */
   readonly #names = new Map<string, string>();
   readonly #taken = new Set([...IMPORTS, ...GLOBALS]);
   readonly #declarations: string[] = [];
@@ -217,12 +229,15 @@ ${body}`;
     const bound = scope.variables.get(name);
     if (bound === undefined) return "unknown";
     if (typeof bound === "object" && "type" in bound) return bound.type;
-    // a variable's constraint may refer to the variable itself
+    // Remove the variable from the scope, because a constraint that refers to its own variable would recurse forever.
     const variables = new Map([...scope.variables].filter(([other]) => other !== name));
     return this.#type(bound as Term, { ...scope, variables });
   }
 
-  /** @param args undefined for `map()` and `tuple()`, which the compiler writes as `any` */
+  /**
+   * @param args the type's arguments. Undefined for `map()` and `tuple()`, where the compiler stores `any` instead of a
+   * list
+   */
   #builtIn(name: string, args: readonly Term[] | undefined, scope: Scope): string {
     const types = (forms: readonly Term[]): string[] => forms.map((one) => this.#type(one, scope));
     switch (args === undefined || (args.length === 0 && name !== "tuple" && name !== "map") ? "" : name) {
@@ -264,7 +279,7 @@ ${body}`;
     return `KeywordOf<{ ${fields.join("; ")} }> | readonly ${list}`;
   }
 
-  /** The members of a union, following named types. Any other type is treated as a union of one. */
+  /** Lists the members of a union, and expands named types along the way. A type that is not a union is its own only member. */
   #members(form: Term, scope: Scope, depth = 0): (readonly [Term, Scope])[] {
     const [tag, , first, second] = partsOf(form);
     if (tag === atom("type") && first === atom("union") && depth < 20)
@@ -299,19 +314,19 @@ ${body}`;
       named.push(`${readonly}${property(moduleText(String(name)))}${optional}: ${type}`);
     }
     if (others.length === 0) return `{ ${named.join("; ")} }`;
-    // an index signature must also cover the named properties
+    // TypeScript requires the index signature to fit the named properties too, so its type is `unknown`.
     if (named.length > 0) return `{ ${named.join("; ")}; ${readonly}[name: string]: unknown }`;
     const values = [...new Set(others.map(([, value]) => value))].join(" | ");
     const record = `{ ${readonly}[name: string]: ${values} }`;
     if (!scope.input)
       return others.every(([key]) => this.#isName(key, scope)) ? record : `Map<Term, ${values}> | ${record}`;
-    // the property names of a new object become atoms, while the keys of a Map keep their types
+    // The client sends an object's property names as atoms, so keys of any other type need a Map.
     const keys = [...new Set(others.map(([key]) => this.#type(key, scope)))].join(" | ");
     const atoms = others.every(([key]) => partsOf(key)[2] === atom("atom"));
     return `${atoms ? `${record} | ` : ""}ReadonlyMap<${keys}, ${values}>`;
   }
 
-  /** Whether the client turns every key of this type into a property name. */
+  /** Whether map keys of this type always arrive as the property names of a plain object. */
   #isName(key: Term, scope: Scope): boolean {
     return this.#members(key, scope).every(([member, inner]) => {
       const [tag, , first] = partsOf(member);
@@ -338,7 +353,11 @@ ${body}`;
     return this.#declared(`${name}/${given}`, type, { ...scope, module, variables });
   }
 
-  /** Declares a type, once for each direction and each list of arguments. @returns its name */
+  /**
+   * Adds a TypeScript declaration for a type, unless it already exists. Argument types, result types and different type
+   * arguments each get their own declaration.
+   * @returns the declared name
+   */
   #declared(key: string, type: BeamType, scope: Scope): string {
     const { module, input } = scope;
     const id = `${module.name}:${key}${input ? " input" : ""}`;
@@ -352,7 +371,8 @@ ${body}`;
     this.#names.set(id, own);
     this.#depth++;
     const text = this.#type(type.body, scope);
-    // an object received from the node remembers its types, so it can be sent back unchanged
+    // Accept the result type as an argument too. The client remembers the Erlang types inside a received map or tuple,
+    // so callers can pass it back unchanged.
     const isObject = /^(map|tuple)$/.test(String(partsOf(type.body)[2]));
     const returned = input && isObject ? `${this.#declared(key, type, { ...scope, input: false })} | ` : "";
     this.#depth--;

@@ -337,7 +337,7 @@ defmodule Shop.Application do
 end`,
     });
     expect(notes).toContain("# application.ex:9: The topologies depend on Shop.Settings.kind().");
-    expect(notes).toContain("# No topology is chosen.");
+    expect(notes).toContain("# Every topology below is commented out.");
     expect(topologies).toBe(`\
 
 # When Shop.Settings.kind() is :pods:

@@ -305,7 +305,7 @@ describe("one strategy without topologies", () => {
         multicast_ttl: {:system, :integer, "SHOP_TTL", 1}
     `);
     expect(topologies).toBe(`\
-# The options are for Cluster.Strategy.Gossip. If the variable selects another strategy, change them.
+# An environment variable selects the strategy. The options below are for the default, Cluster.Strategy.Gossip, so change them if you use another strategy.
 main:
   strategy: \${SHOP_STRATEGY:-Cluster.Strategy.Gossip}
   config:

@@ -37,7 +37,7 @@ async function connect(trial: Trial): Promise<Peer> {
   return peer;
 }
 
-/** Calls the echo process with the list of all atoms of this header. */
+/** Sends the echo process a list of references to the header's atoms, and checks that the reply is `expected`. */
 async function expectAtoms(
   trial: Trial,
   peer: Peer,
@@ -65,13 +65,13 @@ export const ATOM_CACHE: Section = {
     define(
       "5.1",
       ALWAYS,
-      "With DIST_HDR_ATOM_CACHE, reads and writes frames with a distribution header.",
+      "Reads and writes distribution headers when DIST_HDR_ATOM_CACHE is negotiated.",
       async (trial) => trial.answers(await connect(trial)),
     ),
     define(
       "5.2",
       ALWAYS,
-      "Reads headers with an odd and an even number of new atoms, up to 255.",
+      "Reads headers with up to 255 new atoms, whether the count is odd or even.",
       async (trial) => {
         const peer = await connect(trial);
         await trial.each({ 1: 1, 2: 2, 3: 3, 254: 254, 255: 255 }, (count) => {
@@ -88,7 +88,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.3",
       ALWAYS,
-      "Keeps atoms in 2048 cache slots for later messages, until a slot is overwritten.",
+      "Has 2048 atom cache slots, and keeps each atom until its slot is overwritten.",
       async (trial) => {
         const peer = await connect(trial);
         await expectAtoms(
@@ -126,7 +126,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.5",
       ALWAYS,
-      "Accepts cached atoms in control messages, and as the node of a pid.",
+      "Accepts cached atoms in control messages and as the node name in a pid.",
       async (trial) => {
         const peer = await connect(trial);
         const self = raw(88, cached(0), u32(1), u32(0), u32(peer.local.creation));
@@ -146,11 +146,11 @@ export const ATOM_CACHE: Section = {
     define(
       "5.7",
       ALWAYS,
-      "Writes valid headers for messages with more atoms than a header holds.",
+      "Writes a valid header even if a message has more atoms than fit in a header.",
       async (trial) => {
         const peer = await connect(trial);
         const many = list(["ä".repeat(200), ...Array.from({ length: 300 }, (_, n) => `conform_${n}`)]);
-        await trial.each({ "the first message": many, "the same again": many }, (term) =>
+        await trial.each({ "the first message": many, "the repeated message": many }, (term) =>
           trial.echoes(peer, term),
         );
       },
@@ -158,7 +158,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.8",
       ALWAYS,
-      "Starts each connection with an empty cache, and closes the connection on a reference to an empty slot.",
+      "Starts each connection with an empty atom cache, and disconnects if a message refers to an empty slot.",
       async (trial) => {
         const before = await connect(trial);
         before.wire.frame(raw(131, 68), atoms([[7, "a"]]), before.controlTo("isthmus_conform_missing"), NIL);
@@ -182,7 +182,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.10",
       ALWAYS,
-      "Closes the connection on a reference to an atom that the header does not have.",
+      "Closes the connection if a message refers to an atom that is not in its header.",
       (trial) =>
         trial.each(
           { "a header of one atom": atoms([[7, "a"]]), "a header without atoms": raw(0) },
@@ -209,7 +209,7 @@ export const ATOM_CACHE: Section = {
     define(
       "5.12",
       ALWAYS,
-      "Closes the connection on a pass-through frame (112) after headers were negotiated.",
+      "Closes the connection if distribution headers were negotiated but a frame has none (tag 112).",
       (trial) =>
         trial.closesOn((peer) => {
           peer.needs("DIST_HDR_ATOM_CACHE");

@@ -1,5 +1,5 @@
-// Each case is numbered after the operation code of the control message that it tests. Cases from 7.50 on test other
-// rules.
+// Cases for the control messages. Case 7.N tests the control message with operation code N. Cases 7.50 and above test
+// general rules for signals.
 import type { Term } from "@isthmus/etf";
 import { ALWAYS, type Case, define, type Section } from "../case.ts";
 import { CONTROLS, type ControlName } from "../controls.ts";
@@ -31,7 +31,7 @@ function rule(
   return define(`7.${number}`, since, says, async (trial) => ask(trial, await trial.connect()));
 }
 
-/** Checks that the node answers a call that is sent in this control message. */
+/** Sends a call with the control message `name`, and checks that the node answers. */
 async function delivered(peer: Peer, name: ControlName, fields: Fields): Promise<void> {
   const tag = peer.newRef();
   peer.signal(name, { ...fields, body: peer.request(tag, 1) });
@@ -43,8 +43,8 @@ async function aliasOf(trial: Trial, peer: Peer): Promise<Buffer> {
 }
 
 /**
- * Stops a worker and checks that only our second process receives `kind`, because the first has removed its link or
- * monitor.
+ * Checks that our first process no longer has a link to `worker`, or a monitor on it. A second process links or
+ * monitors, and then the worker is stopped. Only the second process may receive the signal `kind`.
  */
 async function onlySecondIsSignalled(
   trial: Trial,
@@ -79,7 +79,7 @@ const down: Ask = async (trial, peer, name) => {
   await trial.expectExits(peer, worker, REASON);
 };
 
-/** The spawned function returns at once on a BEAM and may not exist on other nodes. Either way, the process exits. */
+/** Asks the node to spawn and monitor `erlang:node/0`. The process exits at once, even on a node that lacks this function. */
 const spawnRequest: Ask = async (_trial, peer, name) => {
   const ref = peer.newRef();
   peer.signal(name, { ref, options: list(["monitor"]) });
@@ -96,7 +96,7 @@ const spawnReply: Ask = async (trial, peer, name) => {
   await trial.expectExits(peer, to, REASON);
 };
 
-const TRACED = "with a trace token.";
+const TRACED = "but also carries a trace token.";
 
 export const CONTROL: Section = {
   name: "control",
@@ -105,7 +105,7 @@ export const CONTROL: Section = {
     about(
       "LINK",
       ALWAYS,
-      "when the process exits, its exit reason is sent to the linked process.",
+      "creates a link, so we get an exit signal when the linked process exits.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { to });
@@ -113,9 +113,19 @@ export const CONTROL: Section = {
         await peer.expect("exit", { from: to }, { to: peer.self, body: REASON });
       },
     ),
-    about("SEND", ALWAYS, "delivers to a pid, even when both nodes have SEND_SENDER.", toPid),
-    about("EXIT", ALWAYS, "delivers the exit of a linked process, even when both have EXIT_PAYLOAD.", exit),
-    about("REG_SEND", ALWAYS, "delivers to a registered name.", toName),
+    about(
+      "SEND",
+      ALWAYS,
+      "delivers a message to a pid, even if the newer SEND_SENDER was negotiated.",
+      toPid,
+    ),
+    about(
+      "EXIT",
+      ALWAYS,
+      "delivers an exit signal over a link, even if the newer EXIT_PAYLOAD format was negotiated.",
+      exit,
+    ),
+    about("REG_SEND", ALWAYS, "delivers a message to a registered name.", toName),
     about("GROUP_LEADER", ALWAYS, "sets the group leader of a process.", async (trial, peer) => {
       const to = await trial.worker(peer);
       await trial.ask(peer, to, "group_leader");
@@ -123,14 +133,14 @@ export const CONTROL: Section = {
       expectSame("The group leader", await trial.ask(peer, to, "group_leader"), peer.self);
     }),
     about("EXIT2", ALWAYS, "delivers an exit signal without a link.", exit),
-    about("SEND_TT", ALWAYS, `as SEND, ${TRACED}`, toPid),
-    about("EXIT_TT", ALWAYS, `as EXIT, ${TRACED}`, exit),
-    about("REG_SEND_TT", ALWAYS, `as REG_SEND, ${TRACED}`, toName),
-    about("EXIT2_TT", ALWAYS, `as EXIT2, ${TRACED}`, exit),
+    about("SEND_TT", ALWAYS, `works like SEND, ${TRACED}`, toPid),
+    about("EXIT_TT", ALWAYS, `works like EXIT, ${TRACED}`, exit),
+    about("REG_SEND_TT", ALWAYS, `works like REG_SEND, ${TRACED}`, toName),
+    about("EXIT2_TT", ALWAYS, `works like EXIT2, ${TRACED}`, exit),
     about(
       "MONITOR_P",
       ALWAYS,
-      "when the process exits, its exit reason is sent to the monitoring process.",
+      "creates a monitor, so we get 'DOWN' when the monitored process exits.",
       async (trial, peer) => {
         const [to, ref] = [await trial.worker(peer), peer.newRef()];
         peer.signal("MONITOR_P", { to, ref });
@@ -144,30 +154,35 @@ export const CONTROL: Section = {
       peer.signal("DEMONITOR_P", { to, ref });
       await onlySecondIsSignalled(trial, peer, to, "down");
     }),
-    about("MONITOR_P_EXIT", ALWAYS, "delivers 'DOWN', even when both nodes have EXIT_PAYLOAD.", down),
-    about("SEND_SENDER", "21", "delivers to a pid.", toPid),
-    about("SEND_SENDER_TT", "21", `as SEND_SENDER, ${TRACED}`, toPid),
-    about("PAYLOAD_EXIT", "22", "delivers the exit of a linked process.", exit),
-    about("PAYLOAD_EXIT_TT", "22", `as PAYLOAD_EXIT, ${TRACED}`, exit),
+    about(
+      "MONITOR_P_EXIT",
+      ALWAYS,
+      "delivers a 'DOWN' message, even if the newer EXIT_PAYLOAD format was negotiated.",
+      down,
+    ),
+    about("SEND_SENDER", "21", "delivers a message to a pid.", toPid),
+    about("SEND_SENDER_TT", "21", `works like SEND_SENDER, ${TRACED}`, toPid),
+    about("PAYLOAD_EXIT", "22", "delivers an exit signal over a link.", exit),
+    about("PAYLOAD_EXIT_TT", "22", `works like PAYLOAD_EXIT, ${TRACED}`, exit),
     about("PAYLOAD_EXIT2", "22", "delivers an exit signal without a link.", exit),
-    about("PAYLOAD_EXIT2_TT", "22", `as PAYLOAD_EXIT2, ${TRACED}`, exit),
-    about("PAYLOAD_MONITOR_P_EXIT", "22", "delivers 'DOWN'.", down),
+    about("PAYLOAD_EXIT2_TT", "22", `works like PAYLOAD_EXIT2, ${TRACED}`, exit),
+    about("PAYLOAD_MONITOR_P_EXIT", "22", "delivers a 'DOWN' message.", down),
     about(
       "SPAWN_REQUEST",
       "23",
-      "answers with the new pid, and uses the request's reference for the monitor.",
+      "spawns and monitors a process. The request's reference identifies the monitor.",
       spawnRequest,
     ),
-    about("SPAWN_REQUEST_TT", "23", `as SPAWN_REQUEST, ${TRACED}`, spawnRequest),
+    about("SPAWN_REQUEST_TT", "23", `works like SPAWN_REQUEST, ${TRACED}`, spawnRequest),
     about(
       "SPAWN_REPLY",
       "23",
-      "accepts the new pid, and sets up the monitor that the reply's flags confirm.",
+      "completes the node's spawn request, and sets up the requested monitor.",
       spawnReply,
     ),
-    about("SPAWN_REPLY_TT", "23", `as SPAWN_REPLY, ${TRACED}`, spawnReply),
-    about("ALIAS_SEND", "24", "delivers to an alias.", toAlias),
-    about("ALIAS_SEND_TT", "24", `as ALIAS_SEND, ${TRACED}`, toAlias),
+    about("SPAWN_REPLY_TT", "23", `works like SPAWN_REPLY, ${TRACED}`, spawnReply),
+    about("ALIAS_SEND", "24", "delivers a message to an alias.", toAlias),
+    about("ALIAS_SEND_TT", "24", `works like ALIAS_SEND, ${TRACED}`, toAlias),
     about(
       "UNLINK_ID",
       "23.3",
@@ -183,14 +198,13 @@ export const CONTROL: Section = {
     about(
       "UNLINK_ID_ACK",
       "23.3",
-      "a process that has unlinked ignores LINK until this acknowledgement arrives.",
+      "completes an unlink. Until then, the unlinking process ignores LINK from the other process.",
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { to });
         await trial.ask(peer, to, "unlink", peer.self);
         const { id } = await peer.expect("unlink", { from: to }, { to: peer.self });
-        if (id === undefined)
-          throw new Deviation("The node sent UNLINK, although both nodes have UNLINK_ID.");
+        if (id === undefined) throw new Deviation("The node sent UNLINK, although UNLINK_ID was negotiated.");
         peer.signal("LINK", { to });
         peer.signal("UNLINK_ID_ACK", { to, id: bytesFrom(id) });
         peer.signal("EXIT", { to, body: "not_linked" });
@@ -202,7 +216,7 @@ export const CONTROL: Section = {
     about(
       "ALTACT_SIG_SEND",
       "28",
-      "delivers to a pid, a name or an alias, depending on its flags.",
+      "delivers a message to a pid, a name or an alias, depending on the flags field.",
       async (trial, peer, name) => {
         const variants: Record<string, () => Promise<Fields>> = {
           "a pid": async () => ({ flags: 0, to: await trial.echoPid(peer) }),
@@ -218,7 +232,7 @@ export const CONTROL: Section = {
       peer.send(tuple(37, 8 + 2 ** 20, peer.self, trial.process, "more"), peer.request("tag", 1));
       await peer.answer("tag");
     }),
-    rule(51, "28", "Delivers an exit signal in ALTACT_SIG_SEND.", async (trial, peer) => {
+    rule(51, "28", "Delivers an exit signal sent with ALTACT_SIG_SEND.", async (trial, peer) => {
       peer.needs("ALTACT_SIG");
       const to = await trial.worker(peer);
       peer.signal("ALTACT_SIG_SEND", { flags: 16, to, body: REASON });
@@ -234,11 +248,11 @@ export const CONTROL: Section = {
         await trial.answers(peer);
       },
     ),
-    rule(53, ALWAYS, "Sends noproc for a link to a process that does not exist.", async (_trial, peer) => {
+    rule(53, ALWAYS, "Replies noproc when we link to a nonexistent process.", async (_trial, peer) => {
       peer.signal("LINK", { to: peer.missing });
       await peer.expect("exit", {}, { from: peer.missing, to: peer.self, body: "noproc" });
     }),
-    rule(54, ALWAYS, "Sends noproc for a monitor of a pid or name that does not exist.", (trial, peer) =>
+    rule(54, ALWAYS, "Replies noproc when we monitor a nonexistent pid or name.", (trial, peer) =>
       trial.each({ "a pid": peer.missing, "a name": MISSING }, async (to) => {
         const ref = peer.newRef();
         if (to === MISSING) peer.needs("DIST_MONITOR_NAME");
@@ -265,7 +279,7 @@ export const CONTROL: Section = {
     rule(
       57,
       ALWAYS,
-      "Kills a process on EXIT2 with the reason kill, even if it traps exits. The exit reason is killed.",
+      'Terminates a process with the reason "killed" when EXIT2 carries "kill", even if the process traps exits.',
       async (trial, peer) => {
         const to = await trial.worker(peer);
         peer.signal("LINK", { from: peer.pid(2), to });
@@ -276,7 +290,7 @@ export const CONTROL: Section = {
     rule(
       58,
       ALWAYS,
-      "Sends LINK when one of its processes links, and an exit signal when that process exits.",
+      "Sends LINK when a process on the node links to us, and an exit signal when that process exits.",
       async (trial, peer) => {
         const from = await trial.worker(peer);
         await trial.ask(peer, from, "link", peer.self);
@@ -301,7 +315,7 @@ export const CONTROL: Section = {
     rule(
       61,
       ALWAYS,
-      "Delivers in order, including messages that arrive in one TCP segment.",
+      "Delivers messages in order, even if many arrive in one TCP segment.",
       async (trial, peer) => {
         const tags = Array.from({ length: 100 }, (_, n) => n);
         const call = (tag: number) => peer.frameOf(peer.controlTo(trial.process), peer.request(tag, 1));
@@ -316,7 +330,7 @@ export const CONTROL: Section = {
     rule(
       62,
       ALWAYS,
-      "Answers net_adm:ping/1, which monitors net_kernel and sends it the call is_auth.",
+      "Answers net_adm:ping/1, which consists of a monitor on net_kernel and an is_auth call.",
       async (_trial, peer) => {
         const ref = peer.newRef();
         if (peer.has("DIST_MONITOR_NAME")) peer.signal("MONITOR_P", { to: "net_kernel", ref });

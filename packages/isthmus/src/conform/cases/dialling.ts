@@ -15,7 +15,7 @@ import type { Trial } from "../trial.ts";
 import { Deviation, type Wire } from "../wire.ts";
 import { greeted } from "./handshake.ts";
 
-/** A connection that the node has opened, and on which it has sent its name. */
+/** A connection from the tested node to us. So far, the node has sent only its name. */
 interface Attempt {
   readonly wire: Wire;
   readonly local: Local;
@@ -27,7 +27,7 @@ async function attempt(trial: Trial, local = beside(trial, "greater")): Promise<
   return { wire, local, node: await readName(wire) };
 }
 
-/** Checks that the message that made the node connect arrives on this connection. */
+/** Checks that the node delivers its pending message, `{hello, 1}`, on this connection. */
 async function delivers({ wire, local, node }: Attempt): Promise<void> {
   await new Peer(wire, local, node).expect("send", { to: "inbox" }, { body: tuple("hello", 1) });
 }
@@ -40,17 +40,19 @@ async function accepted(one: Attempt, status: string, challenge?: number): Promi
 
 export const DIALLING: Section = {
   name: "dialling",
-  title: "the node connects to us",
+  title: "connections that the node opens",
   cases: [
     define(
       "11.1",
       "23",
-      "Connects when it has a message to send, announces its name and the mandatory flags, and delivers the message.",
+      "Connects on demand to deliver a message, and announces its name and the mandatory flags.",
       async (trial) => {
         const one = await attempt(trial);
         const { name, flags } = one.node;
         if (name !== trial.subject.node || (expandFlags(flags) & MANDATORY_25) !== MANDATORY_25)
-          throw new Deviation(`The node sent the name ${name}, and the flags 0x${flags.toString(16)}.`);
+          throw new Deviation(
+            `Expected the name ${trial.subject.node} and all mandatory flags, but got ${name} and the flags 0x${flags.toString(16)}.`,
+          );
         await accepted(one, "ok", 2 ** 32 - 1);
       },
     ),
@@ -62,11 +64,12 @@ export const DIALLING: Section = {
     define(
       "11.3",
       ALWAYS,
-      'Answers the status "alive" with "true" when it has no such connection. OTP does so on the first attempt.',
+      'Answers the status "alive" with "true" if it has no other connection to us. Up to three attempts are allowed.',
       async (trial) => {
         const local = beside(trial, "greater");
         const accept = await trial.dialled(local);
-        // a node may first answer "false", then connect under another name to check whether its own name is a duplicate
+        // A node may first answer "false", and then connect under another name to find out whether its own name is
+        // already in use.
         for (let n = 0; n < 3; n++) {
           const wire = await accept().catch((error: unknown) => {
             throw n === 0 ? error : new Deviation('The node answered "false", and did not connect again.');
@@ -87,7 +90,7 @@ export const DIALLING: Section = {
     define(
       "11.4",
       ALWAYS,
-      "Aborts the handshake when the challenge has a different name than the one it dialed.",
+      "Aborts the handshake if our challenge contains an unexpected node name.",
       async (trial) => {
         const { wire } = await attempt(trial);
         wire.frame(raw("sok"));
@@ -118,8 +121,8 @@ export const DIALLING: Section = {
 };
 
 /**
- * Creates one of our nodes with a name that sorts before or after the tested node's name ("-" sorts before "@", and "_"
- * after it). Runs against different nodes can register these names with the same epmd.
+ * Creates an identity whose node name sorts before or after the tested node's name ("-" sorts before "@", and "_" after
+ * "@"). The name starts with the tested node's name, so runs against different nodes do not clash in epmd.
  */
 function beside(trial: Trial, order: "less" | "greater"): Local {
   const own = trial.subject.node.split("@")[0];
@@ -128,12 +131,12 @@ function beside(trial: Trial, order: "less" | "greater"): Local {
 
 export const SIMULTANEOUS: Section = {
   name: "simultaneous",
-  title: "both nodes connect at the same time, and the greater name wins",
+  title: "two nodes connect to each other at the same time",
   cases: [
     define(
       "12.1",
       ALWAYS,
-      'While connecting to a node with a lesser name, answers that node with "nok" and continues its own attempt.',
+      'Answers "nok" and keeps its outgoing connection if our node name sorts before its name.',
       async (trial) => {
         const one = await attempt(trial, beside(trial, "less"));
         await greeted(trial, one.local, "nok");
@@ -143,7 +146,7 @@ export const SIMULTANEOUS: Section = {
     define(
       "12.2",
       ALWAYS,
-      'While connecting to a node with a greater name, answers that node with "ok_simultaneous" and uses its connection.',
+      'Answers "ok_simultaneous" and switches to our connection if our node name sorts after its name.',
       async (trial) => {
         const { local } = await attempt(trial, beside(trial, "greater"));
         const wire = await greeted(trial, local, "ok_simultaneous");
@@ -153,7 +156,7 @@ export const SIMULTANEOUS: Section = {
     define(
       "12.3",
       ALWAYS,
-      'After the status "nok", waits for the other node to connect, and delivers its message on that connection.',
+      'Waits for us to connect after we answer "nok", and then sends the pending message over our connection.',
       async (trial) => {
         const { wire: own, local } = await attempt(trial, beside(trial, "greater"));
         own.frame(raw("snok"));

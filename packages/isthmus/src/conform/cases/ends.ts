@@ -7,14 +7,14 @@ import type { Trial } from "../trial.ts";
 import { Deviation } from "../wire.ts";
 
 const SLOW = { onRequest: "slow" } as const;
-/** A BEAM checks its connections four times per tick time. */
+/** A BEAM checks each connection for traffic four times per `net_ticktime`. */
 const ROUNDS = 4;
 
 export const TICKS: Section = {
   name: "ticks",
   title: "connections without messages",
   cases: [
-    define("9.1", ALWAYS, "Treats empty frames as ticks, anywhere between signals.", async (trial) => {
+    define("9.1", ALWAYS, "Accepts empty frames between signals as ticks.", async (trial) => {
       const peer = await trial.connect();
       peer.answersTicks = false;
       peer.wire.write(raw(u32(0), u32(0), u32(0)));
@@ -23,7 +23,7 @@ export const TICKS: Section = {
     define(
       "9.2",
       ALWAYS,
-      "Keeps a connection that carries only ticks open beyond the tick time, and sends ticks itself.",
+      "Sends ticks on an idle connection, and keeps the connection open as long as our ticks arrive.",
       async (trial) => {
         const [peer, ms] = [await trial.connect(), trial.subject.tickSeconds * 1000];
         peer.answersTicks = false;
@@ -33,14 +33,14 @@ export const TICKS: Section = {
             throw new Deviation("The node closed the connection.");
         }
         if (peer.ticks < 2)
-          throw new Deviation(`The node sent ${peer.ticks} ticks in ${(1.5 * ms) / 1000} s.`);
+          throw new Deviation(`Expected at least 2 ticks in ${(1.5 * ms) / 1000} s, but got ${peer.ticks}.`);
       },
       SLOW,
     ),
     define(
       "9.3",
       ALWAYS,
-      "Closes a silent connection after the tick time, give or take a quarter.",
+      "Closes a silent connection after the tick time, plus or minus 25%.",
       async (trial) => {
         const { tickSeconds, timeoutMs } = trial.subject;
         const started = Date.now();
@@ -78,50 +78,50 @@ export const DISCONNECTS: Section = {
   name: "disconnects",
   title: "links and monitors when a connection ends",
   cases: [
-    define("10.1", ALWAYS, "A process that the disconnected node linked to gets noconnection.", (trial) =>
+    define("10.1", ALWAYS, "A link that we created delivers noconnection when we disconnect.", (trial) =>
       losesConnection(trial, link),
     ),
-    define("10.2", ALWAYS, "A process that linked to the disconnected node gets noconnection.", (trial) =>
-      losesConnection(trial, (peer, worker) => trial.ask(peer, worker, "link", peer.self)),
+    define(
+      "10.2",
+      ALWAYS,
+      "A link that the node created delivers noconnection when we disconnect.",
+      (trial) => losesConnection(trial, (peer, worker) => trial.ask(peer, worker, "link", peer.self)),
     ),
     define(
       "10.3",
       ALWAYS,
-      "A process that monitors a process of the disconnected node gets 'DOWN' with noconnection.",
+      "A monitor on our process delivers 'DOWN' with noconnection when we disconnect.",
       (trial) => losesConnection(trial, (peer, worker) => trial.ask(peer, worker, "monitor", peer.self)),
     ),
     define(
       "10.4",
       ALWAYS,
-      "A connection that ends in the middle of a frame counts as an ordinary disconnect.",
+      "A link delivers noconnection when we disconnect in the middle of a frame.",
       (trial) =>
         losesConnection(trial, link, (peer) => {
           peer.wire.write(raw(u32(100), 112, 131));
           return peer.close();
         }),
     ),
-    define("10.5", "25", "A connection that is replaced counts as an ordinary disconnect.", (trial) =>
+    define("10.5", "25", "A link delivers noconnection when we replace the connection.", (trial) =>
       losesConnection(trial, link, (peer) => trial.connect(peer.local)),
     ),
-    define(
-      "10.6",
-      ALWAYS,
-      "Links and monitors of a disconnected node do not come back with its next connection.",
-      async (trial) => {
-        const before = await trial.connect();
-        const to = await trial.worker(before);
-        link(before, to);
-        if (before.has("DIST_MONITOR")) before.signal("MONITOR_P", { to });
-        await trial.expectExits(before, to);
-        await before.close();
-        const peer = await trial.connect(before.local);
-        peer.signal("LINK", { from: peer.pid(2), to });
-        await trial.ask(peer, to, "stop", "shutdown");
-        await peer.expect("exit", { to: peer.pid(2) });
-        await trial.answers(peer);
-        if ((["exit", "down"] as const).some((kind) => peer.got(matching(kind, { to: peer.self }))))
-          throw new Deviation("The node reported an exit to a process from the earlier connection.");
-      },
-    ),
+    define("10.6", ALWAYS, "Our links and monitors are not restored when we reconnect.", async (trial) => {
+      const before = await trial.connect();
+      const to = await trial.worker(before);
+      link(before, to);
+      if (before.has("DIST_MONITOR")) before.signal("MONITOR_P", { to });
+      await trial.expectExits(before, to);
+      await before.close();
+      const peer = await trial.connect(before.local);
+      peer.signal("LINK", { from: peer.pid(2), to });
+      await trial.ask(peer, to, "stop", "shutdown");
+      await peer.expect("exit", { to: peer.pid(2) });
+      await trial.answers(peer);
+      if ((["exit", "down"] as const).some((kind) => peer.got(matching(kind, { to: peer.self }))))
+        throw new Deviation(
+          "The node sent an exit or 'DOWN' for a link or monitor from the previous connection.",
+        );
+    }),
   ],
 };

@@ -38,7 +38,7 @@ async function connect(trial: Trial, flags = WITH_FRAGMENTS): Promise<Peer> {
   return peer;
 }
 
-/** Defines a case that sends a call in the frames that `cut` returns, and expects the echo. */
+/** Defines a case that calls the echo process and expects a reply. `cut` splits the call into frames. */
 function reads(number: string, says: string, cut: (control: Buffer, payload: Buffer) => Buffer[]): Case {
   return define(number, "22", says, async (trial) => {
     const peer = await connect(trial);
@@ -62,10 +62,10 @@ export const FRAGMENTS: Section = {
   name: "fragments",
   title: "large signals in fragments",
   cases: [
-    reads("6.1", "Reassembles fragments, wherever the payload is cut.", (control, payload) =>
+    reads("6.1", "Reassembles a payload that is split at every byte.", (control, payload) =>
       fragments(1n, control, payload, 1),
     ),
-    reads("6.2", "Accepts a first fragment that is also the last.", (control, payload) => [
+    reads("6.2", "Accepts a message that consists of one fragment.", (control, payload) => [
       raw(first(1n, 1), control, payload),
     ]),
     reads("6.3", "Accepts fragments without payload, and ticks between fragments.", (control, payload) => [
@@ -78,7 +78,7 @@ export const FRAGMENTS: Section = {
     define(
       "6.4",
       "22",
-      "Distinguishes sequence ids by all 64 bits, and delivers other messages between fragments.",
+      "Reassembles interleaved messages, using all 64 bits of their sequence ids.",
       async (trial) => {
         const peer = await connect(trial);
         const ids = [1n, 2n ** 32n + 1n, 2n ** 63n + 1n];
@@ -106,7 +106,7 @@ export const FRAGMENTS: Section = {
     define(
       "6.6",
       "22",
-      "Decodes a message with the atoms of its first fragment, even if their cache slots have been overwritten since.",
+      "Decodes a fragmented message correctly even if its atom cache slots are overwritten between fragments.",
       async (trial) => {
         const peer = await connect(trial);
         peer.needs("DIST_HDR_ATOM_CACHE");
@@ -125,7 +125,7 @@ export const FRAGMENTS: Section = {
     define(
       "6.7",
       "22",
-      "Reads a large message in one frame, and writes valid fragments, with and without atom cache.",
+      "Echoes a large message in valid fragments, with and without the atom cache.",
       (trial) =>
         trial.each({ "an atom cache": WITH_FRAGMENTS, "no atom cache": WITHOUT_CACHE }, async (flags) =>
           trial.echoes(await connect(trial, flags), binaryOf(4 * SIZE)),

@@ -35,7 +35,8 @@ export async function refusesFirst(trial: Trial, message: Buffer): Promise<void>
 
 const offers = (required: bigint) => async (trial: Trial) => {
   const missing = flagNames(required & ~expandFlags((await trial.connect()).node.flags));
-  if (missing.length > 0) throw new Deviation(`The node does not offer ${missing.join(", ")}.`);
+  if (missing.length > 0)
+    throw new Deviation(`The node does not announce these flags: ${missing.join(", ")}.`);
 };
 
 /** Opens a connection and waits until the node has started using it. */
@@ -52,16 +53,17 @@ export const HANDSHAKE: Section = {
     define(
       "1.1",
       "23",
-      'Answers our name with the status "ok", followed by a challenge that contains its own name.',
+      'Answers our name message with the status "ok", and then sends its name and a challenge.',
       async (trial) => {
         const { name } = await readChallenge(await greeted(trial, trial.local()));
-        if (name !== trial.subject.node) throw new Deviation(`The name in the challenge is ${name}.`);
+        if (name !== trial.subject.node)
+          throw new Deviation(`The challenge has the node name ${name}, not ${trial.subject.node}.`);
       },
     ),
     define(
       "1.2",
       ALWAYS,
-      "Computes its digest from the challenge written as an unsigned decimal number.",
+      "Treats the challenge as an unsigned decimal number when it computes the digest.",
       (trial) =>
         trial.each({ 0: 0, "2^31": 2 ** 31, "2^32-1": 2 ** 32 - 1 }, async (challenge) => {
           const local = trial.local();
@@ -79,7 +81,7 @@ export const HANDSHAKE: Section = {
         if (seen.size < n) throw new Deviation("The node sent a challenge twice.");
       }
     }),
-    define("1.4", ALWAYS, "Closes the connection on a wrong digest, and does not send its own.", (trial) =>
+    define("1.4", ALWAYS, "Rejects a wrong digest without sending its own digest.", (trial) =>
       trial.each({ "a wrong first byte": 0, "a wrong last byte": 15 }, async (at) => {
         const local = trial.local();
         const wire = await greeted(trial, local);
@@ -109,7 +111,7 @@ export const HANDSHAKE: Section = {
     define("1.10", "23", "Ignores flags that it does not know.", (trial) =>
       trial.connect({ flags: PLAIN_FLAGS | (0xffn << 48n) }),
     ),
-    define("1.11", "23", "Ignores bytes after the name, which a later release may send.", async (trial) => {
+    define("1.11", "23", "Ignores extra bytes at the end of the name message.", async (trial) => {
       const [wire, local] = [await trial.open(), trial.local()];
       wire.frame(nameMessage(local), raw("more"));
       await expectStatus(wire, "ok");
@@ -125,7 +127,7 @@ export const HANDSHAKE: Section = {
     define(
       "1.13",
       "23",
-      'Accepts the old name message "n" with HANDSHAKE_23, and then the complement "c".',
+      'Accepts an old-style name message (tag "n") if it has the flag HANDSHAKE_23 and a complement message (tag "c") follows.',
       async (trial) => {
         const [wire, local] = [await trial.open(), trial.local()];
         wire.frame(raw("n", u16(5), u32(Number(local.flags & 0xffff_ffffn)), local.name));
@@ -154,14 +156,14 @@ export const HANDSHAKE: Section = {
       async (trial) => {
         const ms = SETUP_SECONDS * 1000 + trial.subject.timeoutMs;
         if (!(await (await greeted(trial, trial.local())).closesWithin(ms)))
-          throw new Deviation(`The connection is open after ${ms / 1000} s.`);
+          throw new Deviation(`The connection is still open after ${ms / 1000} s.`);
       },
       { onRequest: "slow" },
     ),
     define(
       "1.16",
       ALWAYS,
-      'Answers the name of a connected node with "alive"; after "false" it keeps the old connection.',
+      'Sends the status "alive" if our node name is already connected, and keeps the old connection if we answer "false".',
       async (trial) => {
         const { old, local } = await established(trial);
         const wire = await greeted(trial, local, "alive");
@@ -180,7 +182,7 @@ export const HANDSHAKE: Section = {
     define(
       "1.18",
       "25",
-      "Keeps an established connection when a new one uses the same node name with a wrong cookie.",
+      "Keeps an established connection when a second connection uses the same node name but a wrong cookie.",
       async (trial) => {
         const { old, local } = await established(trial);
         const wire = await trial.open();

@@ -23,7 +23,7 @@ function closes(
   );
 }
 
-/** Builds a variant for each of these control messages, with its elements altered by `change`. */
+/** Builds one variant per control message in `names`. The variant sends the message after `change` has altered its elements. */
 function changed(
   names: readonly ControlName[],
   change: (elements: Part[], name: ControlName) => Part[],
@@ -37,7 +37,7 @@ function changed(
   return Object.fromEntries(names.map((name) => [name, send(name)]));
 }
 
-/** Like `changed`, but replaces the value of one field. */
+/** Builds one variant per control message in `names`. The variant sends the message with `field` set to `value`. */
 function having(
   names: readonly ControlName[],
   field: Field,
@@ -63,13 +63,13 @@ export const INVALID: Section = {
   name: "invalid",
   title: "invalid signals",
   cases: [
-    closes("8.1", ALWAYS, "an operation that does not exist", () =>
+    closes("8.1", ALWAYS, "an unknown operation code", () =>
       mapped<Part>(
         { 0: 0, 9: 9, 14: 14, 255: 255, "-1": -1, "2^80": 2n ** 80n, "an atom": "send" },
         (peer, op) => peer.send(tuple(op, peer.self, peer.missing), NIL),
       ),
     ),
-    closes("8.2", ALWAYS, "a control message that is not a tuple with an operation", () =>
+    closes("8.2", ALWAYS, "a control message that is not a tuple with an operation code", () =>
       mapped(
         { "{}": tuple(), "a list": list([6, 1]), "a number": int(6), "no term": raw(255) },
         (peer, control) => peer.send(control, NIL),
@@ -78,33 +78,33 @@ export const INVALID: Section = {
     closes("8.3", ALWAYS, "a control message that lacks its last element", () =>
       changed(NAMES, (elements) => elements.slice(0, -1)),
     ),
-    closes("8.4", ALWAYS, "a control message with an extra element, except for ALTACT_SIG_SEND", () =>
+    closes("8.4", ALWAYS, "an extra element in any control message except ALTACT_SIG_SEND", () =>
       changed(
         NAMES.filter((name) => name !== "ALTACT_SIG_SEND"),
         (elements) => [...elements, 1],
       ),
     ),
-    closes("8.5", ALWAYS, "a send to an existing process that has no payload", (trial) => ({
+    closes("8.5", ALWAYS, "a REG_SEND that has no payload", (trial) => ({
       REG_SEND: (peer) => peer.send(peer.controlTo(trial.process)),
     })),
-    closes("8.6", ALWAYS, "a receiver that is a number, except for LINK", () =>
+    closes("8.6", ALWAYS, "a number as the receiver of any control message except LINK", () =>
       having(
         NAMES.filter((name) => name !== "LINK" && CONTROLS[name].fields.includes("to")),
         "to",
         1,
       ),
     ),
-    closes("8.7", ALWAYS, "a link, monitor or exit signal from a process of a third node", () =>
+    closes("8.7", ALWAYS, "a link, monitor or exit signal whose sender is on a third node", () =>
       having(ofKinds(RELATIONS), "from", THIRD_NODE_PID),
     ),
-    closes("8.8", ALWAYS, "a link or monitor of a process of a third node", () =>
+    closes("8.8", ALWAYS, "a link or monitor whose target is on a third node", () =>
       having(["LINK", "MONITOR_P"], "to", THIRD_NODE_PID),
     ),
-    closes("8.9", "23.3", "UNLINK_ID with an id outside of 1 to 2^64-1", () =>
+    closes("8.9", "23.3", "an UNLINK_ID whose id is not between 1 and 2^64-1", () =>
       mapped({ 0: 0n, "-1": -1n, "2^64": 2n ** 64n }, (peer, id) => peer.signal("UNLINK_ID", { id })),
     ),
     closes("8.10", "28", "ALTACT_SIG_SEND with invalid flags", () =>
-      mapped({ "an alias and a name at once": 12, "-1": -1 }, (peer, flags) =>
+      mapped({ "both the alias flag and the name flag": 12, "-1": -1 }, (peer, flags) =>
         peer.signal("ALTACT_SIG_SEND", { flags, to: MISSING }),
       ),
     ),
@@ -115,8 +115,8 @@ export const INVALID: Section = {
       const terms = {
         "an atom that is not UTF-8": raw(119, 2, 0xff, 0xfe),
         "an atom of 256 letters": raw(118, u16(256), "a".repeat(256)),
-        "a float that is not a number": raw(70, 127, 248, Buffer.alloc(6)),
-        "a map with a key twice": raw(116, u32(2), ...[1, 1, 1, 2].map(bytesOf)),
+        "a NaN float": raw(70, 127, 248, Buffer.alloc(6)),
+        "a map with a duplicate key": raw(116, u32(2), ...[1, 1, 1, 2].map(bytesOf)),
         "a reference of 6 words": raw(90, u16(6), atom("a@b"), u32(4), Buffer.alloc(24)),
       };
       return mapped(terms, (peer, term) =>
@@ -127,7 +127,7 @@ export const INVALID: Section = {
     define(
       "8.13",
       ALWAYS,
-      "Drops a message with an unknown tag, and either keeps answering or closes the connection, as OTP does.",
+      "Does not deliver a message with an unknown term tag. Closing the connection is allowed.",
       async (trial) => {
         const peer = await trial.connect();
         peer.send(peer.controlTo(trial.process), peer.request("tag", raw(255)));

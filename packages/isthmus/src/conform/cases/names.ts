@@ -17,14 +17,16 @@ async function named(trial: Trial): Promise<Peer> {
   const status = Buffer.from(await readStatus(wire), "latin1");
   const end = status.length < 12 ? 0 : 8 + status.readUInt16BE(6);
   if (!status.toString().startsWith("named:") || status.length < end + 4)
-    throw new Deviation('The status is not "named:" with a name and a creation.');
+    throw new Deviation('Expected the status "named:", followed by a node name and a creation.');
   const local = { ...asking, name: status.toString("utf8", 8, end), creation: status.readUInt32BE(end) };
   if (!local.name.endsWith(`@${host}`) || local.creation === 0)
-    throw new Deviation(`The name is ${local.name}, with the creation ${local.creation}.`);
+    throw new Deviation(
+      `Expected a name that ends in @${host} and a nonzero creation, but got ${local.name} and ${local.creation}.`,
+    );
   return new Peer(wire, local, await prove(wire, local));
 }
 
-/** Skips a case if the node does not assign names at all, which case 2.4 already reports. */
+/** Skips a case if the node does not assign dynamic names. Case 2.4 already reports that failure. */
 function notNamed(error: unknown): never {
   throw error instanceof Deviation ? new NotAsked("The node does not assign dynamic node names.") : error;
 }
@@ -50,11 +52,11 @@ export const NAMES: Section = {
       await trial.answers(await trial.connect({ name: lower.local.name.replace("c", "C") }));
       await trial.answers(lower);
     }),
-    define("2.4", "23", "Assigns a name and a creation to a node that sends NAME_ME and its host.", named),
+    define("2.4", "23", "Assigns a dynamic name and a creation when we set the flag NAME_ME.", named),
     define(
       "2.5",
       "23",
-      "Assigns different names to nodes that are connected at the same time.",
+      "Assigns different dynamic names to nodes that are connected at the same time.",
       async (trial) => {
         const first = await named(trial).catch(notNamed);
         await trial.answers(first);
@@ -62,7 +64,7 @@ export const NAMES: Section = {
         if (name === first.local.name) throw new Deviation(`Two nodes got the name ${name}.`);
       },
     ),
-    define("2.6", "23", "Reuses a name only with a new creation.", async (trial) => {
+    define("2.6", "23", "Changes the creation when it reuses a dynamic name.", async (trial) => {
       const seen: Identity[] = [];
       while (seen.length < 4) {
         const peer = await named(trial).catch(notNamed);
@@ -84,7 +86,7 @@ export const NAMES: Section = {
   ],
 };
 
-/** The echo process's pid, but with the creation of an earlier incarnation of its node. */
+/** Returns the echo process's pid with a different creation, as if the pid dated from before a restart of the node. */
 async function earlier(trial: Trial, peer: Peer): Promise<Buffer> {
   const { node, id, serial, creation } = termOf(await trial.echoPid(peer)) as Pid;
   return pid(node.text, id, serial, creation === 5 ? 6 : 5);
@@ -94,7 +96,7 @@ export const CREATIONS: Section = {
   name: "creations",
   title: "each incarnation of a node has its own pids",
   cases: [
-    define("3.1", "23", "Has a creation other than 0 in its challenge.", async (trial) => {
+    define("3.1", "23", "Sends a nonzero creation in its challenge.", async (trial) => {
       if ((await trial.connect()).node.creation === 0) throw new Deviation("The node's creation is 0.");
     }),
     define(
@@ -106,7 +108,7 @@ export const CREATIONS: Section = {
         const { node, creation } = termOf(await trial.echoPid(peer)) as Pid;
         if (node.text !== peer.node.name || creation !== peer.node.creation)
           throw new Deviation(
-            `The pid has the node ${node.text} and the creation ${creation}, but the challenge had ${peer.node.name} and ${peer.node.creation}.`,
+            `The echo process's pid belongs to ${node.text} with creation ${creation}, but the handshake announced ${peer.node.name} with creation ${peer.node.creation}.`,
           );
       },
     ),
@@ -116,39 +118,29 @@ export const CREATIONS: Section = {
         tuple(pid("a@b", 1, 2, creation), ref("a@b", creation, [1, 2, 3]), port("a@b", 1n, creation));
       await trial.each({ 4: 4, "2^32-1": 2 ** 32 - 1 }, (creation) => trial.echoes(peer, all(creation)));
     }),
-    define("3.4", ALWAYS, "Returns a pid from its own earlier incarnation unchanged.", async (trial) => {
+    define("3.4", ALWAYS, "Echoes a local pid with an old creation unchanged.", async (trial) => {
       const peer = await trial.connect();
       await trial.echoes(peer, await earlier(trial, peer));
     }),
-    define("3.5", ALWAYS, "Delivers no message to a pid from its own earlier incarnation.", async (trial) => {
+    define("3.5", ALWAYS, "Drops a message to a local pid with an old creation.", async (trial) => {
       const peer = await trial.connect();
       peer.signal("SEND", { to: await earlier(trial, peer), body: peer.request("old", 1) });
       await trial.answers(peer);
       if (peer.got((signal) => isAnswer(signal, "old")))
-        throw new Deviation("A process of the current incarnation received the message.");
+        throw new Deviation("The message was delivered, although the pid had an old creation.");
     }),
-    define(
-      "3.6",
-      ALWAYS,
-      "Sends noproc for a link to a pid from its own earlier incarnation.",
-      async (trial) => {
-        const peer = await trial.connect();
-        const to = await earlier(trial, peer);
-        peer.signal("LINK", { to });
-        await peer.expect("exit", {}, { from: to, to: peer.self, body: "noproc" });
-      },
-    ),
-    define(
-      "3.7",
-      ALWAYS,
-      "Sends noproc for a monitor of a pid from its own earlier incarnation.",
-      async (trial) => {
-        const peer = await trial.connect();
-        const monitor = peer.newRef();
-        peer.signal("MONITOR_P", { to: await earlier(trial, peer), ref: monitor });
-        await peer.expect("down", { ref: monitor }, { to: peer.self, body: "noproc" });
-      },
-    ),
+    define("3.6", ALWAYS, "Replies noproc when we link to a pid with an old creation.", async (trial) => {
+      const peer = await trial.connect();
+      const to = await earlier(trial, peer);
+      peer.signal("LINK", { to });
+      await peer.expect("exit", {}, { from: to, to: peer.self, body: "noproc" });
+    }),
+    define("3.7", ALWAYS, "Replies noproc when we monitor a pid with an old creation.", async (trial) => {
+      const peer = await trial.connect();
+      const monitor = peer.newRef();
+      peer.signal("MONITOR_P", { to: await earlier(trial, peer), ref: monitor });
+      await peer.expect("down", { ref: monitor }, { to: peer.self, body: "noproc" });
+    }),
     define("3.8", ALWAYS, "Answers a node that has restarted with a new creation.", async (trial) => {
       const before = await trial.connect();
       await trial.echoes(before, 1);

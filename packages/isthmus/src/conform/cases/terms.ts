@@ -44,7 +44,7 @@ function returns(
 
 export const TERMS: Section = {
   name: "terms",
-  title: "the external term format, through the echo process",
+  title: "decoding and encoding the external term format",
   cases: [
     returns("4.1", ALWAYS, "integers of every size", () => ({
       255: 255,
@@ -59,17 +59,17 @@ export const TERMS: Section = {
     returns("4.2", ALWAYS, "floats", () => ({
       "1.0": float(1),
       "-0.0": float(-0),
-      "the smallest": float(Number.MIN_VALUE),
-      "the largest": float(Number.MAX_VALUE),
+      "the smallest float": float(Number.MIN_VALUE),
+      "the largest float": float(Number.MAX_VALUE),
     })),
     returns("4.3", "20", "atoms of up to 255 Unicode characters", () => ({
-      "an empty one": "",
+      "an empty atom": "",
       "Latin-1": "é",
       "255 letters": "a".repeat(255),
       "255 characters of four bytes": "\u{1d11e}".repeat(255),
     })),
     returns("4.4", ALWAYS, "binaries and bit strings", () => ({
-      "an empty one": binary(""),
+      "an empty binary": binary(""),
       "three bits": raw(77, u32(1), 3, 0xa0),
       "a megabyte": binary(Buffer.alloc(2 ** 20, "conform")),
     })),
@@ -78,12 +78,12 @@ export const TERMS: Section = {
       "{}": tuple(),
       "a string": raw(107, u16(3), 0, 128, 255),
       "an improper list": list([1], int(2)),
-      "a tuple of 256": tuple(...numbers(256)),
+      "a tuple of 256 elements": tuple(...numbers(256)),
       "a list of 65536 bytes": list(numbers(65_536).map((n) => n & 255)),
       "500 nested tuples": raw(Buffer.alloc(1000, raw(104, 1)), NIL),
     })),
     returns("4.6", "17", "maps", () => ({
-      "an empty one": map([]),
+      "an empty map": map([]),
       "the keys 1 and 1.0": map([1, float(1)].map((key) => [key, key])),
       "100 keys": map(numbers(100).map((key) => [key, key])),
     })),
@@ -108,7 +108,7 @@ export const TERMS: Section = {
       "4.8",
       "24",
       "pids with a 32-bit id and serial",
-      () => ({ "all bits": pid("a@b", MAX_32, MAX_32, 4) }),
+      () => ({ "all bits set": pid("a@b", MAX_32, MAX_32, 4) }),
       "V4_NC",
     ),
     returns(
@@ -127,7 +127,7 @@ export const TERMS: Section = {
       "4.10",
       "24",
       "references of five words",
-      () => ({ "all bits": ref("a@b", 4, [0x3ffff, MAX_32, MAX_32, MAX_32, MAX_32]) }),
+      () => ({ "all bits set": ref("a@b", 4, [0x3ffff, MAX_32, MAX_32, MAX_32, MAX_32]) }),
       "V4_NC",
     ),
     returns(
