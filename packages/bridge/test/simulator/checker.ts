@@ -110,8 +110,9 @@ function* noSilentGap({ sent, relations }: History) {
     const forward = lasting.find(
       (one) => one.owner === from && addressKey(one.to) === key && one.end === undefined,
     );
-    const back = lasting.filter((one) => one.owner === by && one.target === from && one.kind === "monitor");
-    const isBackSilent = lost.isWatched && back.length === 1 && !(back[0].end?.step < step);
+    const isBackSilent = lasting.some(
+      (one) => one.owner === by && lost.watchedBy.includes(one.number) && !(one.end?.step < step),
+    );
     const text = `#${lost.id} was lost and #${later.id} arrived`;
     if (forward !== undefined && from.process.isAlive)
       yield violation(

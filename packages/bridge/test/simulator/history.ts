@@ -20,8 +20,8 @@ export interface Sent {
   readonly connection: BeamConnection;
   readonly step: number;
   readonly at: number;
-  /** Whether a monitor of the receiver on the sender was in place on that connection. */
-  isWatched?: boolean;
+  /** The receiver's monitors of the sender that had reached the sender's node. See {@link Relation.number}. */
+  readonly watchedBy: readonly number[];
   isOversized?: boolean;
   /** `by` is undefined when it reached a node that had no such process. */
   readonly arrivals: { by: Actor | undefined; step: number; isUnregistered?: boolean }[];
@@ -35,6 +35,8 @@ export interface Relation {
   readonly target: Actor | undefined;
   readonly step: number;
   request?: Sent;
+  /** The first word of a monitor's reference, which the bridge does not change. */
+  number?: number;
   /** `answered`, `removed` by its owner, `exited` with the target's own reason, or the atom in its DOWN or exit signal. */
   end?: { how: string; step: number; at: number };
 }

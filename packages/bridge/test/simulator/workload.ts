@@ -113,7 +113,9 @@ export class Worker implements Actor {
 
   #monitor(to: Address): void {
     const relation = this.#relate("monitor", to);
-    this.#monitors.push({ relation, ref: this.process.monitor(to, (reason) => this.#end(relation, reason)) });
+    const ref = this.process.monitor(to, (reason) => this.#end(relation, reason));
+    relation.number = ref.words[0];
+    this.#monitors.push({ relation, ref });
   }
 
   #demonitor(): void {
@@ -210,9 +212,9 @@ export class Worker implements Actor {
       () => `${this.label} sends ${kind} #${id}${size} to ${receiver?.label ?? ""} ${show(to)}`,
       this,
     );
-    const isWatched =
-      to instanceof Pid &&
-      [...this.process.watchers.values()].some(({ pid, as }) => as instanceof Pid && equals(pid, to));
+    const watchedBy = [...this.process.watchers.values()]
+      .filter(({ pid, as }) => as instanceof Pid && to instanceof Pid && equals(pid, to))
+      .map(({ ref }) => ref.words[0]);
     history.sent.push({
       id,
       kind,
@@ -222,7 +224,7 @@ export class Worker implements Actor {
       connection,
       step,
       at: now,
-      isWatched,
+      watchedBy,
       isOversized,
       arrivals: [],
     });
