@@ -176,3 +176,11 @@ it("a node that makes up node names cannot use up the share of other nodes", () 
   expect(() => mention("shop2@h")).toThrow(expect.objectContaining({ code: "IDENTITY_LIMIT" }));
   expect(billing.map.size).toBeGreaterThan(size);
 });
+
+it("places an unknown sender on the node of its connection, unless that node is a bridge that relays for others", () => {
+  const there = new Translator(cluster("shop"), cluster("billing"));
+  const { creation } = there.pid(pid("shop1@h", 60));
+  const source = { peer: atom("shop1@h"), peerCreation: 7 };
+  expect(there.unknownSender({ ...source, peerIsBridge: false })).toBe(creation);
+  expect(there.unknownSender({ ...source, peerIsBridge: true })).toBeUndefined();
+});
