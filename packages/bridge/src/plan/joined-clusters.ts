@@ -11,7 +11,8 @@ export interface JoinedClusters {
   readonly site: string;
   /** The name of our cluster. */
   readonly own: string;
-  /** The remote cluster's name in the other site's configuration. */ readonly remote: string;
+  /** The remote cluster's name in the other site's configuration. */
+  readonly remote: string;
   /** The node names of our bridge and of the other site's bridge on this link. */
   readonly node: string;
   readonly peer: string;
