@@ -1,20 +1,21 @@
 import { type ErrorOf, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 
-/** The codes that this package throws. */
+/** The errors that this package throws, by error code. */
 export const BRIDGE_ERRORS = {
   IDENTITY_LIMIT: {
     meaning:
       "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
-    cure: "Look for a node that makes up node names, or raise the limit.",
+    cure: "Look for a node that sends pids with made-up node names, or raise `maxIdentities`.",
   },
   NAME_LIMIT: {
-    meaning: "A cluster has sent a node too many atoms or functions that the node did not know before.",
+    meaning:
+      "One cluster has sent too many new atoms or functions to a node of another cluster. They are limited because a BEAM never frees them.",
     cure: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
   },
   RELATION_LIMIT: {
     meaning: "A cluster, or one of its nodes, has too many links and monitors to other clusters.",
-    cure: "Look for a process that never removes them, or raise `maxRelations`.",
+    cure: "Look for a process that keeps adding links or monitors without removing them, or raise `maxRelations`.",
   },
   WAITING_LIMIT: {
     meaning: "Too much data is queued for a node that is still connecting.",
@@ -26,28 +27,29 @@ export const BRIDGE_ERRORS = {
   },
   MIRROR_NAME_TAKEN: {
     meaning: "A mirror's name is already used by another node or mirror.",
-    cure: 'Set `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
+    cure: 'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
   },
   MIRROR_HOST_INVALID: {
     meaning:
-      "A node should be mirrored under its own name, but its address does not match the host in that name.",
-    cure: "Add the node to `hosts` or discovery, or correct its name.",
+      "The bridge did not start a node's mirror, because the node's IP address does not match the host part of its node name.",
+    cure: "Add the node to `hosts`, make sure that discovery finds it, or put its real IP address in its node name.",
   },
   MIRROR_LIMIT: {
-    meaning: "There are already `max` mirrors, or all `ports` are in use.",
-    cure: "Raise `max`, add ports, or match fewer nodes.",
+    meaning:
+      "An entry of `mirrors` has reached its `max` number of mirrors, or has no free port left in `ports`.",
+    cure: "Raise `max`, widen the `ports` range, or narrow `nodes` so that fewer nodes are mirrored.",
   },
   STATE_FILE_FAILED: {
     meaning: "The state file cannot be read or written, or is damaged.",
-    cure: "Correct its path and permissions, or remove a damaged file.",
+    cure: "Check the file's path and permissions. If the file is damaged, remove it.",
   },
 } satisfies ErrorFacts;
 
-/** The codes of {@link BRIDGE_ERRORS}. */
+/** The error codes in {@link BRIDGE_ERRORS}. */
 export const BRIDGE_ERROR_CODES = codesOf(BRIDGE_ERRORS);
 
 /** One of {@link BRIDGE_ERROR_CODES}. */
 export type BridgeErrorCode = keyof typeof BRIDGE_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an `IsthmusError` with a {@link BridgeErrorCode}. */
 export const bridgeError: ErrorOf<BridgeErrorCode> = newError;

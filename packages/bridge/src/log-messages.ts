@@ -11,35 +11,38 @@ export const BRIDGE_LOG = {
   },
   "clusters connected directly": {
     meaning:
-      "`node` has a direct connection to `peer` in another cluster. It bypasses the bridge, so no rule applies to what they send.",
+      "`node` has a direct connection to `peer` in another cluster. This connection bypasses the bridge, so no rule applies to its traffic.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
   },
   "function has no node": {
     meaning:
-      "A call of `function` failed with `noconnection`, because no connected node matches `nodes` or has the `ready` name.",
-    cure: "Check `nodes` and `ready` in the entry that the `route` field names. Run `isthmus status` to see which nodes are connected.",
+      "A call to `function` failed with `noconnection`, because no connected node can run it. A node must match `nodes`, and must have the `ready` name registered if `ready` is set.",
+    cure: "The log line's `route` field names a route or rule. Check its `nodes` and `ready` settings. Run `isthmus status` to see which nodes are connected.",
   },
   "group members left out": {
-    meaning: "A process group has more members than `max_members` or `max_members_per_group`.",
+    meaning:
+      "Some members of a process group were not exported, because a limit such as `max_members` or `max_members_per_group` was reached.",
     cure: "Raise the limit, or export fewer groups.",
   },
   "mirror limit reached": {
-    meaning: "There are already `max` mirrors, so the node in the `of` field does not get one.",
-    cure: "Raise `max`, or match fewer nodes.",
+    meaning:
+      "A node was not mirrored, because its entry of `mirrors` already has `max` mirrors. The `of` field names the node.",
+    cure: "Raise `max`, or narrow `nodes` so that fewer nodes are mirrored.",
   },
   "mirror name taken": {
-    meaning: "Another mirror already has the name.",
-    cure: 'Set `as` to a different name. If several replicas have the same name before the `@`, use `as: "{name}-{host}@HOST"`.',
+    meaning: "A mirror was not started, because another mirror already has the same name.",
+    cure: 'Set `as` to a different name. If several mirrored nodes have the same name before the `@`, use `as: "{name}-{host}@HOST"`, where HOST is the host of the bridge.',
   },
   "mirror start failed": {
     meaning: "A mirror cannot start. The bridge tries again after `retryMs`.",
-    cure: "See `reason`. Usually the mirror needs a name or port that is free.",
+    cure: "See the `reason` field. Usually the mirror's name or port is already in use.",
   },
   "mirror started": {
     meaning: "A node of another cluster now has a mirror in this cluster.",
   },
   "mirror stopped": {
-    meaning: "The mirrored node is gone, or the entry was removed.",
+    meaning:
+      "A mirror has stopped, usually because the mirrored node disconnected or its entry was removed from `mirrors`.",
   },
   "mirrors stay hidden": {
     meaning:
@@ -48,44 +51,44 @@ export const BRIDGE_LOG = {
   },
   "node cannot reach visible mirrors": {
     meaning:
-      "Nodes have joined a cluster with visible mirrors, and the bridge cannot connect to them. `global` may disconnect other nodes from them.",
+      "The bridge cannot connect to some new nodes of a cluster that has visible mirrors. Erlang's `global` may treat this as a network partition and disconnect the new nodes.",
     cure: "Make these nodes reachable from the bridge. `code` says why it cannot connect.",
   },
   "node connected past the bridge": {
     meaning:
-      "`node` is directly connected to the node that `mirror` stands for. The mirror does not replace that connection.",
+      "`node` has bypassed the bridge and connected directly to the real node that `mirror` represents. The bridge leaves that connection in place, so `node` does not use the mirror.",
     cure: "Separate the networks of the clusters, or give them different cookies.",
   },
   "node answers again": {
-    meaning: "`node` was silent and is answering again, so it gets new calls.",
+    meaning: "`node` had stopped answering and has now recovered. The bridge routes calls to it again.",
   },
   "node silent": {
     meaning:
       "`node` has not answered for `silent_after_ms`. It stays connected, but new calls go to other nodes if there are any.",
-    cure: "Check whether the node is frozen, or the network between it and the bridge is down.",
+    cure: "Check whether the node is frozen, and whether the network between the node and the bridge is working.",
   },
   "node connected": {
     meaning: "A node has connected to the bridge.",
   },
   "node disconnected": {
     meaning:
-      "The connection to a node has closed, and its links and monitors have ended with `noconnection`.",
-    cure: "If the node should be running, check it and see `reason`. The bridge keeps trying to reconnect.",
+      "The connection to a node has closed, and all links and monitors to that node have ended with `noconnection`.",
+    cure: "If you did not stop the node, see the `reason` field and check that the node is running. The bridge keeps trying to reconnect.",
   },
   "nodes not listed": {
     meaning: "A node did not answer when the bridge asked which nodes it is connected to.",
   },
   "remote peer is not a bridge": {
     meaning: "The other end of a trunk is not an Isthmus bridge, or it uses different distribution flags.",
-    cure: "Check the address of the site, and upgrade the older bridge.",
+    cure: "Check the other site's address. If the address is correct, upgrade the older of the two bridges.",
   },
   "signal allowed": {
     meaning: "A rule with `audit: true` has allowed a signal.",
   },
   "signal denied": {
     meaning:
-      "A signal was denied by the rule in `rule`. If that field is missing, no route exports the name.",
-    cure: "If it should cross, add a route or a rule, and test it with `isthmus check --explain`.",
+      "The bridge denied a signal. The `rule` field names the rule that denied it. If there is no such field, see `reason`, or check that a route exports the receiver's name.",
+    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`.",
   },
   "signal would be allowed": {
     meaning: "A rule with `mode: log` matches the signal and would allow it. The signal was still denied.",
@@ -94,7 +97,7 @@ export const BRIDGE_LOG = {
   "signal would be denied": {
     meaning:
       "The policy denies the signal, but it was forwarded because of `policy_mode: log` or the rule's `mode: log`.",
-    cure: "Add a rule that allows it before you enforce the policy or the rule.",
+    cure: "If the signal is legitimate, add a rule that allows it before you turn off log mode.",
   },
   "spans exported again": {
     meaning: "The collector accepts spans again.",
@@ -102,12 +105,12 @@ export const BRIDGE_LOG = {
   "spans delayed": {
     meaning:
       "The collector is unreachable or has asked the bridge to try again later. Spans stay queued, and each batch is retried for five minutes.",
-    cure: "Nothing, if the collector is restarting. Otherwise check `tracing.otlp`. The HTTP port is usually 4318; 4317 is for gRPC.",
+    cure: "If the collector is only restarting, you need not do anything. Otherwise check `tracing.otlp`. It must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
   },
   "spans lost": {
     meaning:
-      "Spans do not reach the collector, or it refuses them. Lost spans are counted, and calls are not delayed.",
-    cure: "Check `tracing.otlp` and `tracing.headers`. The port for HTTP is usually 4318; 4317 is for gRPC.",
+      "The bridge has dropped spans, because the collector was unreachable or refused them. Calls are not affected.",
+    cure: "Check `tracing.otlp` and `tracing.headers`. The URL must use the collector's HTTP port (usually 4318), not the gRPC port (4317).",
   },
   "state file not saved": {
     meaning:

@@ -5,7 +5,10 @@ import { type Clock, type Logger, pause } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import { nodesChanged } from "./node-changes.ts";
 
-/** How often each node is polled, in case it cannot report changes to its connections or a report was missed. */
+/**
+ * How often each node is polled for its connections. Polling covers missed reports, and nodes that cannot report
+ * changes.
+ */
 const ASK_MS = 10_000;
 
 /** The cluster to watch, and the parts of the bridge that {@link ClusterMembers} uses. */
@@ -29,8 +32,8 @@ export interface ClusterMembersContext {
 export class ClusterMembers implements Strategy {
   /**
    * Whether the bridge has ever been connected to all nodes at the same time. False while a node is unreachable, and
-   * undefined until this is known. Once true it stays true, because hiding the mirrors again would also look like a
-   * partition.
+   * undefined until this is known. The value never goes back to false, because hiding the mirrors again would look like
+   * a network partition.
    */
   isFullyConnected: boolean | undefined;
   readonly #context: ClusterMembersContext;
@@ -57,7 +60,7 @@ export class ClusterMembers implements Strategy {
     this.#unsubscribe?.();
   }
 
-  /** Reports the nodes again, because some of them may have turned out to belong to another cluster. */
+  /** Publishes the list of nodes again, leaving out any node that is now known to belong to another cluster. */
   refresh(): void {
     const { cluster, isElsewhere } = this.#context;
     if (this.#answers.size === 0) return;
@@ -90,7 +93,7 @@ export class ClusterMembers implements Strategy {
     this.#unreachable = nodes;
     if (!isNew || nodes === "") return;
     const { cluster, logger } = this.#context;
-    const reason = `The bridge cannot connect to ${nodes}, although other nodes of ${cluster.id} can. With visible mirrors, global would treat that as a network partition. Make ${nodes} reachable from the bridge.`;
+    const reason = `The bridge cannot connect to ${nodes}, although other nodes of ${cluster.id} can. If the mirrors are visible, Erlang's global module treats this as a network partition. Make ${nodes} reachable from the bridge.`;
     const fields = { cluster: cluster.id, nodes, code: unreachable[0]!.error, reason };
     logger.error(
       fields,

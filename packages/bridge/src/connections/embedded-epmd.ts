@@ -1,13 +1,13 @@
-// The epmd that the bridge starts when its host has none. A release that starts later on the same host registers with
-// it, so it must be as reachable as a real epmd, or that release would be cut off from its own cluster. Clusters with
-// the same epmd port share one server. It listens on the addresses of all their nodes, and stops when the last cluster
-// stops using it.
+// The epmd that the bridge starts when its host has none. An Erlang node that starts later on the same host registers
+// with this epmd too, so other hosts must be able to reach it just like a real epmd. Clusters with the same epmd port
+// share one server. The server listens on the addresses of the bridge's nodes in those clusters, and stops when no
+// cluster uses it any more.
 import { lookup } from "node:dns/promises";
 import { type EpmdServer, ensureEpmdServer, epmdEnvironment, startEpmdServer } from "@isthmus/epmd-client";
 import { isIsthmusError, isLoopback, type Logger } from "@isthmus/wire";
 import type { OwnClusterOptions } from "../plan/options.ts";
 
-/** One cluster's use of an embedded epmd. */
+/** A handle that keeps the embedded epmd running for one cluster. */
 export interface EpmdUse {
   /** Stops the server if no other cluster uses it. It is safe to call this more than once. */
   close(): Promise<void>;
@@ -21,7 +21,9 @@ interface SharedEpmd {
 
 const ALL_ADDRESSES = ["0.0.0.0", "::"];
 
-/** The running servers, by port. The map is global because all bridges in a process share its ports. */
+/**
+ * The running servers, by port. The map is global because two bridges in one process cannot listen on the same port.
+ */
 const running = new Map<number, SharedEpmd>();
 let queue: Promise<unknown> = Promise.resolve();
 
@@ -35,7 +37,7 @@ function serialized<T>(change: () => Promise<T>): Promise<T> {
 /**
  * Starts or joins the embedded epmd, according to the cluster's `embeddedEpmd` option.
  * @returns undefined if the cluster uses another epmd, or none
- * @throws IsthmusError the codes of `startEpmdServer`
+ * @throws IsthmusError if `startEpmdServer` fails
  */
 export async function useEmbeddedEpmd(
   cluster: OwnClusterOptions,
@@ -47,7 +49,7 @@ export async function useEmbeddedEpmd(
   const addresses = await addressesOf(cluster);
   return await serialized(async () => {
     const known = running.get(port);
-    // A known server has no addresses if `epmd -kill` has stopped it.
+    // A server that we started earlier has no addresses if `epmd -kill` has stopped it.
     const shared = known?.server.addresses.length ? known : await start(mode, port, addresses, logger);
     if (shared === undefined) return undefined;
     const use: EpmdUse = {
@@ -93,7 +95,8 @@ async function start(
   };
   const startOn = (addresses: readonly string[]): Promise<EpmdServer | undefined> =>
     (mode === "always" ? startEpmdServer : ensureEpmdServer)({ port, addresses, onForeignNode, logger });
-  // If an address fails, start on loopback only. `listen` then tries the address again and logs the failure.
+  // If the server cannot listen on one of the addresses, start it on loopback only. `listen` then tries that address
+  // again and logs the failure.
   const server = await startOn(addresses).catch(() => startOn([]));
   return server && { server, users: new Map() };
 }

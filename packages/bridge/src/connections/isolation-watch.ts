@@ -2,7 +2,7 @@ import { Atom, atom } from "@isthmus/etf";
 import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 
-/** The interval at which the next node of each cluster is polled, in milliseconds. */
+/** How often one node of each cluster is asked for its connections, in milliseconds. */
 const TURN_MS = 2000;
 
 /** A connection between nodes of two clusters that does not go through the bridge. */
@@ -20,7 +20,7 @@ export interface IsolationWatchContext {
   readonly clusters: () => readonly Router[];
   /** Returns the cluster at another site that a node belongs to, if that site has announced the node. */
   readonly remoteClusterOf: (node: string) => string | undefined;
-  /** Called for both nodes when a direct connection is found or ends. */
+  /** Called when a direct connection is found or ends, once for each of its two nodes. */
   readonly onChange: (cluster: Router, node: Atom) => void;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -32,13 +32,16 @@ export interface IsolationWatchContext {
  *
  * Each round asks one node per cluster for `nodes()`. Once a direct connection is found, every node is asked in every
  * round, because BEAMs connect to each other's peers and more direct connections will follow. Visible mirrors also
- * appear in `nodes()`. They are not reported, but groups must treat them as direct connections.
+ * appear in `nodes()`. A connection to such a mirror is not reported, but groups must treat it as a direct connection.
  */
 export class IsolationWatch {
   readonly #context: IsolationWatchContext;
   /** The confirmed direct connections, keyed by the node that was asked. */
   readonly #found = new Map<Atom, readonly DirectConnection[]>();
-  /** Unconfirmed findings, by the node that was asked. A mirror that has just stopped looks like a direct connection for a moment. */
+  /**
+   * Connections that were seen only once, keyed by the node that was asked. They need confirming, because a mirror that
+   * has just stopped briefly looks like a direct connection.
+   */
   readonly #suspected = new Map<Atom, ReadonlySet<string>>();
   #turn = 0;
   #timer: Timer | undefined;
@@ -120,7 +123,7 @@ export class IsolationWatch {
     if (before.size === now.size && [...now].every((peer) => before.has(peer))) return;
     const { clusters, onChange } = this.#context;
     onChange(cluster, node);
-    // Notify for the peers too, since it may be a while until they are asked themselves.
+    // Call `onChange` for the peers too, because it may be a while until the peers themselves are polled.
     for (const peer of new Set([...before, ...now]))
       for (const other of clusters()) if (other.connected.has(peer)) onChange(other, peer);
   }

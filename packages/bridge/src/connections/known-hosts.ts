@@ -26,6 +26,6 @@ export function endpointToDial(
   const [, neighbor] = neighbors.find(([{ text }]) => cluster.dials(text)) ?? neighbors.at(-1) ?? [];
   if (neighbor !== undefined) return { host: neighbor.address, port };
   throw new Error(
-    `The bridge does not dial ${node.full}, because it knows no node on the host. Add the node to hosts or discovery.`,
+    `The bridge does not dial ${node.full}, because no known node runs on the host ${node.host}. Add ${node.full} to "hosts", or make sure that discovery finds it.`,
   );
 }

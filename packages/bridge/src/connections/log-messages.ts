@@ -4,16 +4,16 @@ import type { LogFacts } from "@isthmus/wire/internal";
 export const EMBEDDED_EPMD_LOG = {
   "epmd address not available": {
     meaning:
-      "The embedded epmd cannot listen on a cluster's address, so other hosts may not find the nodes on this one.",
+      "The embedded epmd cannot listen on a cluster's address, so other hosts may be unable to find the nodes on the bridge's host.",
     cure: "Stop the program that uses the port, or correct `listen.host`.",
   },
   "epmd addresses changed": {
     meaning:
-      "The embedded epmd now listens on `addresses`, because a cluster was added or removed, or its `listen.host` changed.",
+      "The embedded epmd now listens on `addresses`, because a cluster was added or removed, or a cluster's `listen.host` changed.",
   },
   "node depends on embedded epmd": {
     meaning:
-      "A node that is not part of the bridge has registered with the embedded epmd. Other nodes cannot connect to it while the bridge is down.",
+      "A node that is not part of the bridge has registered with the embedded epmd. Other nodes cannot connect to that node while the bridge is down.",
     cure: "Start epmd before the bridge (`epmd -daemon`), or set `epmd.embedded: never`.",
   },
 } satisfies LogFacts;

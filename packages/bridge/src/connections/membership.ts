@@ -1,4 +1,5 @@
-// The bridge's own node in one cluster: its options, its epmd, and the discovery that decides which nodes it dials.
+// Starts and configures the bridge's own node in one cluster, along with the discovery that decides which nodes to
+// dial.
 import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import type { FragmentRoom } from "@isthmus/core/channel";
@@ -21,17 +22,17 @@ import { ClusterMembers } from "./cluster-members.ts";
 import { type EpmdUse, useEmbeddedEpmd } from "./embedded-epmd.ts";
 import { endpointToDial } from "./known-hosts.ts";
 
-/** Every capability of a hidden node, plus the flag by which bridges recognize each other. */
+/** All distribution flags of a hidden node, plus the flag by which bridges recognize each other. */
 export const BRIDGE_FLAGS: bigint = HIDDEN_FULL | FLAG.BRIDGE;
 
-/** The name of the topology for configured nodes: those in `hosts`, and those named by routes and rules. */
+/** The name of the topology for the nodes that are listed in `hosts` or named by routes and rules. */
 const LISTED = "hosts";
 /** The name of the topology for nodes found through `nodes()` (see {@link ClusterMembers}). */
 const MEMBERS = "nodes()";
 
 /**
- * Limits for a message to one of the bridge's own processes, because decoding a larger one would block all other signals. `pg` scopes
- * decode their large messages themselves.
+ * Limits for messages to the bridge's own processes. Decoding a larger message would block all other signals. The
+ * limits do not apply to `pg` scopes, which decode large messages themselves.
  */
 const MESSAGE = { maxElements: 2 ** 14, maxInflatedBytes: 2 ** 18, checkKeys: false };
 /** Options for all of our nodes. `maxQueuedPerNode` is unlimited because the router limits waiting signals itself. */
@@ -48,7 +49,7 @@ export const COMMON_OPTIONS = {
  */
 const REDIAL = { firstMs: 100, maxMs: 500 };
 
-/** How long a node that discovery no longer lists has to answer a ping. */
+/** When discovery stops listing a node, we ping the node and wait this long for an answer. */
 const ANSWER_MS = 10_000;
 
 /** The limits of a bridge's connections. A message that is too large is refused, and the connection stays up. */
@@ -122,7 +123,7 @@ export interface MembershipOptions {
 
 /**
  * Starts the bridge's node in a cluster. It does not dial any node until {@link Membership.configure} is called.
- * @throws IsthmusError the codes of `startNode` and of `startEpmdServer`
+ * @throws IsthmusError if `startNode` or `startEpmdServer` fails
  */
 export async function startMembership(options: MembershipOptions): Promise<Membership> {
   const { cluster, router, maxMessageBytes, givesWay, logger, clock } = options;
@@ -156,15 +157,15 @@ export async function startMembership(options: MembershipOptions): Promise<Membe
 export interface Member {
   readonly node: HiddenNode;
   /**
-   * Whether the bridge has reached every node of the cluster, which visible mirrors require. See {@link
-   * ClusterMembers.isFullyConnected}.
+   * Whether the bridge has reached every node of the cluster. Mirrors become visible only after that. See
+   * {@link ClusterMembers.isFullyConnected}.
    */
   readonly isFullyConnected: boolean | undefined;
   /** The state of discovery. */
   topologies(): readonly TopologyStatus[];
   /**
-   * Dials only `hosts` and the nodes that discovery finds from now on. New connections use the cookie and certificates
-   * in these options.
+   * From now on, the bridge dials only `hosts` and the nodes that discovery finds. New connections use the cookie and
+   * certificates in these options.
    * @param hasVisible whether the cluster has visible mirrors, in which case all of its nodes are dialed
    */
   configure(options: NodeConfiguration, hosts: readonly string[], hasVisible: boolean): Promise<void>;
@@ -186,7 +187,7 @@ export class Membership implements Member {
   readonly #epmd: EpmdUse | undefined;
   readonly #topologies = new Map<string, TopologySpecification>();
   readonly #members: ClusterMembers;
-  /** The topology of nodes found through `nodes()`. These nodes come and go, and the bridge never disconnects them. */
+  /** The topology of nodes found through `nodes()`. The bridge never disconnects a node for leaving this topology. */
   readonly #allNodes: TopologySpecification;
   #discovery: Cluster | undefined;
 
@@ -236,7 +237,7 @@ export class Membership implements Member {
       this.#discovery = await startCluster({ hooks: this.#hooks(), backoff: REDIAL, logger, clock });
       this.#discovery.on((event) => {
         if ("topology" in event && event.topology === MEMBERS) this.#members.checkConnected();
-        // Makes node patterns match again against the nodes that discovery now lists.
+        // Invalidate the cached matches of node patterns, because discovery now lists different nodes.
         if (event.type === "nodes") router.connected.version++;
       });
     }
@@ -271,7 +272,7 @@ export class Membership implements Member {
           })
           .then(
             () => true,
-            // Any error other than a timeout still counts as an answer.
+            // Any error other than a timeout means that the node has answered.
             (error: unknown) => !isIsthmusError(error) || error.code !== "CALL_TIMEOUT",
           ),
     };

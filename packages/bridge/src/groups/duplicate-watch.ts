@@ -1,7 +1,7 @@
 // Two bridges that export the same groups deliver every broadcast twice, unless they are in one pool. The bridges are
-// not connected to each other, so each detects this by asking a cluster node for the members of an exported group. A
-// member on another hidden node could belong to a bridge or to an ordinary subscriber. We ask that hidden node once,
-// through the cluster node, whether it exports the same scope from the same cluster.
+// not connected to each other, so each bridge detects the problem by asking a cluster node for the members of an
+// exported group. If a member is on another hidden node, that node could be a bridge or an ordinary subscriber. So we
+// ask that hidden node once, through the cluster node, whether it exports the same scope from the same cluster.
 
 import type { Process } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
@@ -12,7 +12,7 @@ import type { ScopeShare } from "./scope-share.ts";
 /** The registered name of the server that answers other bridges' duplicate checks. */
 const SERVER = atom("isthmus_groups");
 const TURN_MS = 2000;
-/** The members of larger groups are not fetched. */
+/** The check skips groups that have more members than this. */
 const MAX_MEMBERS = 200;
 /** The maximum number of hidden nodes that are asked in one round. */
 const MAX_ASKED = 8;
@@ -60,7 +60,10 @@ export class DuplicateWatch {
     if (exports.length > 0) this.#next();
   }
 
-  /** Tells another bridge whether we export the same scope from the same cluster, outside its pool. */
+  /**
+   * Answers another bridge's check. Returns true if we export the same scope from the same cluster and are not in that
+   * bridge's pool.
+   */
   #isDuplicate(router: Router, question: Term): boolean {
     const [scope, to, pool] = (question instanceof Tuple ? question.elements : []).map((part) =>
       part instanceof Uint8Array ? Buffer.from(part).toString() : undefined,
@@ -73,7 +76,7 @@ export class DuplicateWatch {
   #next(): void {
     this.#timer = this.#clock.after(TURN_MS, () => {
       const turn = this.#turn++;
-      // If the node is not an OTP node or disconnects, we only lose this round.
+      // Ignore errors, for example from a node that has disconnected or does not run OTP. The next round checks again.
       for (const one of this.#exports) this.#look(one, turn).catch(() => undefined);
       this.#next();
     });

@@ -75,7 +75,7 @@ export class ExportedMembers {
         return member !== undefined && pidKey(this.#proxyOf(own)) !== pidKey(member.pid);
       } catch (error) {
         if (!isIsthmusError(error)) throw error;
-        // Treat the member as changed, so that `add` reports the limit.
+        // A limit was reached. Treat the member as changed, so that `add` hits the same limit and reports it.
         return true;
       }
     });

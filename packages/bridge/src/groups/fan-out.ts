@@ -25,7 +25,7 @@ export interface FanOutOptions {
 
 /**
  * Implements `mode: fan_out`. One bridge process stands in for all members of a group in another cluster, and forwards
- * each message to them in order, without decoding it. The process runs while the group has members.
+ * each message to the members in order, without decoding it. The process runs while the group has members.
  */
 export class FanOut {
   readonly #options: FanOutOptions;
@@ -45,7 +45,7 @@ export class FanOut {
     else if (!hasMembers) this.close();
   }
 
-  /** Stops the process. Waiting messages are still forwarded. */
+  /** Stops the fan-out process. Messages that are already queued are still forwarded. */
   close(): void {
     for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe();
     const process = this.#process;
@@ -55,8 +55,8 @@ export class FanOut {
 
   #start(): void {
     const { from, scope, group, member, named } = this.#options;
-    // Messages are intercepted before they reach this process. It ignores other signals, such as exits from linked
-    // processes.
+    // Messages are intercepted before they reach this process. The process ignores all other signals, such as exits
+    // from linked processes.
     const process = from.node.spawn({ trapExit: true, onMessage: () => undefined });
     const intercept = (source: Connection, signal: Signal): void => this.#forward(source, signal);
     this.#process = process;
@@ -67,7 +67,9 @@ export class FanOut {
     if (member) scope.join(group, process);
   }
 
-  /** Whether a name may be intercepted. OTP's names and the names of the bridge's own processes may not. */
+  /**
+   * Whether messages to a name may be intercepted. This is false for OTP's names and for the bridge's own processes.
+   */
   #isFree(name: Atom): boolean {
     return !RESERVED_NAMES.has(name.text) && this.#options.from.node.processes.whereis(name) === undefined;
   }

@@ -17,11 +17,11 @@ export interface GroupStatus {
   readonly mode: "members" | "fan_out";
   /** Number of exported groups. */
   readonly shared: number;
-  /** The members of those groups. A process that joined twice counts twice. */
+  /** The number of members in the exported groups. A process that joined twice counts twice. */
   readonly members: number;
-  /** The number of members that were left out because of a limit since the entry was configured. */
+  /** How many members a limit has kept from being exported since the entry was configured. */
   readonly leftOut: number;
-  /** The clusters of the entry in which no connected node runs the scope. */
+  /** Which of the entry's two clusters have no connected node that runs the `pg` scope. */
   readonly withoutScope: readonly string[];
 }
 
@@ -42,7 +42,7 @@ export class GroupEntry {
     this.#logger = logger;
   }
 
-  /** Whether a pattern matches a group's name in Erlang syntax. */
+  /** Whether one of the entry's patterns matches a group name. `name` is in Erlang syntax. */
   matches(name: string): boolean {
     return anyMatches(this.#patterns, name);
   }

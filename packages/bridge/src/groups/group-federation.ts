@@ -51,13 +51,13 @@ export class GroupFederation {
   }
 
   /**
-   * Joins the scopes of all entries without exporting anything yet. On failure, it leaves the scopes that it has
-   * joined.
+   * Joins the `pg` scopes of all entries without exporting anything yet. If one scope cannot be joined, this method
+   * leaves the scopes that it has just joined.
    * @throws IsthmusError `NAME_TAKEN` if a scope's name is already registered on the bridge's node
    */
   prepare(groups: readonly GroupOptions[]): void {
-    // The pool decides which members a scope shows to each node, so restart the scopes when a reload joins or leaves a
-    // pool.
+    // Restart the scopes when a reload makes the bridge join or leave a pool, because the pool decides which members a
+    // scope shows to each node.
     if ([...this.#shares.values()].some(({ from, list }) => list !== this.#options.pool?.in(from)))
       this.close();
     const started: [string, Shared][] = [];
@@ -75,7 +75,7 @@ export class GroupFederation {
 
   /**
    * Replaces the entries and applies the current rules. Groups that stay exported are not disturbed.
-   * @throws IsthmusError as {@link GroupFederation.prepare}
+   * @throws IsthmusError for the same reason as {@link GroupFederation.prepare}
    */
   configure(groups: readonly GroupOptions[]): void {
     this.prepare(groups);

@@ -21,7 +21,10 @@ export class MemberList {
     this.#pids = undefined;
   }
 
-  /** Removes one membership. @returns false when there was none */
+  /**
+   * Removes one membership of `pid`.
+   * @returns false if `pid` is not a member
+   */
   remove(pid: Pid): boolean {
     const key = pidKey(pid);
     const known = this.#members.get(key);
@@ -32,7 +35,7 @@ export class MemberList {
     return true;
   }
 
-  /** All memberships. Returns the same array until they change. */
+  /** Returns one pid per membership. The same array is returned until the members change. */
   pids(): readonly Pid[] {
     this.#pids ??= Array.from(this.#members.values(), ({ pid, times }) =>
       new Array<Pid>(times).fill(pid),

@@ -10,13 +10,13 @@ export interface PhoenixPubSubGroups {
   readonly to: string;
   /** The server's name in both clusters, as Elixir writes it: `Shop.PubSub`. */
   readonly name: string;
-  /** See `GroupOptions.presence`. With it, one entry covers both directions. @default false */
+  /** See `GroupOptions.presence`. If true, one entry covers both directions. @default false */
   readonly presence?: boolean;
 }
 
 /**
- * The entry of `groups` that forwards broadcasts of a `Phoenix.PubSub` server (version 2, default adapter) from `from` to `to`.
- * Each broadcast crosses once. Use two entries for both directions, or `presence`.
+ * Builds the entry of `groups` that forwards the broadcasts of a `Phoenix.PubSub` server (version 2, default adapter)
+ * to another cluster. Each broadcast crosses once. To forward in both directions, use two entries or set `presence`.
  */
 export function phoenixPubSub({ from, to, name, presence = false }: PhoenixPubSubGroups): GroupOptions {
   const adapter = `${name.startsWith("Elixir.") ? name : `Elixir.${name}`}.Adapter`;

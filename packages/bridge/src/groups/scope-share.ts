@@ -12,7 +12,7 @@ import { SharedGroup } from "./shared-group.ts";
 /** A group is not exported if its name in Erlang syntax is longer than this. */
 const MAX_NAME = 1024;
 
-/** Copying a group's name charges its atoms to the budget. The copy itself is discarded. */
+/** Used only to count the atoms in a group's name against the atom budget. The copy itself is discarded. */
 const copier = new TermCopier({ translate: () => undefined });
 const copy = new TermWriter({ slabBytes: 4096 });
 
@@ -33,7 +33,10 @@ export interface ScopeShareOptions {
 /** Exports the groups of one `pg` scope from one cluster to another. */
 export class ScopeShare {
   readonly #options: ScopeShareOptions;
-  /** Keyed by the scope's term for the group, which stays the same object as long as the group exists. */
+  /**
+   * The exported groups, keyed by group name. A term works as a key because the scope keeps using the same object for
+   * as long as the group exists.
+   */
   readonly #groups = new Map<Term, SharedGroup>();
   readonly #monitor: PgMonitor;
   readonly #unsubscribe: () => void;
@@ -96,7 +99,10 @@ export class ScopeShare {
     if (shared?.size === 0) this.#stop(group, shared);
   }
 
-  /** A BEAM never frees the atoms in a group's name, so they count against the other cluster's atom budget. */
+  /**
+   * Whether the atoms in a group's name fit into the atom budget. The budget is needed because a BEAM never frees
+   * atoms.
+   */
   #mayName(entry: GroupEntry, group: Term, node: Atom): boolean {
     const { from, to } = this.#options;
     const { foreignNames } = from;
@@ -141,8 +147,8 @@ export class ScopeShare {
 
   /**
    * Whether a member is a process on the node that announces it. Members announced by another bridge live in a third
-   * cluster, and exporting them again could create a loop. Another site is the exception, because its bridge announces
-   * all of its members.
+   * cluster, and exporting them again could create a loop. The bridge of another site is exempt, because all of that
+   * site's members are announced through it.
    */
   #isOwnMember(pid: Pid, node: Atom): boolean {
     const { to, isFromSite } = this.#options;

@@ -7,9 +7,9 @@ import type { GroupEntry } from "./group-entry.ts";
 import { MemberList } from "./member-list.ts";
 
 /**
- * The maximum number of members that one node may have in a named group. A name has one process per node, but
- * a few more may join before the exits of their predecessors are noticed. The limit matters because each
- * member costs one copy of every broadcast.
+ * The maximum number of members that one node may have in a `named` group. Normally there is one member per node, but a
+ * restarted process may join before the old process's exit is noticed. The limit matters because every broadcast is
+ * copied once per member.
  */
 const MAX_NAMED_PER_NODE = 4;
 
@@ -17,7 +17,7 @@ const MAX_NAMED_PER_NODE = 4;
 export interface SharedGroupOptions {
   /** The entry that exports the group. */
   readonly entry: GroupEntry;
-  /** The cluster that it is exported to, and the bridge's scope there. */
+  /** The cluster that the group is exported to, and the bridge's scope there. */
   readonly from: Router;
   readonly scope: PgScope;
   /** The cluster that has the members. */
@@ -79,13 +79,13 @@ export class SharedGroup {
     this.add(added);
   }
 
-  /** Announces the members on a node again if their proxy pids have changed. */
+  /** Announces a node's members again if their proxy pids have changed. */
   renew(node: Atom, creation: number): void {
     const members = this.#members.pids().filter((pid) => pid.node === node && pid.creation === creation);
     this.#exported?.renew(members);
   }
 
-  /** Returns the pids that still fit into a named group. */
+  /** Returns the pids that can join a `named` group without exceeding {@link MAX_NAMED_PER_NODE}. */
   #named(pids: readonly Pid[]): readonly Pid[] {
     const counts = new Map<Atom, number>();
     const fits = ({ node }: Pid): boolean => {

@@ -4,14 +4,16 @@ import { bridgeError } from "../errors.ts";
 import { NODE_SHARE } from "../plan/options.ts";
 import { Seal } from "./seal.ts";
 
-/** Indexes start at 4, because old encodings have two-bit creations and 0 means any creation. */
+/**
+ * The lowest index. Indexes are used as creations, and the values 0 to 3 are avoided because old encodings use them.
+ */
 export const FIRST_INDEX = 4;
 export const LAST_INDEX = 2 ** 32 - 1;
 
-/** The maximum id and serial of a pid in OTP 25. Later releases have larger ones. */
+/** The maximum id and serial of a pid in OTP 25. Later releases allow larger numbers. */
 const SMALL_ID = 2 ** 15 - 1;
 const SMALL_SERIAL = 2 ** 13 - 1;
-/** The maximum first word of a reference. */
+/** The largest value that the first word of a reference can have. */
 const MAX_FIRST_WORD = 2 ** 18 - 1;
 
 const [MASK = 0, FACTOR = 0] = crypto.getRandomValues(new Int32Array(2));
@@ -29,8 +31,8 @@ export interface RemoteNode<Cluster> {
   /** The number that identifies this incarnation in the creation field of its proxies. It is never reused. */
   readonly index: number;
   /**
-   * The creation that new proxies get. It is `index`, unless the node's mirror uses the node's own name and
-   * creation.
+   * The creation that new proxy pids get. This is normally `index`. If the node's mirror has the node's own name, it
+   * may be the node's real creation instead.
    */
   word: number;
   /** The node's own cluster, name and creation. */
@@ -38,14 +40,15 @@ export interface RemoteNode<Cluster> {
   readonly node: Atom;
   readonly creation: number;
   /**
-   * The node name that its proxies carry. This is its mirror's name while it has a mirror, and the bridge's
-   * name otherwise.
+   * The node name in this node's proxy pids. It is the mirror's name if the node has a mirror, and the bridge's name
+   * otherwise.
    */
   exportedAs: Atom;
-  /** The names of all the mirrors that this node has had, because older proxies still carry them. */
+  /** Every mirror name that this node has had. The names are kept because older proxy pids still contain them. */
   readonly mirrors: Set<Atom>;
   /**
-   * Whether the node's mirror is running. With full trust, `exportedAs` keeps the mirror's name after it has stopped.
+   * Whether the node's mirror is running. With full trust, `exportedAs` keeps the mirror's name even after the mirror
+   * has stopped.
    */
   isMirrored?: boolean;
   /**
@@ -53,27 +56,32 @@ export interface RemoteNode<Cluster> {
    * for this promise.
    */
   settling?: Promise<unknown> | undefined;
-  /** Whether the numbers in its proxies are encrypted (see {@link Seal}). This is false with full trust. */
+  /** Whether the numbers in this node's proxies are encrypted (see {@link Seal}). This is false with full trust. */
   sealed: boolean;
   /**
-   * For each kind of identifier, the minimum and maximum `high` and then the minimum and maximum `low` that
-   * have been exported. A proxy that decrypts to numbers outside these ranges is a forgery.
+   * The range of numbers that have been exported. Each kind of identifier has four values: the minimum and maximum of
+   * `high`, then the minimum and maximum of `low`. A proxy that decrypts to numbers outside the range is forged.
    */
   readonly range: Uint32Array;
-  /** Whether references of more than three words were exported. OTP 25 cannot read them. */
+  /** Whether any exported reference had more than three words. OTP 25 cannot read such references. */
   longReferences?: boolean;
-  /** Whether the node's references have two words, as in AtomVM. Their proxies are padded to three. */
+  /**
+   * Whether the node's references have two words, as in AtomVM. The proxies of such references are padded to three
+   * words.
+   */
   shortReferences?: boolean;
   /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
-  /** For a node that has never been connected, the cluster and the node whose signal mentioned it. */
+  /**
+   * Set if we know this node only because a signal mentioned it. Holds the cluster and the node that sent that signal.
+   */
   mentionedBy?: readonly (Cluster | Atom | undefined)[] | undefined;
 }
 
 /**
- * Maps the creations of proxies in one cluster to node incarnations in other clusters. It grows with the
- * number of incarnations rather than processes, because each proxy carries the sealed numbers of its process
- * (see "Translation by creation" in docs/architecture.md).
+ * Maps the creation in a proxy pid back to the original node and creation in another cluster. The map needs one entry
+ * per node incarnation and none per process, because each proxy pid contains its process's id and serial in encrypted
+ * form (see "Decisions" in docs/architecture.md).
  */
 export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   readonly seal: Seal;
@@ -81,11 +89,13 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   limit: number;
   #self: Atom;
   readonly #byIndex = new Map<number, RemoteNode<Cluster>>();
-  /** Entries whose proxies have the node's own name and creation, by that name and {@link creationKey}. */
+  /** The entries whose proxies keep the node's real name and creation, keyed by that name and {@link creationKey}. */
   readonly #unchanged = new Map<Atom, Map<number, RemoteNode<Cluster>>>();
   /** All entries, keyed by cluster, node and {@link creationKey}. */
   readonly #byNode = new Map<Cluster, Map<Atom, Map<number, RemoteNode<Cluster>>>>();
-  /** For each cluster and node, how many entries exist only because it mentioned them. */
+  /**
+   * For each cluster and node, the number of entries that exist only because its signals mentioned an unconnected node.
+   */
   readonly #mentions = new Map<Cluster | Atom | undefined, number>();
   readonly #listeners = new Set<(remote: RemoteNode<Cluster>) => void>();
   /** Incremented whenever an entry is renamed or evicted, so that cached translations can be invalidated. */
@@ -123,7 +133,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     return this.#byIndex.values();
   }
 
-  /** Changes the bridge's name in this cluster. There must be no mirrors. */
+  /** Changes the bridge's name in this cluster. Call this only while the cluster has no mirrors. */
   renameBridge(self: Atom): void {
     this.#self = self;
     for (const remote of this.entries) remote.exportedAs = self;
@@ -135,10 +145,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Adds an incarnation that is being exported for the first time. Nodes that a cluster only mentions may
-   * fill at most half of the map. A connected node always gets an entry. If the map is full, we evict the
-   * oldest unused entry, preferably one from the same cluster, and its proxies stop working.
-   * @param by the cluster and the node that mention it, or undefined if it is connected
+   * Adds a node incarnation that is being exported for the first time. Nodes that were only mentioned in signals may
+   * fill at most half of the map, while a connected node always gets an entry. If the map is full, the oldest unused
+   * entry is evicted, preferably from the same cluster. The proxies of an evicted entry stop working.
+   * @param by the cluster and the node whose signal mentioned `node`, or undefined if `node` is connected
    * @param taken the bridge's own creation in this cluster, which must not be used as an index
    * @throws IsthmusError `IDENTITY_LIMIT`
    */
@@ -177,9 +187,9 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
 
   /**
    * Evicts the oldest incarnation that is not in use.
-   * @param isMentioned whether to consider only incarnations that were merely mentioned
+   * @param isMentioned whether to consider only incarnations that we know only from a mention in a signal
    * @param only if set, consider only incarnations in this cluster
-   * @returns whether one was evicted
+   * @returns whether an incarnation was evicted
    */
   #forget(isMentioned: boolean, only?: Cluster): boolean {
     for (const remote of this.#byIndex.values()) {
@@ -197,8 +207,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
       }
       this.#byIndex.delete(index);
       if (remote.isUsed) {
-        // A node behind another bridge can be in use without being connected to us. Give it a second chance
-        // by moving it to the end of the queue.
+        // A node behind another bridge can be in use without being connected to us. Give a recently used entry a second
+        // chance by moving it to the end of the queue.
         remote.isUsed = false;
         this.#byIndex.set(index, remote);
         continue;
@@ -233,10 +243,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Exports the processes of `remote` under a mirror's name, or under the bridge's name again. Existing
-   * proxies stay valid.
-   * @param word the mirror's creation. This is `index`, or the node's own creation if nothing is sealed and
-   *   the mirror has the node's name.
+   * Changes the node name in new proxies of `remote` to a mirror's name. If `mirror` is undefined, they get the
+   * bridge's name again. Existing proxies stay valid.
+   * @param word the mirror's creation. This is normally `index`. With full trust, a mirror that has its node's name
+   * also uses that node's creation.
    */
   rename(remote: RemoteNode<Cluster>, mirror: Atom | undefined, word = remote.index): void {
     this.#forgetUnchanged(remote);
@@ -249,10 +259,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     for (const listener of [...this.#listeners]) listener(remote);
   }
 
-  /**
-   * Holds back the signals that come from a node or mention it until `change` has resolved, in addition to
-   * any earlier changes.
-   */
+  /** Delays all signals that come from a node or mention it, until `change` and any earlier changes have resolved. */
   settle(remote: RemoteNode<Cluster>, change: Promise<unknown>): void {
     this.settlingCount++;
     const settling = Promise.all([remote.settling, change]).then(() => {
@@ -294,10 +301,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     const { kind, high, low } = identifier;
     if (remote.shortReferences === true && identifier.words === 3 && low === 0) identifier.words = 2;
     if (identifier.first > MAX_FIRST_WORD) return false;
-    // For a sealed reference, the seal has already checked this.
+    // A sealed reference needs no such check, because its extra words are part of the encryption.
     if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
-    // With full trust, pids may also have crossed inside binaries. `range` does not record those, so accept any small
-    // pid.
+    // With full trust, a pid may also have crossed inside a binary, where the bridge cannot see it or add it to
+    // `range`. So accept any pid with a small id and serial.
     if (!remote.sealed && kind === IDENTIFIER.PID && high <= SMALL_ID && low <= SMALL_SERIAL) return true;
     const { range } = remote;
     const at = kind * 4;
@@ -310,5 +317,5 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 }
 
-/** The range before any export: each minimum is greater than its maximum. */
+/** The initial value of `range`. Each minimum is greater than its maximum, so no number is in range. */
 const EMPTY_RANGE = Uint32Array.from({ length: 12 }, (_, i) => (i % 2 === 0 ? 0xffff_ffff : 0));

@@ -46,24 +46,25 @@ export class Speck {
 }
 
 /**
- * The number of pids in the cache. A few processes send most messages, and each message names its sender more
- * than once.
+ * The number of sealed pids to cache. A small cache is enough, because a few processes send most messages, and each
+ * message contains its sender's pid more than once.
  */
 const RECENT = 256;
 /**
- * The number of integers in a cache entry: the creation, `high` and `low`, and the sealed `high` and `low`.
+ * The number of integers in a cache entry. An entry holds the creation, the original `high` and `low`, and the sealed
+ * `high` and `low`.
  */
 const ENTRY = 5;
 
 /**
- * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that its nodes can use the
- * identifiers they have received but cannot forge others. The creation, the kind and the unencrypted words of
- * a reference form the tweak (XEX mode), so a sealed pid is valid for only one node incarnation.
+ * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that the cluster's nodes cannot
+ * forge identifiers that they never received. The creation, the kind and the unencrypted words of a reference are mixed
+ * into the encryption as the tweak of XEX mode. A sealed pid is therefore valid for only one node incarnation.
  */
 export class Seal {
   readonly #speck: Speck;
   readonly #tweaks: Speck;
-  /** For each kind of identifier, the last creation and its mask. */
+  /** For each kind of identifier, the creation that was used last and the XEX mask computed from it. */
   readonly #creations = new Float64Array(3).fill(-1);
   readonly #masks = new Int32Array(6);
   #maskHigh = 0;
@@ -77,7 +78,7 @@ export class Seal {
     this.#tweaks = new Speck(key.subarray(16));
   }
 
-  /** Seals `high` and `low` of an identifier whose creation is already translated. */
+  /** Encrypts an identifier's `high` and `low` in place. The identifier's creation must already be translated. */
   close(identifier: RawIdentifier): void {
     if (identifier.kind !== IDENTIFIER.PID) {
       this.#close(identifier);

@@ -17,7 +17,7 @@ export interface ClusterNames {
   dialUnknown?(node: Atom): Promise<unknown> | undefined;
 }
 
-/** The node that a signal came from, as its connection describes it. */
+/** The name and creation of the node that a signal came from. */
 interface SourceNode {
   readonly peer: Atom;
   readonly peerCreation: number;
@@ -25,27 +25,31 @@ interface SourceNode {
 }
 
 /**
- * Translates identifiers from a first cluster to a second. A process in the first cluster becomes a proxy. A
- * proxy for a process in the second cluster becomes that process again. A proxy for a process in a third
- * cluster becomes the second cluster's proxy for it.
+ * Translates pids, ports and references from the sending cluster to the receiving cluster:
+ * - A pid of the sending cluster becomes a proxy pid.
+ * - A proxy for a process in the receiving cluster becomes the original pid again.
+ * - A proxy for a process in a third cluster becomes the receiving cluster's proxy for that process.
  */
 export class Translator implements IdentifierTranslator {
   /**
-   * The node whose signal is being translated, unless it relays for other nodes. Node names that it makes up
-   * count against its share of the map.
+   * The node whose signal is being translated, or undefined if that node relays signals for other nodes. Each sender
+   * may add only a limited number of unknown node names to the creation map.
    */
   sender: Atom | undefined;
-  /** Set when an identifier was translated whose node is about to get or lose a mirror. The caller resets it. */
+  /**
+   * Set when a translated identifier belongs to a node whose mirror is starting or stopping. The caller resets this
+   * field.
+   */
   unsettled: Promise<unknown> | undefined;
   readonly #from: ClusterNames;
   readonly #to: ClusterNames;
-  // The result for the last node is cached, because most messages name the same one.
+  // The result for the last node is cached, because most messages mention only one node.
   #lastNode: Atom | undefined;
   #lastCreation = 0;
   #lastVersion = 0;
-  /** The entry of the last identifier, if that identifier was a proxy. */
+  /** The creation map entry of the last identifier, if that identifier was a proxy. */
   #proxied: RemoteNode<ClusterNames> | undefined;
-  /** Otherwise, the second cluster's entry for the last identifier's node. */
+  /** The receiving cluster's entry for the last identifier's node, if that identifier was not a proxy. */
   #exported: RemoteNode<ClusterNames> | undefined;
   /** The last pid and its proxy. They are valid until an entry is renamed or evicted. */
   #lastPid: Pid | undefined;
@@ -75,9 +79,9 @@ export class Translator implements IdentifierTranslator {
     }
     const { high, low } = identifier;
     if (!from.map.fromProxy(identifier, proxied)) {
-      // Turn a forgery into a proxy that points to no process. We restore its original numbers, because the
-      // decrypted ones must not get back to the forger, and different forgeries must stay distinct as map
-      // keys.
+      // Turn a forged identifier into a proxy that points to no process. Restore the numbers that it arrived with,
+      // because the forger must not see the decrypted numbers, and because different forgeries must stay distinct as
+      // map keys.
       identifier.high = high;
       identifier.low = low;
       to.map.toProxy(identifier, this.export(from, from.self, 0));
@@ -90,12 +94,12 @@ export class Translator implements IdentifierTranslator {
     this.#to.map.toProxy(identifier, remote);
   }
 
-  /** Translates a pid for the second cluster. @throws IsthmusError `IDENTITY_LIMIT` */
+  /** Translates a pid for the receiving cluster. @throws IsthmusError `IDENTITY_LIMIT` */
   pid(pid: Pid): Pid {
     const version = this.#from.map.version + this.#to.map.version;
     if (pid === this.#lastPid && version === this.#pidVersion) return this.#lastProxy as Pid;
     this.translate(load(pid));
-    // Creation 0 means the current incarnation, which may change, so it is not cached.
+    // Do not cache a pid with creation 0. It stands for the node's current incarnation, which may change.
     this.#lastPid = pid.creation === 0 ? undefined : pid;
     this.#pidVersion = version;
     this.#lastProxy = loaded() as Pid;
@@ -109,7 +113,8 @@ export class Translator implements IdentifierTranslator {
   }
 
   /**
-   * The second cluster's entry for a node of the first cluster. Undefined if none of the node's pids has crossed yet.
+   * The receiving cluster's entry for a node of the sending cluster. Undefined if none of the node's pids has crossed
+   * yet.
    */
   entry(node: Atom, creation: number): RemoteNode<ClusterNames> | undefined {
     const from = this.#from;
@@ -117,8 +122,8 @@ export class Translator implements IdentifierTranslator {
   }
 
   /**
-   * Returns the promise that a process's signals must wait for while its node's mirror is starting or
-   * stopping.
+   * Returns a promise if the mirror of the sender's node is starting or stopping. The sender's signals must wait for
+   * that promise.
    */
   settling(source: SourceNode, sender: unknown): Promise<unknown> | undefined {
     if (this.#to.map.settlingCount === 0) return undefined;
@@ -130,8 +135,8 @@ export class Translator implements IdentifierTranslator {
   }
 
   /**
-   * Identifies the sender of a signal that comes from an unknown process on `source`, by the creation of that
-   * node's proxies. Another bridge relays the signals of many nodes, so the process could be on any of them.
+   * Returns the creation in the proxy pids of `source`, which stands in for a sender whose pid is unknown. Returns
+   * undefined if `source` is another bridge, because the sender could then be on any node behind that bridge.
    */
   unknownSender(source: SourceNode): number | undefined {
     return source.peerIsBridge ? undefined : this.entry(source.peer, source.peerCreation)?.word;
@@ -156,7 +161,7 @@ export class Translator implements IdentifierTranslator {
     this.#lastVersion = from.map.version + this.#to.map.version;
   }
 
-  /** Finds or adds the second cluster's entry for a node incarnation. @throws IsthmusError `IDENTITY_LIMIT` */
+  /** Finds or adds the receiving cluster's entry for a node incarnation. @throws IsthmusError `IDENTITY_LIMIT` */
   export(cluster: ClusterNames, node: Atom, creation: number): RemoteNode<ClusterNames> {
     const to = this.#to;
     const known = to.map.find(cluster, node, creation);
@@ -164,8 +169,8 @@ export class Translator implements IdentifierTranslator {
     const isConnected = node === cluster.self || cluster.creationOf(node) === creation;
     const by = isConnected ? undefined : ([this.#from, this.sender] as const);
     const added = to.map.export({ cluster, node, creation, sealed: !to.trusts(cluster) }, by, to.creation);
-    // With full trust a pid must never change. Connect to the node first, so that its mirror starts before its first
-    // pid crosses.
+    // With full trust, a pid must look the same every time it crosses. So connect to the node first, which starts the
+    // node's mirror before the first pid crosses.
     const dialing = isConnected || added.sealed ? undefined : cluster.dialUnknown?.(node);
     if (dialing !== undefined) to.map.settle(added, dialing);
     return added;

@@ -1,9 +1,9 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 
-/** The longest pause, in milliseconds, for a connection whose own node caused the pause. */
+/** The longest time, in milliseconds, that a connection is paused because of something that its own node did. */
 const HOLD_MS = 2000;
-/** A connection may be paused for `holdMs` because of other nodes, at most once in `everyMs`. */
+/** When other nodes are the cause, a connection may be paused for at most `holdMs` in each period of `everyMs`. */
 const OTHERS = { holdMs: 200, everyMs: 10_000 };
 
 /** When each connection's current `OTHERS.everyMs` period began. */
@@ -11,15 +11,16 @@ const since = new WeakMap<Connection, number>();
 
 /**
  * Pauses a connection until the returned function is called, or for at most {@link HOLD_MS}.
- * @param onResume called once, before the node is read again
+ * @param onResume called once, just before the connection resumes
  */
 export function hold(connection: Connection, clock: Clock, onResume?: () => void): () => void {
   return pause(connection, clock, HOLD_MS, onResume);
 }
 
 /**
- * Like `hold`, for a pause caused by other nodes. The time is rationed so that no node can silence another by repeating
- * an action. Once it is used up, `onResume` is still delayed, but the connection is not paused.
+ * Like `hold`, but for a pause that other nodes have caused. The total pause is limited by {@link OTHERS}, so that one
+ * node cannot block another node by triggering pauses repeatedly. Once the limit is reached, `onResume` is still
+ * delayed, but the connection is not paused.
  */
 export function holdForOthers(connection: Connection, clock: Clock, onResume?: () => void): () => void {
   const now = clock.now();

@@ -7,7 +7,10 @@ import { hold, holdForOthers } from "./hold.ts";
 
 /** Delays between attempts to connect to a node, in milliseconds. */
 const RETRY = { firstMs: 500, maxMs: 30_000 };
-/** If a ping over a connection with our name gets no answer for this long, the connection is stale. */
+/**
+ * The ping timeout for testing an existing connection under the mirror's name. If the ping times out, the connection is
+ * stale.
+ */
 const PING_MS = 3000;
 
 /** The mirror to keep connected, and the cluster that it is in. */
@@ -25,8 +28,9 @@ export interface MirrorDiallerContext {
 }
 
 /**
- * Keeps a mirror connected to all nodes that the bridge is connected to. A mirror that uses its node's own name needs
- * this, because the host in that name leads to the real node, so other nodes cannot find the mirror.
+ * Keeps a mirror connected to all nodes that the bridge is connected to. This is needed when the mirror has the same
+ * name as the mirrored node. Other nodes cannot dial such a mirror, because the host in the name leads to the real
+ * node.
  */
 export class MirrorDialler {
   readonly #context: MirrorDiallerContext;
@@ -81,8 +85,8 @@ export class MirrorDialler {
   }
 
   /**
-   * Called when a node is already connected to the mirror's name. Finds out whether that connection is stale or leads
-   * to the real node.
+   * Called when a node already has a connection under the mirror's name. Finds out whether that connection is stale or
+   * leads to the real node.
    */
   async #check(peer: Atom, { code, message: reason }: IsthmusError): Promise<void> {
     const { from, node, visible, replaced, logger } = this.#context;
@@ -95,13 +99,13 @@ export class MirrorDialler {
         logger.warn({ node: peer.text, mirror: node.name, code, reason }, "node connected past the bridge");
         return;
       }
-      // When a BEAM parses a pid from a string, it uses the creation of the connected node. That is our creation if
-      // this bridge or the previous one made the connection.
+      // Find out the creation of the existing connection, which a BEAM fills in when it parses a pid from a string. If
+      // that is the mirror's creation, this bridge or its predecessor probably made the connection.
       const text = await erpc.call(peer, "erlang", "pid_to_list", [new Pid(name, 1, 0, node.creation)]);
       const pid = await erpc.call(peer, "erlang", "list_to_pid", [text]);
       if (!(pid instanceof Pid && pid.creation === node.creation)) return;
-      // With full trust, the mirrored node has the same creation and may be hidden. Unlike a stale connection, it would
-      // answer a ping.
+      // With full trust, the connection could also lead to the mirrored node itself, which has the same creation. A
+      // ping tells the cases apart, because it times out only on a stale connection.
       const ping = erpc.call(peer, "net_adm", "ping", [name], { timeoutMs: PING_MS });
       await ping.catch(({ code }: IsthmusError) => code === "CALL_TIMEOUT" && replaced.add(peer.text));
     } catch (error) {

@@ -21,7 +21,6 @@ import { Mirror, type MirrorContext } from "./mirror.ts";
 import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
 import { untilStarted } from "./retirement.ts";
 
-/** The state of a mirror. */
 export interface MirrorStatus {
   /** The cluster that the mirror is in. */
   readonly from: string;
@@ -30,7 +29,7 @@ export interface MirrorStatus {
   readonly name: string;
   /** The mirrored node. */
   readonly of: string;
-  /** Undefined until the mirror has started; 0 when it does not listen. */
+  /** The mirror's port. It is undefined until the mirror has started, and 0 if the mirror does not listen. */
   readonly port: number | undefined;
   /** Nodes of `from` to which the mirror could not connect, with the error code. */
   readonly missing: readonly { readonly node: string; readonly error: string }[];
@@ -56,7 +55,10 @@ export interface MirrorEntryContext {
   readonly clock: Clock;
 }
 
-/** How soon we check again on a node whose address does not match its name. Discovery may have found it by then. */
+/**
+ * How long to wait before rechecking a node whose address does not match its name. Discovery may have found the node by
+ * then.
+ */
 const HOST_RETRY_MS = 10_000;
 
 /** A mirror, or the announcement of a node to another site. */
@@ -77,7 +79,7 @@ export class MirrorEntry {
   readonly #ports = new Map<number, string>();
   readonly #stopping = new Map<NodeMirror, Promise<void>>();
   readonly #unsubscribes: readonly (() => void)[];
-  /** Nodes whose address does not match their name, until the next check. */
+  /** The nodes whose address does not match the host in their name. They get no mirror until they are checked again. */
   readonly #elsewhere = new Set<string>();
   #isFull = false;
   #leaving = false;
@@ -97,7 +99,10 @@ export class MirrorEntry {
     this.#mirrorAll();
   }
 
-  /** Whether the mirrors dial the cluster's nodes instead of listening. They must if nodes cannot find them by name. */
+  /**
+   * Whether the mirrors dial the cluster's nodes instead of listening. This is necessary when nodes cannot find the
+   * mirrors by name.
+   */
   get #dials(): boolean {
     return this.options.as === OWN_NAMES || this.#context.cluster()?.epmd === false;
   }
@@ -119,19 +124,21 @@ export class MirrorEntry {
   }
 
   /**
-   * Called when a node of `to` connects to one of our mirrors. Holds the node's signals until its own mirror has
-   * started, because its pids would otherwise cross under the bridge's name first.
+   * Called when a node of `to` connects to one of our mirrors. Delays the node's signals until the node has a mirror
+   * too. Otherwise its first pids would cross with the bridge's node name instead of the mirror's.
    */
   precede(connection: Connection): void {
     const { from, to, clock } = this.#context;
     const { peer, peerCreation, peerIsBridge } = connection;
     if (peerIsBridge || to.creationOf(peer) === peerCreation) return;
     try {
-      // Wait only until the node connects to the bridge. From then on, its starting mirror holds the signals.
+      // Wait only until the node connects to the bridge. Its mirror then starts, and delays the signals for as long as
+      // that takes.
       const remote = to.direction(from).translator.export(to, peer, peerCreation);
       from.map.settle(remote, untilStarted(clock, remote, reconnect(to, peer)));
     } catch (error) {
-      // The node's signals will hit the same limit and report it.
+      // A limit was reached. Ignore the error here, because the node's first signal will hit the same limit and report
+      // it.
       if (!isIsthmusError(error)) throw error;
     }
   }
@@ -147,14 +154,14 @@ export class MirrorEntry {
     await Promise.all(Array.from(this.#mirrors.values(), (mirror) => mirror.flushed(timeoutMs)));
   }
 
-  /** Stops all mirrors. Each first delivers the signals that its node has already sent. */
+  /** Stops all mirrors. Before a mirror stops, it delivers the signals that the mirrored node has already sent. */
   async retire(): Promise<void> {
     const { from, to } = this.#context;
     this.#leaving = true;
     for (const unsubscribe of this.#unsubscribes) unsubscribe();
     for (const node of [...this.#mirrors.keys()]) this.#stop(node, (mirror) => mirror.retire(false));
-    // Pids of disconnected nodes kept their node names in case they were mirrored again. Switch them to the bridge's
-    // name.
+    // The proxy pids of disconnected nodes still have their mirror's name, in case the node comes back. No mirror will
+    // start now, so switch those pids to the bridge's name.
     for (const remote of from.map.entries)
       if (remote.cluster === to && remote.isMirrored === false && remote.exportedAs !== from.self)
         from.map.rename(remote, undefined);
@@ -167,7 +174,7 @@ export class MirrorEntry {
     await Promise.all([...mirrors.map((mirror) => mirror.close()), this.retire()]);
   }
 
-  /** Holds another site's signals until it has answered our request for its list of nodes. */
+  /** Delays the signals from another site until that site has sent us its list of nodes. */
   #awaitAnnouncements(bridge: string): void {
     const { to, clock } = this.#context;
     const connection = to.node.connection(internWeakly(bridge));
@@ -186,7 +193,8 @@ export class MirrorEntry {
     if (!this.#mirrors.has(node)) return;
     const { from, to } = this.#context;
     this.#stop(node, async (mirror) => {
-      // With full trust, the pids in the node's last signals keep its name only if its mirror has started.
+      // With full trust, wait for the mirror to start. Otherwise the pids in the node's last signals would get the
+      // bridge's node name.
       if (from.trusts(to)) await mirror.starting;
       await mirror.retire(true);
     });
@@ -195,7 +203,8 @@ export class MirrorEntry {
   }
 
   /**
-   * Called when a real node of the cluster connects. A mirror with the same name stops, and cannot use that name again.
+   * Called when a real node of the cluster connects. If a mirror has the same name, the mirror stops and may not use
+   * that name again.
    */
   #freeName(name: string): void {
     for (const mirror of [...this.#mirrors.values()]) {
@@ -250,7 +259,7 @@ export class MirrorEntry {
       return;
     }
     if (!names.take(from.id, name, to.id)) {
-      const reason = `The name ${name} belongs to the mirror of another node. If several nodes have the same name before the @, set as: "{name}-{host}@${parseNodeName(name).host}".`;
+      const reason = `The name ${name} belongs to the mirror of another node. If several nodes have the same name before the @, set the "as" key to "{name}-{host}@${parseNodeName(name).host}".`;
       logger.error({ ...about, code: "MIRROR_NAME_TAKEN", reason }, "mirror name taken");
       return;
     }
@@ -294,9 +303,9 @@ export class MirrorEntry {
   }
 
   /**
-   * Whether a node really runs on the host that its mirror's name contains. After the mirror stops, nodes of `from`
-   * dial that host and start a handshake with their cookie. A node must not be able to send them to a host of its
-   * choice.
+   * Whether a node really runs on the host in its mirror's name. After the mirror stops, the nodes of `from` dial that
+   * host and start a handshake with their cookie. Without this check, a node could choose its name to make them dial
+   * any host.
    */
   #isAtItsHost({ peer, remoteAddress }: Connection): boolean {
     const { from, to } = this.#context;
@@ -332,8 +341,8 @@ export class MirrorEntry {
   ): Promise<HiddenNode> {
     const { from, to, visible, limits, logger, clock } = this.#context;
     const cluster = this.#context.cluster()!;
-    // Never use the name of one of the cluster's own nodes, even while that node is down. The mirror would receive its
-    // messages and keep it from reconnecting.
+    // Never use the name of one of the cluster's own nodes, even while that node is down. The mirror would receive that
+    // node's messages and keep the node from reconnecting.
     if (
       name === cluster.node ||
       this.#context.hosts().includes(name) ||
@@ -342,7 +351,7 @@ export class MirrorEntry {
     ) {
       throw bridgeError(
         "MIRROR_NAME_TAKEN",
-        `${name} is another node of ${from.id}. Give the mirror a different name with the "as" key.`,
+        `${name} is already the name of a node in cluster ${from.id}. Give the mirror a different name with the "as" key.`,
         { context: { node: name } },
       );
     }
@@ -351,7 +360,8 @@ export class MirrorEntry {
     const own = nodeOptions(cluster, from, limits().maxMessageBytes);
     const flags = visible ? BRIDGE_FLAGS | FLAG.PUBLISHED : BRIDGE_FLAGS;
     const options = { ...own, flags, name, creation, router, logger, clock };
-    // An existing connection under this name may belong to a real node with the same name as the mirrored one.
+    // If the mirror uses its node's own name, an existing connection under that name may lead to a real node. In that
+    // case, replace only connections that are known to be stale.
     const replaces = (peer: string): boolean => this.options.as !== OWN_NAMES || replaced.delete(peer);
     if (this.#dials) return startNode({ ...options, replaces, listen: false });
     const host = cluster.listen?.host;
@@ -383,8 +393,8 @@ export class MirrorEntry {
 }
 
 /**
- * Connects to a node that has just started. We may still have a connection to its previous incarnation. Sending a barrier
- * on that connection makes it fail at once, instead of at the next missed tick.
+ * Connects to a node that has just started. We may still have a connection to its previous incarnation. Sending a
+ * barrier on that connection makes the stale connection fail at once, instead of at the next missed tick.
  */
 async function reconnect(cluster: Router, node: Atom): Promise<unknown> {
   const stale = cluster.node.connection(node);

@@ -1,9 +1,12 @@
 import { nodeNameProblem, parseNodeName } from "@isthmus/wire";
 
-/** A BEAM does not accept a node name that has one of these ASCII characters before the `@`. */
+/** Matches the ASCII characters that a BEAM does not accept before the `@` of a node name. */
 const NOT_IN_NAME = /[^\w\u0080-\uffff-]/g;
 
-/** Fills in the `as` template of a mirror. Before the `@`, the dots and colons of `{host}` become dashes. */
+/**
+ * Fills in a mirror's `as` template. Where `{host}` appears before the `@`, the host's dots and colons are replaced
+ * with dashes.
+ */
 export function mirrorName(as: string, node: string): string {
   const { name, host } = parseNodeName(node);
   return as.replace(/\{name\}|\{host\}/g, (found, at: number) => {
@@ -30,8 +33,8 @@ const MAX_OWNED = 10_000;
 export class MirrorNames {
   readonly #taken = new Set<string>();
   /**
-   * The mirror names used by each cluster's nodes. They stay reserved while a node is down, so another cluster cannot
-   * take them.
+   * The mirror names used by each cluster's nodes. A name stays reserved while its node is down, so that another
+   * cluster cannot take the name.
    */
   readonly #owned = new Map<string, Set<string>>();
   readonly #stopping = new Map<string, Promise<void>>();
@@ -51,12 +54,17 @@ export class MirrorNames {
     return true;
   }
 
-  /** Resolves when the previous mirror of this name is gone. Undefined if it already is. */
+  /**
+   * Resolves when the previous mirror with this name has stopped. Returns undefined if there is nothing to wait for.
+   */
   stopping(cluster: string, name: string): Promise<void> | undefined {
     return this.#stopping.get(`${cluster} ${name}`);
   }
 
-  /** @param stopped resolves when the node of this name is gone */
+  /**
+   * Releases a mirror's name.
+   * @param stopped resolves when the mirror has stopped
+   */
   release(cluster: string, name: string, stopped: Promise<void>): void {
     const key = `${cluster} ${name}`;
     this.#taken.delete(key);

@@ -9,7 +9,7 @@ import { untilRead } from "./retirement.ts";
 
 /** Passes all signals that a mirror receives to its cluster's router, addressed to the mirrored node. */
 export class MirrorRouter implements SignalRouter {
-  /** The nodes that have read everything from this mirror before it closed their connections. */
+  /** The nodes that are known to have read all of this mirror's signals before their connection closed. */
   readonly confirmed = new Set<Atom>();
   readonly #cluster: Router;
   readonly #creation: number;
@@ -46,8 +46,8 @@ export class MirrorRouter implements SignalRouter {
   }
 
   /**
-   * Two nodes that are mirrored into each other's clusters talk over two connections, one in each cluster. When one of
-   * them closes, this delivers its remaining signals and then closes the other.
+   * Two nodes that are mirrored into each other's clusters talk over two connections, one in each cluster. When one
+   * connection closes, this method delivers the signals that are still queued, and then closes the other connection.
    */
   down(connection: Connection): void {
     this.#cluster.down(connection);

@@ -21,7 +21,10 @@ import { retire, untilStarted } from "./retirement.ts";
 /** Delays between attempts to start, in milliseconds. */
 const RETRY = { firstMs: 250, maxMs: 30_000 };
 
-/** Mirrors that are stopping, by mirrored node. The node's next mirror must wait even if it has a different name. */
+/**
+ * Mirrors that are stopping, by mirrored node. A node's new mirror must wait for the old mirror to stop, even if the
+ * two have different names.
+ */
 const stopping = new WeakMap<RemoteNode<ClusterNames>, Promise<void>>();
 
 /** What a {@link Mirror} stands for, and where it runs. */
@@ -33,14 +36,15 @@ export interface MirrorContext {
   /** The connection with the mirrored node, or with the bridge of its site. */
   readonly connection: Connection;
   /**
-   * For a node at another site: its name, its own creation, and the creation (`word`) that its pids have on the trunk.
+   * Set for a node at another site. `word` is the creation that the node's pids have on the trunk, and `creation` is
+   * the node's real creation.
    */
   readonly remote?: { readonly name: string; readonly creation: number; readonly word: number } | undefined;
   /** The mirror's name. */
   readonly name: string;
-  /** Whether the mirror dials the nodes of `from`, because they cannot find it by name. */
+  /** Whether the mirror dials the nodes of `from`, which is necessary if those nodes cannot find the mirror by name. */
   readonly dials: boolean;
-  /** Whether the mirror is a visible node instead of a hidden one. */
+  /** Whether the mirror is a visible node rather than a hidden node. */
   readonly visible: boolean;
   /**
    * Starts the mirror's node.
@@ -59,8 +63,8 @@ export interface MirrorContext {
 }
 
 /**
- * A node that the bridge runs in one cluster to represent a node of another cluster. It is hidden unless `visible` is
- * set. Its creation stays the same across reconnects, and changes when the mirrored node restarts.
+ * A node that the bridge runs in one cluster to represent a node of another cluster. A mirror is a hidden node unless
+ * `visible` is set. The mirror's creation changes when the mirrored node restarts, but not when it merely reconnects.
  */
 export class Mirror {
   readonly name: string;
@@ -87,7 +91,7 @@ export class Mirror {
     this.starting = this.#start();
   }
 
-  /** Undefined until the mirror has started; 0 when it does not listen. */
+  /** The mirror's port. It is undefined until the mirror has started, and 0 if the mirror does not listen. */
   get port(): number | undefined {
     return this.#node && (this.#node.port ?? 0);
   }
@@ -109,7 +113,7 @@ export class Mirror {
   }
 
   /**
-   * Stops after the node's last signals have been delivered.
+   * Stops the mirror after the mirrored node's last signals have been delivered.
    * @param isNodeLost false if the node is still connected and only its mirror is removed
    */
   async retire(isNodeLost: boolean): Promise<void> {
@@ -152,7 +156,7 @@ export class Mirror {
     this.#remote = undefined;
     remote.isMirrored = false;
     from.mirrors.delete(this.#atom);
-    // With full trust, a disconnected node's pids stay the same as in their own cluster.
+    // With full trust, a disconnected node's pids keep the node's real name, so they still equal the original pids.
     if (!isNodeLost || remote.word === remote.index) from.map.rename(remote, undefined);
     logger.info({ cluster: from.id, mirror: this.name, of: this.of }, "mirror stopped");
   }
@@ -172,7 +176,8 @@ export class Mirror {
         .direction(from)
         .translator.export(to, connection.peer, site?.word ?? connection.peerCreation);
       const started = this.#startNode(remote);
-      // Without this, the node's first pids would cross under the bridge's name.
+      // Delay the node's signals until the mirror has started. Otherwise the node's first pids would cross with the
+      // bridge's node name.
       if (this.#attempts === 0)
         from.map.settle(remote, untilStarted(clock, remote, Promise.allSettled([started])));
       await started;
@@ -196,7 +201,7 @@ export class Mirror {
     if (remote.isMirrored === true) {
       throw bridgeError(
         "MIRROR_NAME_TAKEN",
-        `${this.of} already has the mirror ${remote.exportedAs.text}. Make sure that only one entry of mirrors matches this node.`,
+        `${this.of} already has the mirror ${remote.exportedAs.text}. Make sure that only one entry in "mirrors" matches this node.`,
         { context: { node: this.of } },
       );
     }
@@ -228,12 +233,12 @@ export class Mirror {
   }
 
   /**
-   * Returns an error's message for the log. Replaces the advice for `EPMD_NAME_TAKEN`, which would have the user stop
-   * the mirrored node.
+   * Returns an error's message for the log. The message of `EPMD_NAME_TAKEN` is replaced, because it would tell the
+   * user to stop the mirrored node.
    */
   #reasonOf({ code, message }: IsthmusError): string {
     if (code !== "EPMD_NAME_TAKEN") return message;
     const [name, host] = this.name.split("@");
-    return `A running node is registered as ${name} with the same epmd. Give the mirrors another name: as: "{name}_mirror@${host}"`;
+    return `Another running node has already registered the name ${name} with epmd. Give the mirrors different names, for example with as: "{name}_mirror@${host}"`;
   }
 }

@@ -25,9 +25,11 @@ export interface MirrorsOptions {
 export class Mirrors {
   readonly #options: MirrorsOptions;
   readonly #names = new MirrorNames();
-  /** Entries that a reload has removed, until their mirrors have stopped. */
+  /** The entries that a reload has removed and whose mirrors are still stopping. */
   readonly #retiring = new Set<MirrorEntry>();
-  /** Keyed by the entry's options, trust and visibility, so that a change to any of them creates a new entry. */
+  /**
+   * Keyed by the entry's options, trust and visibility, so that a change to any of these values creates a new entry.
+   */
   #entries: ReadonlyMap<string, MirrorEntry> = new Map();
 
   constructor(options: MirrorsOptions) {
@@ -37,8 +39,8 @@ export class Mirrors {
   /** Replaces the entries, which must already be validated. Unchanged entries keep their mirrors. */
   configure(given: readonly MirrorOptions[]): void {
     const { router, isVisible } = this.#options;
-    // A change of trust restarts the mirrors. With full trust a mirror uses its node's own creation, but sealed pids
-    // need the creation map's index instead.
+    // Changing the trust restarts the mirrors, because their creation depends on it. With full trust a mirror uses its
+    // node's real creation. Otherwise it uses the node's index in the creation map.
     const kind = ({ from, to }: MirrorOptions) => [router(from).trusts(router(to)), isVisible(from, to)];
     const wanted = new Map(given.map((one) => [JSON.stringify([one, kind(one)]), one]));
     const before = this.#entries;
@@ -55,9 +57,9 @@ export class Mirrors {
   }
 
   /**
-   * Whether a mirror must stop when a real node with the same name connects. This applies to mirrors that do not
-   * listen, because their name points to another host, which may run a node of this cluster. It does not apply if the
-   * bridge itself dials the mirrored node, since the name is then known to belong to that node.
+   * Whether a mirror must stop when a real node with the same name connects. This is true for a mirror that does not
+   * listen, because the host in its name may really run a node of this cluster. The exception is a mirrored node that
+   * the bridge dials itself, since the name is then known to belong to that node.
    */
   givesWay(cluster: string, name: string): boolean {
     const mirror = this.status().find((one) => one.from === cluster && one.name === name);

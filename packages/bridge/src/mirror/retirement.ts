@@ -11,7 +11,7 @@ import type { BridgedCluster } from "../router/cluster.ts";
 import { atMost, SETTLE_MS } from "../router/flow/at-most.ts";
 import type { Router } from "../router/router.ts";
 
-/** How long a retirement waits without progress, for example for a frozen node. */
+/** How long a stopping mirror waits for a node that makes no progress, such as a frozen node. */
 const MAX_WAIT_MS = 1500;
 const CONFIRM_ROUNDS = 4;
 
@@ -24,7 +24,7 @@ export interface Retiring {
   readonly connection: Connection;
   readonly remote: RemoteNode<ClusterNames>;
   readonly clock: Clock;
-  /** The connections that the node's signals have left on. */
+  /** Returns the connections on which the mirrored node's signals were forwarded. */
   outgoing(): Connection[];
   /** Called when no more signals may be sent on the outgoing connections. */
   onDrained(): void;
@@ -35,7 +35,7 @@ export interface Retiring {
 /** Resolves when the mirror can be closed. */
 export async function retire(retiring: Retiring): Promise<void> {
   const { from, to, connection, remote } = retiring;
-  // The node's last signals may still be on their way to a mirror in its own cluster.
+  // The node may also have sent its last signals to the mirrors in its own cluster, so wait for those connections too.
   const incoming = [...to.mirrors.values()].flatMap((mirror) => mirror.connection(connection.peer) ?? []);
   const arrived = incoming
     .filter((one) => one.peerCreation === connection.peerCreation)
@@ -49,7 +49,7 @@ export async function retire(retiring: Retiring): Promise<void> {
     retiring.onConfirmed?.(one);
   });
   const confirmed = whileProgressing(retiring, Promise.all(confirmations));
-  // The node's later signals use another connection, so they must wait until the earlier ones have been read.
+  // The node's later signals will use another connection, so delay them until the earlier signals have been read.
   from.map.settle(remote, confirmed);
   retiring.onDrained();
   await confirmed;
@@ -67,7 +67,8 @@ export function untilRead(
   const written = (): number => connection.sent + connection.backlog;
   const read = async (): Promise<void> => {
     await drained;
-    // More may be written while a barrier is in flight. The rounds are limited, because a node may never stop sending.
+    // The bridge may write more while a barrier is in flight, so repeat until nothing new was written. The number of
+    // rounds is limited, because a node may never stop sending.
     for (let round = 0, before = -1; round < CONFIRM_ROUNDS && written() !== before; round++) {
       const answer = cluster.confirmed(connection);
       before = written();
@@ -78,8 +79,9 @@ export function untilRead(
 }
 
 /**
- * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after its predecessor has retired. With full
- * trust we wait long enough for a slow retirement, because a pid that crosses too early would later change its node name.
+ * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after its predecessor has retired.
+ * With full trust the timeout is long enough even for a slow retirement, because a pid that crossed too early would get
+ * the wrong node name.
  */
 export function untilStarted(
   clock: Clock,

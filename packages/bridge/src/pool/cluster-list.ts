@@ -12,7 +12,7 @@ import { type ListEntry, ServiceList } from "./service-list.ts";
 /** The pool's state in one cluster of this site. */
 export interface PoolClusterStatus {
   readonly cluster: string;
-  /** The node names of the pool's other bridges, without those that are stopping. */
+  /** The node names of the pool's other bridges, excluding bridges that are stopping. */
   readonly others: readonly string[];
   /** The number of nodes that list this bridge. */
   readonly listedOn: number;
@@ -49,11 +49,11 @@ export class ClusterList {
   readonly #list: ServiceList;
   readonly #unsubscribe: () => void;
   /**
-   * The nodes on which another bridge has a higher score. On those nodes, we hide the names that we can serve only
-   * through silent nodes.
+   * The nodes on which another bridge can serve more names than we can (see `BridgeState.score`). From these nodes we
+   * hide any name whose servers have all stopped answering us.
    */
   readonly #outrankedOn = new Set<Atom>();
-  /** The nodes that are known not to be OTP nodes. */
+  /** The nodes that do not run OTP, such as Node.js programs and C nodes. */
   readonly #others = new Set<Atom>();
   #score = 0;
 
@@ -80,7 +80,10 @@ export class ClusterList {
     for (const connected of node.nodes()) this.#nodeChanged(connected.node);
   }
 
-  /** Whether a node gets its groups without a seat (see `seat.ts`). Only OTP nodes have seats. */
+  /**
+   * Whether groups are announced to a node without holding a seat (see `seat.ts`). This is true for nodes that do not
+   * run OTP.
+   */
   isSeatless(node: Atom): boolean {
     return this.#others.has(node);
   }
@@ -147,7 +150,7 @@ export class ClusterList {
     return [...this.seats];
   }
 
-  /** Updates what is hidden from a node, and refreshes the scopes that are affected. */
+  /** Recomputes which members are hidden from a node, and refreshes the affected scopes. */
   #review(node: ListedNode): void {
     const { name } = node;
     if (node.isOutranked(this.#score) !== this.#outrankedOn.has(name)) {

@@ -1,22 +1,22 @@
-// The `pg` groups and members that a bridge publishes besides the names that it serves. Bridges of different releases
-// run side by side during an upgrade and read each other's entries, so these terms must not change.
+// Defines the `pg` groups and members that the bridges of a pool use to coordinate. During an upgrade, bridges of
+// different releases run side by side and read each other's entries, so these terms must not change.
 
 import type { HiddenNode } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
 
-/** The `pg` scope that holds the list on every node. */
+/** The `pg` scope that holds the list of bridges on every node. */
 export const LIST_SCOPE: Atom = atom("isthmus");
 
 /** The group of all bridges that accept new work, in any pool. */
 export const BRIDGES: Tuple = tuple(LIST_SCOPE, atom("bridges"));
 
 /**
- * A group on a trunk. While a bridge is in it, it still forwards broadcasts to the other site's bridge, which should
- * not stop yet.
+ * A `pg` group that is shared between the bridges of two sites. A bridge is a member for as long as it forwards
+ * broadcasts over the trunk. The other bridge waits for the member to leave before it stops.
  */
 export const SEATED: Tuple = tuple(LIST_SCOPE, atom("seated"));
 
-/** The group of one pool's bridges, including those that are stopping. Each member is a {@link badge}. */
+/** The group of one pool's bridges, including bridges that are stopping. Each member is a {@link badge}. */
 export function poolGroup(pool: string): Term {
   return tuple(LIST_SCOPE, atom("pool"), Buffer.from(pool));
 }
@@ -30,7 +30,7 @@ export interface BridgeState {
   readonly isStopping: boolean;
 }
 
-/** Marks the pids below, with a serial that no BEAM process ever reaches. The low bits hold flags. */
+/** The serial that marks the fake pids below. No BEAM process ever gets such a high serial. The low bits hold flags. */
 const MARK = 0x706f6f00;
 const COMPLETE = 1;
 const STOPPING = 2;
@@ -51,7 +51,7 @@ export function readBadge({ id, serial }: Pid): BridgeState | undefined {
   return { score: id, isComplete: (serial & COMPLETE) !== 0, isStopping: (serial & STOPPING) !== 0 };
 }
 
-/** The fake pid that the bridge lists for a name that it can serve only through nodes that have stopped answering. */
+/** The fake pid that the bridge lists under a name when all nodes that have the name have stopped answering. */
 export function silentMember(node: HiddenNode): Pid {
   return markedPid(node, 0, SILENT);
 }
@@ -61,16 +61,16 @@ export function isSilentMember({ serial }: Pid): boolean {
 }
 
 /**
- * The pid to which we send a greeting, which tells another site's bridge that we publish a list. An older
- * bridge silently drops messages to this pid.
+ * The pid to which we send a greeting. The greeting tells another site's bridge that we publish a list of the names
+ * that we serve. An older bridge silently drops messages to this pid.
  */
 export function greetingPid(node: Atom, creation: number): Pid {
   return new Pid(node, 0, MARK, creation);
 }
 
 /**
- * Builds a fake pid. Its creation differs from the node's, because a scope announces only pids that are not local
- * processes.
+ * Builds a fake pid. Its creation differs from our node's creation, because a scope refuses to announce a pid that
+ * looks like a local process.
  */
 function markedPid({ name, creation }: HiddenNode, id: number, flags: number): Pid {
   return new Pid(atom(name), id, MARK | flags, creation === 1 ? 2 : 1);

@@ -1,5 +1,5 @@
-// The pool's work on one node. It starts the `pg` scope that holds the list of bridges, and reads that list in periodic
-// rounds. Bridges never talk to each other, so this is how a bridge learns about the others.
+// Does the pool's work on one connected node. This code starts the `pg` scope that holds the list of bridges, and reads
+// that list in periodic rounds. Bridges never talk to each other, so this is how a bridge learns about the others.
 //
 // The rounds also detect a bridge whose machine has frozen or disappeared. Such a bridge never closes its socket, so
 // the node would keep listing it until the tick time expires. In each round, every bridge sends a heartbeat to every
@@ -13,11 +13,14 @@ import { type Clock, isIsthmusError, type Logger } from "@isthmus/wire";
 import { type BridgeState, LIST_SCOPE, poolGroup, readBadge } from "./list-terms.ts";
 
 export const ROUND_MS = 250;
-/** A bridge is evicted when the node has read nothing from it in this many answered rounds. */
+/** A bridge is evicted when the node reports in this many rounds in a row that it has read nothing from that bridge. */
 const STILL_ROUNDS = 4;
 /** Bridges beyond this number are ignored, so that a node cannot cause unbounded work by listing fake bridges. */
 const MAX_BRIDGES = 64;
-/** No process has this name. The message exists only to increase the node's packet count. */
+/**
+ * The name that heartbeats are sent to. No process has this name, because a heartbeat only needs to increase the node's
+ * packet count.
+ */
 const HEARTBEAT = atom("isthmus_heartbeat");
 const OK = atom("ok");
 
@@ -29,7 +32,9 @@ export interface ListedNodeContext {
   readonly process: Process;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** Called when the node has a new scope, which does not know our members yet. */
+  /**
+   * Called when the `pg` scope on the node has been started or restarted. The new scope does not know our members yet.
+   */
   onScope(node: Atom): void;
   /** Called when one of the node's public fields has changed. */
   onChange(): void;
@@ -51,7 +56,7 @@ export class ListedNode {
   #isAsking = false;
   #isClosed = false;
   #hasNodeInfo = true;
-  /** The last list, as a string, so that changes can be detected. */
+  /** The list of bridges that was last read, stored as a string so that changes are easy to detect. */
   #seen = "";
   /** The last packet count of each watched bridge, and for how many rounds it has not changed. */
   #counts = new Map<Atom, { readonly packets: Term; readonly still: number }>();
@@ -70,8 +75,8 @@ export class ListedNode {
   }
 
   /**
-   * Whether another bridge has a higher score. If so, that bridge should get the calls that we can serve only through
-   * silent nodes.
+   * Whether another bridge has a higher score. If so, we leave to that bridge the names whose nodes have all stopped
+   * answering us.
    */
   isOutranked(score: number): boolean {
     return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
@@ -85,8 +90,8 @@ export class ListedNode {
 
   round(): void {
     if (this.kind === "other" || !this.isOpen) return;
-    // Send the heartbeat even while an answer is outstanding, because backpressure may keep us from reading that
-    // answer.
+    // Send the heartbeat even if the previous round has no answer yet. The answer may be late only because backpressure
+    // has paused the connection.
     this.#context.process.send({ name: HEARTBEAT, node: this.name }, OK);
     if (this.#isAsking) return;
     this.#isAsking = true;
@@ -124,8 +129,8 @@ export class ListedNode {
       this.call("pg", "get_members", [LIST_SCOPE, poolGroup(pool)]),
       ...watched.map((bridge) => this.#packetsFrom(bridge)),
     ]);
-    // After a network outage, TCP resumes each connection at a different time, up to the length of the outage
-    // later. So if our own answer was late, we give the other bridges the same amount of extra time.
+    // After a network outage, TCP resumes each connection at a different time. The delay can be as long as the outage
+    // itself. So if our own answer was late, we give the other bridges the same amount of extra time.
     const took = clock.now() - askedAt;
     if (took > 2 * ROUND_MS) this.#graceUntil = Math.max(this.#graceUntil, clock.now() + took);
     await this.#read(members);
@@ -143,8 +148,8 @@ export class ListedNode {
   }
 
   /**
-   * The bridges to watch. Normally this is only the next one in name order. While that one looks frozen we
-   * watch all of them, because others may share its machine.
+   * Returns the bridges to watch. Normally this is only the next bridge in name order. While that bridge looks frozen,
+   * we watch all bridges, because others may run on the same machine.
    */
   #watched(): Atom[] {
     if (!this.#hasNodeInfo || this.own === undefined) return [];

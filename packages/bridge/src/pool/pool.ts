@@ -20,8 +20,8 @@ import { SiteList } from "./site-list.ts";
 /** How long changes are batched. They come in bursts, for example when a node with many names connects. */
 const GATHER_MS = 5;
 /**
- * A stopping bridge keeps serving until no call has arrived for this long, because a caller may have picked it just
- * before it left the list.
+ * A stopping bridge keeps serving until no call has arrived for this long. A caller may have picked the bridge just
+ * before the bridge left the list.
  */
 const QUIET_MS = 200;
 const POLL_MS = 20;
@@ -107,8 +107,8 @@ export class Pool {
   }
 
   /**
-   * Leaves the lists, hands over the seats, and waits until callers have stopped choosing this bridge, for at most `ms`. The
-   * bridge must keep serving normally until then.
+   * Removes this bridge from the lists, hands over its seats, and waits up to `ms` milliseconds for callers to stop
+   * choosing it. The bridge must keep serving normally in the meantime.
    */
   async leave(ms: number): Promise<void> {
     const clock = this.#clock;
@@ -120,8 +120,8 @@ export class Pool {
     void Promise.all(this.#routers.map((router) => router.settled())).then(() => (isSettled = true));
     let addressed = -1;
     let busyAt = 0;
-    // Count polls instead of reading the clock. After a stall, the clock would report a quiet period even though calls
-    // are waiting in the sockets.
+    // Count polls instead of reading the clock. If the event loop was blocked, the clock would suggest that no calls
+    // had arrived, although calls are waiting in the sockets.
     for (let waited = 0; clock.now() < deadline && this.#lists.size > 0; waited += POLL_MS) {
       const mayWait = waited < MAX_WAIT_MS;
       const total = this.#routers.reduce((sum, { routes }) => sum + routes.addressed, 0);

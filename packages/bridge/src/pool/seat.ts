@@ -17,13 +17,16 @@ const HANDOVER = atom("handover");
 /** How long the old holder waits for another bridge to take the seat, and how often it checks. */
 const SUCCESSOR_MS = 1000;
 const CHECK_MS = 50;
-/** The time that a successor gets to replace our members. After it we withdraw them ourselves. */
+/** How long the seat's next holder has to replace our members. After that, we withdraw the members ourselves. */
 const SWAP_MS = 500;
-/** How long a previous holder's members may still be present. After this, it has withdrawn them itself. */
+/**
+ * How long after a handover the previous holder's members may still be present. By then, that bridge has withdrawn its
+ * members itself.
+ */
 const PREDECESSOR_MS = 5000;
 /**
- * The minimum time to hold a seat. The bridges that lost the race need a moment to monitor it again, or they would miss
- * the next handover.
+ * The minimum time to hold a seat. The bridges that lost the race need a moment to monitor the seat again, or they
+ * would miss the next handover.
  */
 const MIN_HOLD_MS = 200;
 /** Limits retries, so that a node on which every claim fails does not cause a busy loop. */
@@ -47,16 +50,19 @@ export interface SeatContext {
 export class Seat {
   readonly #node: ListedNode;
   readonly #context: SeatContext;
-  /** We monitor the seat even while we do not want it, so that we know the previous holder when we claim it. */
+  /**
+   * We monitor the seat even when we do not want it. That way, we already know the previous holder if we claim the seat
+   * later.
+   */
   #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
   /**
-   * The process that will hold the seat. It is started before the seat is free, which saves a round trip when
-   * the holder crashes.
+   * The remote process that we register under the seat's name. It is started in advance, which saves a round trip when
+   * the current holder crashes.
    */
   #sleeper: Promise<Pid> | undefined;
   /**
-   * The scope process of the last bridge that handed over the seat, and until when its members may still need
-   * replacing.
+   * The scope process of the last bridge that handed over the seat. After the time `until`, that bridge's members no
+   * longer need to be replaced.
    */
   #predecessor: { readonly pid: Pid; readonly until: number } | undefined;
   #heldSince = 0;
@@ -92,7 +98,8 @@ export class Seat {
   update(): void {
     if (!this.#isOpen) return;
     const isWanted = this.#context.wants(this.#node);
-    // Wait until we have read the node's list, because the previous holder is verified against it.
+    // After a handover, first read the node's list of bridges. We need the list to verify that the previous holder is a
+    // real bridge.
     const isPrepared = this.#predecessor === undefined || this.#node.own !== undefined;
     if (this.#state === "held" && !isWanted) void this.#handOver();
     else if (this.#state === "free" && isWanted && isPrepared && this.#claims++ < CLAIMS_PER_ROUND)
@@ -144,8 +151,9 @@ export class Seat {
   }
 
   /**
-   * Returns the predecessor only if it is a listed bridge, because any process can forge an exit reason.
-   * Removing the members of a scope that still sends changes would crash the node's `pg`.
+   * Returns the scope process of the seat's previous holder, but only if that holder is a listed bridge. The check is
+   * needed because any process can forge a handover, and removing the members of a scope that is still active would
+   * crash the node's `pg`.
    */
   #takePredecessor(): Pid | undefined {
     const { pid, until = 0 } = this.#predecessor ?? {};
@@ -163,14 +171,15 @@ export class Seat {
       if (sleeper === undefined || !this.#isOpen) return;
       process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
       await this.#successor(sleeper).catch(() => undefined);
-      // Wait in steps, so that a stall of this process does not use up the whole time.
+      // Give the next holder time to replace our members. Many short timers are used instead of one long timer, so
+      // that time during which our event loop is blocked does not count.
       for (let waited = 0; waited < SWAP_MS; waited += CHECK_MS) await pause(clock, CHECK_MS);
     } finally {
       this.#withdraw();
     }
   }
 
-  /** Resolves when another bridge has taken the seat, or when no bridge is likely to. */
+  /** Resolves when another bridge has taken the seat, or when it is unlikely that any bridge will take it. */
   async #successor(sleeper: Pid): Promise<void> {
     const { name, clock } = this.#context;
     const hasRival = (): boolean => [...this.#node.bridges.values()].some((other) => !other.isStopping);

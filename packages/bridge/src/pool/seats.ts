@@ -15,7 +15,10 @@ export interface SeatedGroups {
   /** The cluster that has the members, and the bridge's scope there. */
   readonly to: Router;
   readonly there: PgScope;
-  /** The bridge's registered scope in the cluster that sees the groups. It must hide its members from OTP nodes. */
+  /**
+   * The bridge's registered scope in the cluster that the groups are exported to. This scope must hide its members from
+   * OTP nodes.
+   */
   readonly here: PgScope;
   /** Members that a node must not see even while we hold its seat. */
   readonly hides: NonNullable<PgOptions["hides"]>;
@@ -44,7 +47,7 @@ export class Seats {
   readonly #process: Process;
   readonly #seatContext: SeatContext;
   readonly #seats = new Map<ListedNode, Seat>();
-  /** Stops copying the groups to the registered scope, which serves the nodes that cannot hold seats. */
+  /** Stops copying the groups to the registered scope. That scope announces them to the nodes that do not run OTP. */
   #stopCopying: (() => void) | undefined;
 
   constructor(groups: SeatedGroups, context: SeatsContext) {
@@ -93,8 +96,8 @@ export class Seats {
   }
 
   /**
-   * Whether a broadcast would reach the members' cluster. It would not if the bridge of that cluster's site is
-   * stopping.
+   * Whether a broadcast would reach the members' cluster. Delivery is impossible if that cluster is at another site
+   * whose bridge is stopping.
    */
   get delivery(): "possible" | "silent" | "impossible" {
     const { to, there } = this.groups;
@@ -119,9 +122,7 @@ export class Seats {
     this.#serveOtherNodes();
   }
 
-  /**
-   * Must be called when {@link SeatedGroups.hides} has changed for a node. It does not affect a handover in progress.
-   */
+  /** Must be called when {@link SeatedGroups.hides} has changed for a node. A handover in progress is not affected. */
   refresh(node: Atom): void {
     if (this.#holds(this.#context.nodes.get(node))) this.scope.refresh(node);
   }
@@ -146,8 +147,8 @@ export class Seats {
   }
 
   /**
-   * Announces the groups to non-OTP nodes, which have no seats. The bridge that holds the seat on the cluster's first
-   * OTP node does this, through its registered scope.
+   * Announces the groups to the nodes that do not run OTP and therefore have no seats. Only the bridge that holds the
+   * seat on the cluster's first OTP node makes these announcements.
    */
   #serveOtherNodes(): void {
     const nodes = [...this.#context.nodes.values()];

@@ -14,7 +14,8 @@ const ANY = atom("_");
 type Listing = "served" | "silent" | "missing";
 
 /**
- * Exchanges lists with the bridge of another site, with or without a pool. Each bridge publishes what it can serve to the other.
+ * Tells another site's bridge which names and modules we can serve, and receives that bridge's list in return. This
+ * happens with or without a pool.
  *
  * An older bridge has no list, and would log a request for it as a denied signal. So each side first sends a greeting that an
  * older bridge ignores, followed by a barrier. If the barrier is answered and no greeting has arrived, the peer has no list.
@@ -25,7 +26,7 @@ export class SiteList {
   readonly #list: ServiceList;
   readonly #unsubscribes: readonly (() => void)[];
   #peer: "unknown" | "asked" | "lists" = "unknown";
-  /** A cache, because routes ask about the same terms for every call. */
+  /** Caches lookups in the other site's list, because routes look up the same terms for every call. */
   #answers = new WeakMap<object, Listing>();
 
   constructor(router: Router, logger: Logger, clock: Clock) {

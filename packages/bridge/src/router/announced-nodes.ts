@@ -4,14 +4,14 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { MirroredNode } from "./cluster.ts";
 import type { Delivery } from "./delivery.ts";
 
-/** The caches are limited because a peer can make up any number of names. */
+/** The maximum size of each cache. A limit is needed because a peer can make up any number of names. */
 const MAX_CACHED = 10_000;
 
 // All traffic between two sites shares one connection, so a signal has to say which node it is for. A name registered
 // on a particular node is sent as `orders@billing1@10.0.0.5`, and a request to run a function on that node uses the
 // module `erpc@billing1@10.0.0.5`.
 
-/** Appends the node to names that are registered on one node of another site. */
+/** Turns a registered name into the `name@node` form, which addresses one particular node of another site. */
 export class NamesAtNode {
   readonly #node: string;
   readonly #written = new Map<Atom, Atom>();
@@ -33,7 +33,7 @@ export class NamesAtNode {
   }
 }
 
-/** The nodes that we have announced to another site. Parses incoming names that have one of them appended. */
+/** The nodes that we have announced to another site. This class also parses incoming names of the form `name@node`. */
 export class AnnouncedNodes {
   readonly #nodes = new Map<string, MirroredNode>();
   readonly #read = new Map<Atom, { readonly name: Atom; readonly node: MirroredNode } | undefined>();
@@ -48,7 +48,7 @@ export class AnnouncedNodes {
     this.#read.clear();
   }
 
-  /** Strips the node from the signal's name or module, and records it as the node that the signal is for. */
+  /** Splits an incoming `name@node` or `module@node`, and records the node as the signal's destination. */
   resolve(delivery: Delivery): void {
     const { signal } = delivery;
     const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;

@@ -37,7 +37,8 @@ export class BridgedCluster implements ClusterNames {
   /** Whether the cluster belongs to another site. */
   isRemote = false;
   /**
-   * For a cluster at another site: the node names that its bridge has announced, keyed by the creation in their pids.
+   * For a cluster at another site, the node names that the site's bridge has announced. The key is the creation in each
+   * node's pids.
    */
   readonly nodeNames = new Map<number, Atom>();
   /** Whether the bridge dials this node itself, because it is configured or discovery has found it. */
@@ -52,8 +53,8 @@ export class BridgedCluster implements ClusterNames {
   /** The number of links, monitors and spawn requests from this cluster's processes to other clusters. */
   readonly load = { relations: 0 };
   /**
-   * Counts this cluster's signals that were forwarded, that found no receiver or node, and that hit a limit (by error
-   * code).
+   * Counts this cluster's signals by outcome. `undeliverable` means that the receiver or its node was missing.
+   * `overLimit` is keyed by error code.
    */
   readonly counters = { forwarded: 0, undeliverable: 0, overLimit: new Map<string, number>() };
   /** Limits the memory used by partly received messages from this cluster's nodes. */
@@ -62,7 +63,7 @@ export class BridgedCluster implements ClusterNames {
   readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
   /** Limits the memory used by this cluster's signals while they wait for a connection. */
   readonly waitingBudget: WaitingBudget;
-  /** For a cluster at another site: set until that site has announced its nodes. The cluster's signals wait for it. */
+  /** Set while we wait for another site to announce its nodes. Signals from that site wait for this promise. */
   settling: Promise<unknown> | undefined;
   readonly #common: Common;
   readonly #directions = new Map<BridgedCluster, Direction>();
@@ -204,14 +205,14 @@ export interface Direction {
   readonly to: BridgedCluster;
   readonly translator: Translator;
   /**
-   * Reusable buffers for copying a signal's body and trace token. A large message keeps `body` while it is being
-   * copied, and `body` is then replaced with a new buffer.
+   * Reusable buffers for copying a signal's body and trace token. A large message takes over the `body` buffer, and a
+   * new buffer is created for later signals.
    */
   body: CopiedTerm;
   readonly token: CopiedTerm;
   readonly traffic: UnnamedTraffic;
   readonly queues: SignalQueues;
-  /** A configuration reload replaces this. */
+  /** The rules for this direction. A configuration reload replaces the object. */
   policy: DirectionPolicy;
 }
 
@@ -222,8 +223,8 @@ export interface MirroredNode {
   readonly cluster: BridgedCluster;
   readonly node: Atom;
   /**
-   * Set for a node at another site, in which case `node` is that site's bridge. Converts a registered name to the
-   * `name@node` form that the other bridge expects.
+   * Converts a registered name to the `name@node` form that another site's bridge expects. It is set only if the
+   * mirrored node is at another site, in which case `node` is that site's bridge.
    */
   readonly names?: { of(name: Atom): Atom } | undefined;
 }

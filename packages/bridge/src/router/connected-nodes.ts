@@ -4,20 +4,23 @@ import { internWeakly } from "@isthmus/etf/raw";
 import { parseNodeName } from "@isthmus/wire";
 import { NameBudget } from "./name-budget.ts";
 
-/** How many nodes are remembered. Connected nodes are never evicted. Each node's name budget can take 1 MiB. */
+/**
+ * How many nodes are remembered. A limit is needed because each node's name budget can take 1 MiB. Connected nodes are
+ * never evicted.
+ */
 const MAX_SEEN = 1000;
 
 /** The latest incarnation of a node that is or was connected. */
 interface SeenNode {
   readonly creation: number;
   readonly isBridge: boolean;
-  /** The address that it connected from or was dialled at. */
+  /** The address that the node connected from, or that we dialled. */
   readonly address: string;
   /** The atoms and functions that the node already knows. */
   readonly budget: NameBudget;
 }
 
-/** Tracks a cluster's nodes that are connected to the bridge, and remembers recently connected ones. */
+/** Tracks a cluster's nodes that are connected to the bridge, and remembers the nodes that were connected recently. */
 export class ConnectedNodes {
   /** Changes when a node connects or disconnects, or when discovery reports different nodes. */
   version = 0;
@@ -49,7 +52,8 @@ export class ConnectedNodes {
   }
 
   /**
-   * Returns the node's budget of new atoms and functions. It survives a reconnect, and resets when the node restarts.
+   * Returns the node's budget of new atoms and functions. The budget survives a reconnect, and resets when the node
+   * restarts.
    */
   budget({ peer, peerCreation: creation, peerIsBridge: isBridge, remoteAddress }: Connection): NameBudget {
     const known = this.seen.get(peer);

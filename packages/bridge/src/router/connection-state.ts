@@ -32,8 +32,7 @@ export class ConnectionState {
   /** Requests to run a function on this node that have no reply yet. */
   readonly spawns = new Map<string, PendingSpawn>();
   /**
-   * Monitors, links and `rex` calls from this node's processes that are still queued for the other node, by
-   * `relationKey`.
+   * Monitors, links and `rex` calls from this node's processes that are still queued. The key comes from `relationKey`.
    */
   readonly waiting = new Map<string, Delivery>();
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
@@ -74,8 +73,8 @@ export class ConnectionState {
 }
 
 /**
- * Builds the map key of a link. `own` is the process on this connection's node. The key has six words, more than any
- * reference, so link keys and monitor keys can share a map.
+ * Builds the map key of a link. `own` is the process on this connection's node. A link key is longer than the key of
+ * any monitor, so the two kinds of key can share a map.
  */
 export function linkKey(own: Pid, other: Pid): string {
   const words = [own.id, own.serial, other.creation, other.id, other.serial, 0];

@@ -67,18 +67,18 @@ export function checkRelationLimit(
 ): void {
   const { maxRelations: limit } = limits;
   const size = states.get(source)?.size ?? 0;
-  // For another site, that site's bridge applies the per-node limit.
+  // The bridge of another site may use the whole limit, because it applies the per-node limit to its own nodes.
   const share = cluster.isRemote ? limit : limit / NODE_SHARE;
   if (size + 1 <= limit / OWN_SHARE || (size < share && cluster.load.relations < limit)) return;
   throw bridgeError(
     "RELATION_LIMIT",
-    `${source.peer.text} of ${cluster.id} already has ${size} links and monitors to other clusters. Look for a process that never removes them, or raise max_relations.`,
+    `${source.peer.text} of ${cluster.id} already has ${size} links and monitors to other clusters. Look for a process that keeps adding links or monitors without removing them, or raise max_relations.`,
     { context: { cluster: cluster.id, node: source.peer.text, limit } },
   );
 }
 
 /**
- * Charges the node of `source` for any new atoms, functions and node names in the next copy.
+ * Makes the next copy count its new atoms, functions and node names against the budget of the sending node.
  * @returns the encodings that `target` can decode
  */
 export function chargeNames(

@@ -10,7 +10,7 @@ import {
 /** Describes a receiver that supports every encoding. Used for copies that are inspected but never sent. */
 export const ANY_TARGET: TermTarget = { node: atom(""), wide: true, records: true, atomCache: true };
 
-/** Copies of this size or larger are passed on by reference. */
+/** Copies of this size or larger are handed to the connection as they are, instead of being copied again. */
 const LARGE_BYTES = 32 * 1024;
 
 /**
@@ -59,8 +59,8 @@ export class CopiedTerm implements BodySource {
   }
 
   /**
-   * Copies a part of a signal other than its body. Atoms are written in full, because the atom cache references belong
-   * to the body.
+   * Copies a part of a signal other than its body. Atoms are written out as text, because only the body may refer to
+   * the atom cache.
    */
   copyInFull(signal: Signal, start: number, end: number, target: TermTarget): this {
     return this.copy(signal, start, end, { ...target, atomCache: false });

@@ -13,8 +13,8 @@ import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
 
 /**
- * One signal on its way to another cluster. Each router reuses a single instance for every signal. A signal that must
- * wait gets its own instance from {@link Delivery.keep}.
+ * One signal on its way to another cluster. Each router reuses a single `Delivery` for all signals. A signal that must
+ * wait gets a separate `Delivery` from {@link Delivery.keep}.
  */
 export class Delivery {
   /** The sending cluster. */
@@ -66,9 +66,12 @@ export class Delivery {
   // Fields set when the signal is queued:
   /** The time when the signal was queued. */
   since: number | undefined;
-  /** The signal's sequence number among its cluster's queued signals, or 0 if it was never queued. */
+  /** The signal's position in the order in which its cluster's signals were queued, or 0 if it was never queued. */
   queued = 0;
-  /** Set on a queued link whose process has since exited. Called with the link's record once the link is made. */
+  /**
+   * Set if this is a queued link request whose sender has exited in the meantime. It is called once the link is
+   * recorded.
+   */
   onLinked: ((link: ClusterLink) => void) | undefined;
 
   constructor(cluster: BridgedCluster) {
@@ -100,7 +103,7 @@ export class Delivery {
     return kept;
   }
 
-  /** From the sender's cluster to the receiver's. */
+  /** The direction from the sender's cluster to the receiver's cluster. */
   get direction(): Direction {
     if (this.resolved === undefined)
       throw new TypeError(
@@ -113,7 +116,7 @@ export class Delivery {
     this.resolved = direction;
   }
 
-  /** {@link Delivery.node}, for steps that run after the node has been resolved. Throws if it has not. */
+  /** Like {@link Delivery.node}, but throws if the node has not been resolved yet. */
   get receiverNode(): Atom {
     return required(this.node, "the receiver's node");
   }

@@ -52,8 +52,8 @@ export class FailedSignals {
       this.#answerRelation(delivery, reason);
       return;
     }
-    // For a reply, the waiting caller is the receiver. If the body was not copied the operation is unknown, so the
-    // message could be either a request or a reply.
+    // For a reply, the caller to notify is the message's receiver. If the body was never copied, we do not know the
+    // operation, and the message could be either a request or a reply.
     const mayBeReply = !isRpc && (operation < 0 || operation === OPERATION.REPLY || to instanceof Reference);
     const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
     const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
@@ -81,8 +81,8 @@ export class FailedSignals {
   }
 
   /**
-   * Denies a signal that caused an error, for example because its body is malformed or a limit was reached. If the
-   * error is not an `IsthmusError`, it is unexpected and closes the sender's connection.
+   * Denies a signal that caused an error, for example because its body is malformed or a limit was reached. Any error
+   * other than an `IsthmusError` is unexpected, and closes the sender's connection.
    */
   denyAfter(error: unknown, delivery: Delivery): void {
     delivery.hasFailed = true;
@@ -102,8 +102,8 @@ export class FailedSignals {
   }
 
   /**
-   * Denies a message that was truncated on arrival, because the message or its label exceeded a limit, or because the
-   * memory was needed for other messages.
+   * Denies a signal that was not read in full. Either its body, trace label or spawn options exceeded a limit, or other
+   * incoming messages had used up the available memory.
    */
   denyOversized(delivery: Delivery): void {
     const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
@@ -153,14 +153,17 @@ export class FailedSignals {
     });
   }
 
-  /** Writes an answer, ordered after the signals that the receiver has already sent to this sender. */
+  /**
+   * Writes the bridge's answer to an undelivered signal. The answer must not overtake signals that the intended
+   * receiver has already sent to the sender.
+   */
   #inOrder({ source, resolved, node, to }: Delivery, reason: Reason, write: () => void): void {
     const direction = resolved?.to.direction(resolved.from);
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
-    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. If the queue is full,
-    // other answers are also written at once, because nothing else limits their number.
+    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. Other answers also skip
+    // the queue if it is full, because they could otherwise pile up without limit.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
     if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) write();
     else notify(this.#context, { direction, source: other, sender: to, target: source }, write);

@@ -35,7 +35,10 @@ export interface ForwarderParts {
 export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly #context: RouterContext;
-  /** When each of our nodes last failed to connect to a node, as a {@link Delivery.queued} sequence number. */
+  /**
+   * For each queue and each of our nodes, the {@link Delivery.queued} sequence number at the time of the last failed
+   * dial.
+   */
   readonly #failedDials = new WeakMap<SignalQueue, Map<HiddenNode, number>>();
   #lastQueued = 0;
 
@@ -44,7 +47,7 @@ export class Forwarder {
     this.#context = parts.context;
   }
 
-  /** Forwards a signal that has just arrived. `delivery` may be reused afterwards. */
+  /** Forwards a signal that has just arrived. The caller may reuse `delivery` as soon as this returns. */
   forward(delivery: Delivery): void {
     const { source, signal, queue } = delivery;
     if (signal.missingBytes > 0) {
@@ -57,8 +60,8 @@ export class Forwarder {
 
   /**
    * Drops and answers a signal that has to wait, if its queue is stalled and the waiting limit is reached. The queue
-   * then drops all further signals until it makes progress again, so that the receiver gets a prefix of what was sent,
-   * with no gaps.
+   * then drops all further signals until it makes progress again, so that the receiver never gets a later signal after
+   * missing an earlier one.
    * @returns whether the signal was dropped
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
@@ -79,7 +82,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Moves a signal through as many steps as possible now. Call it again until it returns true. */
+  /** Moves a signal through as many steps as possible now. The caller must repeat the call until the result is true. */
   advance(delivery: Delivery): Progress {
     try {
       const progress = this.#connect(delivery);
@@ -135,10 +138,12 @@ export class Forwarder {
     let target = egress.connection(node);
     if (target === undefined) {
       const failedAt = delivery.queue && this.#failedDials.get(delivery.queue)?.get(egress);
-      // When a dial fails, all signals that were waiting for it fail too. A signal that arrived later dials again.
+      // When a dial fails, all signals that were waiting for it fail too. A signal that arrives later triggers a new
+      // dial.
       if (failedAt === undefined || delivery.queued === 0 || delivery.queued > failedAt)
         return { reason: "connection", until: this.#dial(delivery, egress) };
-      // A message may leave from any of our nodes, so the bridge's own node sends it if the mirror cannot connect.
+      // If the mirror cannot connect, the bridge's own node sends the message. Unlike links and monitors, messages can
+      // use any connection.
       if (signal.kind === SIGNAL.SEND) target = direction.to.node.connection(node);
     }
     if (target === undefined) this.#parts.failed.unreachable(delivery);
@@ -183,8 +188,8 @@ export class Forwarder {
     delivery.trace = decision.trace;
     const size = signal.bodyEnd > signal.bodyStart ? body.out.length : 0;
     const found = size > 0 ? body.found : 0;
-    // A native record is converted to a tuple for nodes that cannot decode it. The decision can then differ between
-    // group members, so it is not cached.
+    // Do not cache the decision for a message with a native record. The record becomes a tuple for nodes that cannot
+    // decode it, so the decision can differ between group members.
     const before = (found & FOUND.RECORD) === 0 ? decided?.get(decision) : undefined;
     if (before !== undefined) return before;
     const verdict = this.#context.audit.apply(decision, size, found, delivery);
@@ -204,7 +209,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Sends an allowed signal. Flow control counts the bytes written, which can far exceed the bytes received. */
+  /** Sends an allowed signal. Flow control counts the bytes written, which can be many more than the bytes received. */
   #forward(delivery: Delivery, target: Connection): void {
     const { frames } = target.signals;
     const before = frames.bytes;
@@ -234,8 +239,8 @@ export class Forwarder {
     }
     if (!isOwn || kind === SIGNAL.SEND || direction.translator.pid(from).node.text === target.localName)
       return true;
-    // With full trust, a pid keeps its node name after its mirror has stopped. No connection can then carry its links
-    // or monitors.
+    // With full trust, a pid keeps its node name after that node's mirror has stopped. A BEAM accepts links and
+    // monitors from such a pid only through the mirror, so they cannot be delivered.
     this.#parts.failed.answer(delivery, NOCONNECTION);
     return false;
   }

@@ -12,13 +12,16 @@ import { waitForBacklog } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
 import type { Forwarder } from "./forwarder.ts";
 
-/** The fixed cost of one copy, which is added to the message size. */
+/** The fixed cost of one copy, expressed in bytes. It is added to the message size. */
 const COPY_BYTES = 1024;
-/** The total cost of the copies that are made before the clock is checked again. */
+/** How many bytes are copied between two checks of the clock. */
 const STEP_BYTES = 64 * 1024;
 /** The part of a node's send queue that group messages leave free for other senders. */
 const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
-/** Each queued message turns into many copies, so its sender is paused early. */
+/**
+ * The sender is paused once it has this many bytes queued. The threshold is low because each group message turns into
+ * many copies.
+ */
 const BACKPRESSURE_BYTES = 1024 * 1024;
 
 /** A message for the members of a group in another cluster. */
@@ -94,7 +97,7 @@ function sendToMembers(
       delivery.to = members[next] as Pid;
       const progress = forwarder.advance(delivery);
       if (progress !== true) return progress;
-      // The other members would hit the same error.
+      // After a failure, skip the remaining members, because they would hit the same error.
       next = delivery.hasFailed ? members.length : next + 1;
     }
     return next === members.length;

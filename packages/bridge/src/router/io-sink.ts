@@ -8,8 +8,9 @@ const EOF = atom("eof");
 const ENOTSUP = tuple(atom("error"), atom("enotsup"));
 
 /**
- * The group leader of functions that were called from another cluster. It drops their output, and answers `eof` when they read.
- * The caller's own group leader cannot be used, because an io request can make it apply any function.
+ * Starts the group leader for functions that are called from another cluster. This process discards their output and
+ * answers reads with `eof`. The caller's own group leader is not safe to use, because an io request can make it run any
+ * function.
  */
 export function startIoSink(node: HiddenNode): Process {
   return node.spawn({

@@ -9,12 +9,13 @@ const WORDS = ["atoms", "functions"] as const;
 
 type Used = [atoms: number, functions: number];
 
-/** The nodes of another site share one connection here, so the per-node limit is left to that site's bridge. */
+/** The cluster that sends the names. If it is at another site, only that site's bridge can apply the per-node limit. */
 type SendingCluster = { readonly id: string; readonly isRemote: boolean };
 
 /**
  * Limits how many new atoms and functions other clusters may send to one node until it restarts. Each sending node has
- * a budget. Each sending cluster also has one, because a peer with the cookie could make up more node names.
+ * a budget. Each sending cluster has a budget too, because a peer with the cookie could get more budgets by making up
+ * node names.
  */
 export class NameBudget {
   readonly names = new KnownNames((kind) => this.#charge(kind));
@@ -22,14 +23,15 @@ export class NameBudget {
   #cluster!: SendingCluster;
   #node!: Atom;
 
-  /** Sets the sender that is charged for new names. */
+  /** Sets the sender whose budget is used for new names. */
   chargeTo(cluster: SendingCluster, node: Atom): void {
     this.#cluster = cluster;
     this.#node = node;
   }
 
   /**
-   * Charges for an atom that is sent outside a message body, such as a registered name, a module or a function name.
+   * Counts against the sender's budget an atom that is sent outside a message body, such as a registered name, a module
+   * or a function name.
    * @throws IsthmusError `NAME_LIMIT`
    */
   charge(cluster: SendingCluster, node: Atom, name: Atom): void {
@@ -55,7 +57,7 @@ export class NameBudget {
     if (used.all[kind] >= max || (!isRemote && own[kind] >= max / NODE_SHARE)) {
       throw bridgeError(
         "NAME_LIMIT",
-        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process there that creates them, for example with list_to_atom/1.`,
+        `${this.#node.text} of ${id} has sent too many new ${WORDS[kind]}. Look for a process on that node that creates ${WORDS[kind]} dynamically, for example with list_to_atom/1.`,
         { context: { cluster: id, node: this.#node.text, limit: max } },
       );
     }

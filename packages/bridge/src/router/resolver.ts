@@ -49,7 +49,7 @@ export class Resolver {
     const cluster = this.#cluster;
     const { source, signal, mirrored } = delivery;
     const { to } = signal;
-    // This is another bridge's barrier. Our own node answers it, which confirms that we have read everything before it.
+    // This is another bridge's barrier. Our own node answers it, which confirms that we have read all earlier signals.
     if (to === BARRIER) return "ours";
     if (to instanceof Atom)
       return mirrored === undefined ? this.#name(delivery, to) : this.#mirrored(delivery, to, mirrored);
@@ -67,7 +67,7 @@ export class Resolver {
     const remote = cluster.map.get(to.node, to.creation);
     const own = remote && openProxy(cluster.map, to, remote);
     if (own === undefined) {
-      // This also happens for a proxy from an earlier run that had no state file.
+      // Either the proxy pid is forged, or it comes from an earlier run of the bridge that had no state file.
       failed.deny(delivery, "a forged or outdated process identifier");
       return "done";
     }
@@ -91,12 +91,12 @@ export class Resolver {
     if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
       const route = exported.pick(source, signal);
-      // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for that
-      // name.
+      // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for
+      // `orders`.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {
         failed.log(
           delivery,
-          "a name for another site must not contain a node name",
+          "a registered name at another site must not have the form name@node@host",
           "a name on one node of another site",
         );
         failed.answer(delivery, NOPROC);
@@ -137,7 +137,9 @@ export class Resolver {
     return "done";
   }
 
-  /** Resolves a request to run a function. Monitors of `rex` are dropped, because our `rex` never exits. */
+  /**
+   * Resolves a request to run a function. A monitor of the bridge's `rex` is ignored, because that process never exits.
+   */
   #function(delivery: Delivery): Resolved {
     const { kind, missingBytes } = delivery.signal;
     if (kind !== SIGNAL.SPAWN_REQUEST && kind !== SIGNAL.SEND)
@@ -149,7 +151,7 @@ export class Resolver {
     return "done";
   }
 
-  /** Leaves pings to our own node, and denies requests to run functions. */
+  /** Handles a message to `net_kernel`. Our own node answers pings, and requests to run functions are denied. */
   #netKernel(delivery: Delivery): Resolved {
     this.#classify(delivery);
     if (delivery.operation !== OPERATION.SPAWN) return "ours";
@@ -181,8 +183,8 @@ export class Resolver {
   }
 
   /**
-   * Copies the body of a message that is not forwarded.
-   * @returns false if it is too large
+   * Copies the body of a message that will not be forwarded, so that it can be classified.
+   * @returns false if the body is too large
    */
   #read(delivery: Delivery): boolean {
     const { bodyStart, bodyEnd, missingBytes } = delivery.signal;

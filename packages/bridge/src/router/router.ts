@@ -70,13 +70,13 @@ import { Routes } from "./targets/routes.ts";
 /** Forwards one cluster's signals to the other clusters. The top of this file explains how. */
 export class Router extends BridgedCluster implements SignalRouter {
   /**
-   * Whether nodes may connect. False until the bridge's node has started in every cluster, because a node's first
-   * signal could be for any of them.
+   * Whether nodes may connect. This is false until the bridge has joined every cluster, because a node's first signal
+   * could be for any cluster.
    */
   isOpen = false;
-  /** Limits the atoms that other clusters' group and mirror names add to this cluster's nodes. */
+  /** Limits how many atoms the names of groups and mirrors from other clusters may create on this cluster's nodes. */
   readonly foreignNames = new NameBudget();
-  /** For a cluster at another site: which of our nodes that site knows by name. */
+  /** If this cluster is at another site, the nodes that we have announced to that site. */
   readonly announced = new AnnouncedNodes();
   readonly routes: Routes;
   readonly #context: RouterContext;
@@ -145,8 +145,8 @@ export class Router extends BridgedCluster implements SignalRouter {
   }
 
   /**
-   * Handles a signal for our own node, and stops other nodes from killing the bridge's processes. The signal is handled
-   * here so that an error denies the signal instead of closing the connection.
+   * Handles a signal for our own node, and stops other nodes from killing the bridge's processes. We call the node from
+   * here, so that an error only denies the signal and does not close the connection.
    * @returns false for a mirror that is still starting, which must handle the signal itself
    */
   #routeToOwnNode(delivery: Delivery): boolean {
@@ -210,7 +210,7 @@ export class Router extends BridgedCluster implements SignalRouter {
     return to instanceof Pid && to.node === this.self && to.creation === this.creation;
   }
 
-  /** Forwards a message to the members of a group. Failures are not answered. */
+  /** Forwards a message to the members of a group. The sender is not told about failures. */
   forwardToGroup(message: GroupMessage): void {
     forwardToGroup(this.#context, this.#forwarder, message);
   }
@@ -241,13 +241,13 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   /**
    * Handles a closed connection between a node and a mirror. Signals in flight may have been lost, so all of the node's
-   * links and monitors to the mirrored node's processes must fire. That includes those made through the bridge's own
-   * node.
+   * links and monitors to the mirrored node's processes must fire. That includes links and monitors that were made
+   * through the bridge's own node.
    */
   mirrorLost({ peer }: Connection, { cluster, node }: MirroredNode, word: number): void {
     const own = this.node.connection(peer);
     const state = own && this.#context.states.get(own);
-    // A name at another site may be on any of its nodes.
+    // A registered name at another site could be on any of that site's nodes.
     const isMirrored = (connection: Connection, process: Pid | Atom): boolean =>
       connection.peer === node && (!cluster.isRemote || process instanceof Atom || process.creation === word);
     for (const monitor of state?.watching.values() ?? [])

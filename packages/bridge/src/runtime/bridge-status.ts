@@ -40,7 +40,7 @@ export interface ClusterStatus {
   readonly port: number | undefined;
   readonly registered: boolean;
   readonly connected: readonly NodeStatus[];
-  /** The number of node incarnations in other clusters whose processes this cluster knows. */
+  /** The number of entries in this cluster's creation map. Each is one incarnation of a node in another cluster. */
   readonly identities: number;
   /** The number of signals from this cluster that were forwarded. */
   readonly forwarded: number;

@@ -44,9 +44,9 @@ import { keptClusters } from "./kept-clusters.ts";
 import { StateFile } from "./state-file.ts";
 
 /**
- * Starts a bridge. It joins each cluster as a hidden node, and forwards the signals that routes and rules allow. If one
- * of these nodes cannot start, the others are stopped again.
- * @throws IsthmusError `BRIDGE_OPTIONS_INVALID`, `STATE_FILE_FAILED`, and the codes of {@link startNode}
+ * Starts a bridge. It joins each cluster as a hidden node, and forwards the signals that routes and rules allow. If the
+ * bridge cannot join one cluster, it leaves the other clusters again.
+ * @throws IsthmusError `BRIDGE_OPTIONS_INVALID`, `STATE_FILE_FAILED`, or any error that {@link startNode} throws
  */
 export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
   requireValid(options);
@@ -67,14 +67,18 @@ const START = Symbol("start");
 /** A running bridge, as {@link startBridge} returns it. */
 export class Bridge implements AsyncDisposable {
   /**
-   * The compiled options. During a reload this is already the new plan, while `#context.policy` still has the old one.
+   * The compiled options. During a reload this is already the new plan, while `#context.policy` still belongs to the
+   * old plan.
    */
   #plan: Plan;
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #context: RouterContext;
   readonly #state: StateFile;
-  /** The router of a removed cluster is kept, so that its processes' proxy pids are valid again if the cluster comes back. */
+  /**
+   * The routers, by cluster. A removed cluster keeps its router, so that its proxy pids work again if a reload adds the
+   * cluster back.
+   */
   readonly #routers = new Map<string, Router>();
   readonly #members = new Map<string, Member>();
   #sites: Sites | undefined;
@@ -136,7 +140,7 @@ export class Bridge implements AsyncDisposable {
     });
     this.#state = new StateFile(options.stateFile, options.takeover);
     this.#addRouters();
-    // Restore first, because nodes may use their proxy pids as soon as they connect.
+    // Restore the state before starting any node, because peers may use their proxy pids as soon as they connect.
     this.#state.restore(this.#routers);
     this.#configure();
   }
@@ -173,8 +177,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Reports forwarded messages to a listener, up to 200 a second, and counts the rest. There is no cost while no tap is
-   * running.
+   * Reports forwarded messages to a listener, up to 200 a second, and counts the skipped messages. Taps cost nothing
+   * unless one is running.
    * @returns a function that stops the reports
    */
   tap(options: TapOptions): () => void {
@@ -182,11 +186,12 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Changes the options of the running bridge. All routes and rules are replaced at once. Connections, links, monitors and pids stay
-   * valid, and the rules' rate limits and counters start again. The bridge's node in a cluster restarts only if its name, address or
-   * epmd changes. If the reload fails, the previous options apply again. Wait for one reload to finish before you start the next.
-   * @throws IsthmusError the codes of {@link startBridge}, or `NAME_TAKEN` if a `pg` scope's name is already registered
-   * on the bridge's node
+   * Changes the options of the running bridge. All routes and rules are replaced at once. Connections, links, monitors
+   * and pids stay valid, but the rules' rate limits and counters are reset. The bridge's node in a cluster restarts
+   * only if its name, address or epmd changes. If the reload fails, the previous options apply again. Wait for one
+   * reload to finish before you start the next.
+   * @throws IsthmusError any error that {@link startBridge} throws, or `NAME_TAKEN` if a `pg` scope's name is already
+   * registered on the bridge's node
    */
   async reload(changes: ReloadOptions<AnyRouteOptions>): Promise<void> {
     const before = this.#plan;
@@ -219,7 +224,7 @@ export class Bridge implements AsyncDisposable {
       await new Promise<void>((resolve) => this.#clock.after(50, resolve));
     }
     const left = (): number => Math.max(0, deadline - this.#clock.now());
-    // A failed flush has already been logged.
+    // Ignore errors here, because a failed flush has already been logged.
     await Promise.allSettled([
       ...members.map(({ node }) => node.flushed(left())),
       this.#mirrors.flushed(left()),
@@ -251,7 +256,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Switches from one plan to the next. A node restarts only if an option that it cannot change at run time differs.
+   * Switches from one plan to the next. The bridge's node in a cluster restarts only if a changed option cannot be
+   * applied while the node is running.
    */
   async #apply(before: Plan, next: Plan): Promise<void> {
     await this.#stopMembers(before, keptClusters(before, next));
@@ -274,7 +280,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Stops the bridge's nodes in all clusters that are not in `kept`. The groups and mirrors that use them stop first.
+   * Stops the bridge's nodes in all clusters that are not in `kept`. The groups and mirrors that depend on those nodes
+   * are stopped first.
    */
   async #stopMembers({ options }: Plan, kept: ReadonlySet<string>): Promise<void> {
     const stopping = [...this.#members].filter(([id]) => !kept.has(id));
@@ -317,7 +324,10 @@ export class Bridge implements AsyncDisposable {
     }
   }
 
-  /** Switches to the routes, rules and limits of the plan. It is synchronous, so no signal sees a mix of old and new. */
+  /**
+   * Switches to the routes, rules and limits of the plan. It is synchronous, so no signal sees a mix of old and new
+   * settings.
+   */
   #configure(): void {
     const context = this.#context;
     const { policyMode, stateFile, tracing } = this.#plan.options;
@@ -341,7 +351,10 @@ export class Bridge implements AsyncDisposable {
     await this.#sites.configure(trunk, this.#remotes());
   }
 
-  /** Starts the missing nodes. They do not dial yet, because the first signal may be for a cluster whose node has not started. */
+  /**
+   * Starts the bridge's node in each cluster that has none. The nodes do not dial yet, because a peer's first signal
+   * could be for a cluster that the bridge has not joined.
+   */
   async #startMembers(): Promise<void> {
     for (const [id, cluster] of Object.entries(this.#plan.options.clusters)) {
       if (this.#members.has(id)) continue;
@@ -431,7 +444,9 @@ export class Bridge implements AsyncDisposable {
     return isRemote(cluster) ? [] : dialledNodes(id, cluster.hosts ?? [], this.#plan.options);
   }
 
-  /** Describes how a cluster at another site is paired with one of ours. Undefined for a cluster of this site. */
+  /**
+   * Describes how a cluster at another site is paired with one of our clusters. Undefined for a cluster of this site.
+   */
   #joinedAs(id: string): JoinedClusters | undefined {
     return this.#plan.joined.find((one) => one.id === id);
   }

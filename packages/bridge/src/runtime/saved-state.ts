@@ -9,7 +9,10 @@ export const FORMAT = "isthmus state 1";
 /** `[index, cluster, node, creation, ...range]` */
 export type SavedNode = readonly [number, string, string, number, ...number[]];
 
-/** For each cluster, an index that has never been assigned, and the entries of its creation map. */
+/**
+ * The saved state of each cluster. `next` is an index that has never been assigned, and `nodes` holds the entries of
+ * the creation map.
+ */
 export type SavedClusters = Readonly<
   Record<string, { readonly next: number; readonly nodes: readonly SavedNode[] }>
 >;
@@ -34,7 +37,7 @@ export function readState(path: string): SavedState | undefined {
     throw stateError(path, "cannot be read", cause);
   }
   if (process.platform !== "win32" && (statSync(path).mode & 0o007) !== 0)
-    throw stateError(path, `contains a secret key, but is open to every user. Run chmod o= ${path}`);
+    throw stateError(path, `contains a secret key, but all users have access to it. Run chmod o= ${path}`);
   try {
     const state = JSON.parse(text) as SavedState;
     if (isState(state)) return state;
@@ -72,9 +75,9 @@ function isWord(value: unknown): boolean {
 
 /** Advice for system errors whose own message does not say what to do. */
 const ADVICE: Readonly<Record<string, string>> = {
-  EACCES: "Give the user that runs the bridge access to the file and its folder",
-  EPERM: "Give the user that runs the bridge access to the file and its folder",
-  ENOENT: "Create the folder that should contain it",
+  EACCES: "Make sure that the bridge's user can read and write the file and its folder",
+  EPERM: "Make sure that the bridge's user can read and write the file and its folder",
+  ENOENT: "Create the file's folder first",
 };
 
 /** @param cause a system error, whose message is appended to `what` */

@@ -22,9 +22,9 @@ import {
  */
 const RESERVED = 2 ** 20;
 /**
- * Pids and ports may have crossed after the last save, so their ranges are widened when the file is loaded. Each pair
- * is a position in `range` and the amount to add. References need no margin, because their words start at random
- * values.
+ * How much to widen the saved ranges of pids and ports on loading, because more may have crossed after the last save.
+ * Each pair is a position in `range` and the amount to add. References need no margin, because their words start at
+ * random values.
  */
 const GROWTH = [
   [1, 2 ** 21],
@@ -36,17 +36,20 @@ const SAVE_MS = 10_000;
 /** How often the state is published for a standby bridge, and how many of each cluster's newest entries it includes. */
 const PUBLISH_MS = 1_000;
 const MAX_PUBLISHED = 500;
-/** Kubernetes and Consul refuse a larger record, which would also make the lease renewal fail. */
+/**
+ * The maximum size of the published state. Kubernetes and Consul refuse a larger record, and renewing the lease would
+ * then fail too.
+ */
 const MAX_PUBLISHED_BYTES = 200_000;
 /** The number of entries that are processed before yielding to the event loop. */
 const BATCH_SIZE = 512;
-/** System errors that may be temporary, unlike a wrong path. */
+/** System errors that may go away by themselves, such as a full disk. */
 const TEMPORARY_ERRORS = new Set(["ENOSPC", "EDQUOT", "EMFILE", "ENFILE", "ENOMEM", "EIO"]);
 
 /**
  * Stores the key that encrypts proxy pids, and the creation maps. Saving them in a file keeps proxy pids valid across a
  * restart. With `takeover`, the key is derived from a shared secret, and the maps come from the last active bridge.
- * With neither, each start creates a new key and empty maps, and older proxy pids stop working.
+ * Without a file or `takeover`, each start creates a new key and empty maps, and older proxy pids stop working.
  */
 export class StateFile {
   /** Where the state is saved, or undefined if it is not saved. */
@@ -81,8 +84,8 @@ export class StateFile {
   map(cluster: string, self: Atom, limit: number): CreationMap<ClusterNames> {
     // Each cluster gets its own key, so that a proxy works only in the cluster that received it.
     const key = createHmac("sha512", this.#key).update(cluster).digest().subarray(0, KEY_BYTES);
-    // The lease service may be restored from a backup. Continuing from the saved index could then reuse indexes that are
-    // already in pids, so a takeover starts at a random index.
+    // A takeover starts at a random index. The lease service may have been restored from a backup, so continuing from
+    // the saved index could reuse indexes that are already in pids.
     const known = this.#takeover === undefined ? this.#saved[cluster]?.next : undefined;
     const lastIndex = known ?? randomInt(FIRST_INDEX, LAST_INDEX);
     const map = new CreationMap<ClusterNames>(self, key, lastIndex, limit);
@@ -133,8 +136,8 @@ export class StateFile {
       const { code = "" } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
       if (!TEMPORARY_ERRORS.has(code)) throw error;
       this.#report(error);
-      // The next run could read the same old file. Jump to a random index, so that the two runs do not assign the same
-      // indexes.
+      // The save failed, so the next run could read the same old file. Jump to a random index, so that the two runs do
+      // not assign the same indexes.
       for (const map of this.#maps.values()) map.lastIndex = randomInt(FIRST_INDEX, LAST_INDEX);
     }
     const again = (): void => {
@@ -178,8 +181,8 @@ export class StateFile {
     if (present === this.#written) return;
     const draft = `${path}.${process.pid}`;
     try {
-      // Remove any existing file with this name. If another user created it, writing to it could reveal the
-      // key.
+      // Remove any existing file with this name. If another user had created that file, they could read the key that we
+      // write to it.
       await rm(draft, { force: true });
       const file = await open(draft, "wx", 0o600);
       try {
@@ -197,8 +200,8 @@ export class StateFile {
   }
 
   /**
-   * A fingerprint that changes whenever the state does. It works because entries are only added or removed,
-   * and their ranges only grow.
+   * Computes a fingerprint that changes whenever the state changes. A cheap summary is enough, because entries are only
+   * added or removed, and their ranges only grow.
    */
   async #fingerprint(): Promise<string> {
     const extents: string[] = [];
@@ -244,8 +247,8 @@ export class StateFile {
   async #publish({ store }: TakeoverOptions): Promise<void> {
     const newest = new Map<string, RemoteNode<ClusterNames>[]>();
     for (const [id, map] of this.#maps) {
-      // A peer can mention any number of nodes, so put the connected ones last, where they survive
-      // truncation.
+      // Only the last entries are published, so put the connected nodes last. Otherwise a peer could push them out by
+      // mentioning many made-up nodes.
       const [connected, others]: [RemoteNode<ClusterNames>[], RemoteNode<ClusterNames>[]] = [[], []];
       for await (const batch of inBatches(map.entries))
         for (const one of batch) (isConnected(one) ? connected : others).push(one);
@@ -265,8 +268,7 @@ export class StateFile {
   }
 
   /**
-   * Reads the state that the last active bridge published. Returns undefined unless it was signed with our
-   * key.
+   * Reads the state that the last active bridge published. Returns undefined unless the state was signed with our key.
    */
   #published(state = ""): SavedClusters | undefined {
     const [signature = "", text = ""] = state.split(/ (.*)/s, 2);
@@ -284,7 +286,10 @@ function isConnected({ cluster, node, creation }: RemoteNode<ClusterNames>): boo
   return cluster.creationOf(node) === creation;
 }
 
-/** An index that has never been assigned, and is far enough ahead that it will not be reached before the next save. */
+/**
+ * Returns the index at which the next run may start. It is far enough ahead that this run cannot reach it before the
+ * next save.
+ */
 function nextOf({ lastIndex }: CreationMap<ClusterNames>): number {
   return Math.min(LAST_INDEX, Math.ceil((lastIndex + RESERVED / 2) / RESERVED) * RESERVED);
 }

@@ -10,8 +10,8 @@ import type { Router } from "../router/router.ts";
 import { SiteNodes } from "./site-nodes.ts";
 
 /**
- * Ticks are as rare as possible. The trunk itself notices when the other site is down, and the connection must survive
- * short interruptions.
+ * The tick time is very long, so that the connection survives short interruptions. Ticks are not needed, because the
+ * trunk itself notices when the other site is down.
  */
 const TICK_TIME_SECONDS = 86_400;
 /** The size of the metadata, which holds a creation and the flags. */
@@ -26,10 +26,7 @@ export interface RemoteClusterContext {
   readonly clock: Clock;
 }
 
-/**
- * Starts our node in the two-node cluster that the bridges of two sites form. It connects only to the other
- * bridge, over the trunk.
- */
+/** Starts the node that connects to another site's bridge over the trunk. This node has no other connections. */
 export async function startRemoteCluster(context: RemoteClusterContext): Promise<RemoteCluster> {
   const { joined, router, logger, clock } = context;
   const node = await startNode({
@@ -63,7 +60,7 @@ export class RemoteCluster implements Member {
   readonly node: HiddenNode;
   readonly joined: JoinedClusters;
   readonly nodes: SiteNodes;
-  /** The other site's bridge is responsible for reaching all the nodes of its cluster. */
+  /** Always true, because the other site's bridge is responsible for reaching the nodes of its own cluster. */
   readonly isFullyConnected = true;
   /** Our node's creation and flags. The trunk sends these in place of the distribution handshake. */
   readonly metadata: Buffer = Buffer.alloc(METADATA_BYTES);

@@ -6,26 +6,30 @@ import type { Router } from "../router/router.ts";
 
 const SCOPE = "isthmus_nodes";
 /**
- * Limits on what another site may announce. Further members, and group names that contain pids or funs, are ignored.
+ * Limits on what another site may announce. Members beyond the limit are ignored, and so are group names that contain
+ * pids or funs.
  */
 const LIMITS = { maxMembersPerNode: 2000, plainNames: true };
 
 /**
- * A member's serial says what it announces. `MIRRORED` is a node that the other site may mirror. `NAMED` is
- * just the name of a node, which lets the other site detect direct connections.
+ * The serial of an announced pid says what kind of announcement it is. `MIRRORED` means that the other site may mirror
+ * the node. `NAMED` only passes on the node's name, so that the other site can detect direct connections.
  */
 const MIRRORED = 0;
 const NAMED = 1;
 
 /**
- * Exchanges node names between the bridges of two sites, through a `pg` scope. Each node is a group with the node's
- * name, and its member is a fake pid. The pid's id holds the node's creation, and the pid's creation is the one used in
- * the node's proxy pids.
+ * Exchanges node names between the bridges of two sites, through a `pg` scope. For each node there is a group with the
+ * node's name, whose member is a fake pid. The fake pid's id holds the node's real creation. Its creation field
+ * holds the creation of the node's proxy pids.
  */
 export class SiteNodes {
   readonly #scope: PgScope;
   readonly #self: Atom;
-  /** Our nodes whose names have been announced, each with its creation and a function that withdraws it. */
+  /**
+   * The nodes whose names we have announced. Each value holds the node's creation and a function that withdraws the
+   * announcement.
+   */
   readonly #named = new Map<Atom, readonly [number, () => void]>();
 
   /** @param nodeNames see `BridgedCluster.nodeNames` */
@@ -105,8 +109,8 @@ export class SiteNodes {
   }
 
   /**
-   * Calls `listener` once for all of a node's members that change together, because another site may announce
-   * many.
+   * Calls `listener` when a node's members change. Changes that arrive together cause only one call, because another
+   * site may announce many members at once.
    */
   #onMembers(
     serial: number,

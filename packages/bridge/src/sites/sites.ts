@@ -15,11 +15,14 @@ export interface SitesOptions {
   readonly clock: Clock;
 }
 
-/** A link, and the options that it was created with. */
+/** A trunk link to another site, and the options that the link was created with. */
 interface Linked {
   readonly trunk: TrunkLink;
   readonly options: unknown;
-  /** One function per address of the other site. The trunk rereads this array before each attempt to connect. */
+  /**
+   * The functions that open a connection, one for each address of the other site. The trunk rereads this array before
+   * each attempt to connect.
+   */
   readonly open: OpenWire[];
 }
 
@@ -127,7 +130,7 @@ export class Sites {
     if (trunk.listen !== undefined || trunk.nats !== undefined) return this.#acceptor.accept(options);
     throw bridgeError(
       "BRIDGE_OPTIONS_INVALID",
-      `Neither site connects to the other. Give site ${joined.site} an address to dial, or set trunk.listen or trunk.nats.`,
+      `This bridge has no way to connect with site ${joined.site}. Give site ${joined.site} an address to dial, or set trunk.listen or trunk.nats.`,
     );
   }
 }

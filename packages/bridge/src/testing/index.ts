@@ -53,7 +53,10 @@ const START = Symbol("start");
 
 /** Clusters in memory, and the bridge between them. Made by {@link startTestClusters}. */
 export class TestClusters implements AsyncDisposable {
-  /** The bridge's node name, the same in every cluster: `{ name: "orders", node: clusters.bridgeNode }`. */
+  /**
+   * The bridge's node name, which is the same in every cluster. Use it in addresses such as
+   * `{ name: "orders", node: clusters.bridgeNode }`.
+   */
   readonly bridgeNode: string = BRIDGE_NODE;
   /** All log lines of the bridge. */
   readonly log: LogRecord[] = [];
@@ -61,7 +64,8 @@ export class TestClusters implements AsyncDisposable {
   readonly #nodes = new Map<string, HiddenNode>();
   readonly #raw = new Set<RawPeer>();
   /**
-   * Handshakes in progress, keyed by cluster and node pair, so that two nodes that dial each other get one connection.
+   * The handshakes in progress, keyed by cluster and node pair. Two nodes that dial each other at the same time share
+   * one handshake.
    */
   readonly #connecting = new Map<string, Promise<void>>();
   #starting: Promise<Bridge> | undefined;
@@ -155,14 +159,14 @@ export class TestClusters implements AsyncDisposable {
       epmd: false,
       resolver: async ({ full }) => {
         await this.#connect(cluster, await this.#find(cluster, name), full);
-        // The resolver has no address to return, so this dial fails. That is harmless, because the nodes are connected
-        // by now.
+        // The two nodes are now connected in memory. Fail the dial itself, because there is no network address to
+        // return.
         throw noConnection(full);
       },
     } satisfies Omit<NodeOptions, "name">;
   }
 
-  /** Finds a running node. A closed node is recognized by having no processes. */
+  /** Finds a running node. A node that has no processes counts as closed. */
   async #find(cluster: string, name: string): Promise<HiddenNode> {
     const isBridge = name === BRIDGE_NODE;
     const node = isBridge ? (await this.#starting)?.node(cluster) : this.#nodes.get(name);

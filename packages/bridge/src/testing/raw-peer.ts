@@ -23,9 +23,8 @@ const MONITOR_P = 19;
 const DEMONITOR_P = 20;
 
 /**
- * A test peer that can send arbitrary bytes and records the signals it receives. Create it with `TestClusters.raw`. See
- * the
- * [distribution protocol](https://www.erlang.org/doc/apps/erts/erl_dist_protocol.html).
+ * A test peer that can send arbitrary bytes and records the signals it receives. Create it with `TestClusters.raw`. The
+ * wire format is described in the [distribution protocol](https://www.erlang.org/doc/apps/erts/erl_dist_protocol.html).
  */
 export class RawPeer {
   readonly name: string;
@@ -133,10 +132,7 @@ export class RawPeer {
   }
 }
 
-/**
- * Whether this is one of the bridge's own monitors, which find out where a name is registered, and not a forwarded
- * signal.
- */
+/** Whether a signal is a monitor that the bridge itself has sent to find out where a name is registered. */
 function isBridgeMonitor({ elements: [operation, from] }: Tuple): boolean {
   const isMonitor = operation === MONITOR_P || operation === DEMONITOR_P;
   return isMonitor && from instanceof Pid && from.id === 0 && from.serial === 0;

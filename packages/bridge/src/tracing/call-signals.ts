@@ -28,8 +28,8 @@ const EXCEPTIONS: readonly string[] = ["error", "throw", "exit"];
 const reader = new TermReader(HEAD);
 
 /**
- * Whether a signal could be a request, judged without reading its body. With full trust the operation is
- * unknown, so only the receiver is checked.
+ * Whether a signal could be a call's request. The body is not read. With full trust the policy has not determined the
+ * operation, so only the receiver is checked.
  */
 export function mayBeRequest({ operation, to }: Delivery): boolean {
   if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
@@ -46,8 +46,8 @@ export function requestReference({ source, signal }: Delivery): Reference | unde
 }
 
 /**
- * Reads the reference from the tag of `{'$gen_call', {Pid, Tag}, Request}`. In place of `'$gen_call'`, `sys`
- * sends `system` and `gen_event` sends a pid.
+ * Reads the reference from the tag of `{'$gen_call', {Pid, Tag}, Request}`. The first element may also be `system`
+ * (from `sys`) or a pid (from `gen_event`).
  */
 function tagOf(signal: Signal): Reference | undefined {
   if (signal.kind !== SIGNAL.SEND) return undefined;
@@ -66,8 +66,8 @@ export function isGenAnswer(signal: Signal): boolean {
 }
 
 /**
- * Returns the monitor in `{[[alias|Alias]|Monitor], Answer}`. `multi_call` uses one alias for all nodes, so
- * only the monitor identifies the call. Checking a single byte first avoids decoding every other answer.
+ * Returns the monitor in `{[[alias|Alias]|Monitor], Answer}`. `multi_call` uses one alias for all nodes, so only the
+ * monitor identifies the call. A single byte is checked first, so that ordinary answers need no decoding.
  */
 export function multiCallMonitor(signal: Signal): Reference | undefined {
   return signal.bytes[signal.bodyStart + INNER_LIST_AT] === TAG.LIST
@@ -103,8 +103,8 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
 }
 
 /**
- * Returns the function that a forwarded request calls. With full trust the policy has not parsed it, so it is parsed
- * here.
+ * Returns the function that a forwarded request calls. With full trust the policy does not parse requests, so the
+ * request is parsed here.
  */
 export function functionOf({ signal, body, mfa }: Delivery): string | undefined {
   if (mfa !== undefined || signal.kind !== SIGNAL.SPAWN_REQUEST) return mfa;
@@ -135,7 +135,9 @@ export function outcomeOfDown({ bytes, bodyStart, bodyEnd, atomRefs }: Signal, i
   return outcome ?? "exit";
 }
 
-/** Tracing must never cause a signal to be denied, so a term that cannot be read is ignored. */
+/**
+ * Returns the result of `read`, or undefined if the term is malformed. Tracing must never cause a signal to be denied.
+ */
 export function unlessMalformed<T>(read: () => T): T | undefined {
   try {
     return read();

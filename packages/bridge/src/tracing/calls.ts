@@ -38,7 +38,7 @@ interface OpenCall {
   readonly ref: Reference;
   readonly isSpawn: boolean;
   readonly span: Span | undefined;
-  /** The caller's own token. `hasCrossed` says whether it was forwarded to the receiver. */
+  /** The caller's own token. `hasCrossed` says whether the token was forwarded to the receiver. */
   readonly token: KeptToken | undefined;
   readonly hasCrossed: boolean;
   /**
@@ -48,9 +48,9 @@ interface OpenCall {
 }
 
 /**
- * A label that tells the next bridge that this bridge does the sampling, so that calls are not sampled twice.
- * It is attached to an unsampled call only when no label has been sent for {@link LABEL_INTERVAL_MS}, because a label on
- * every call would cost more than the sampling itself.
+ * A special label that tells the next bridge not to sample calls, because this bridge already samples them. The label
+ * is attached to an unsampled call if no label has been sent for {@link LABEL_INTERVAL_MS}. Attaching it to every call
+ * would cost more than the sampling itself.
  */
 const SAMPLED_HERE = { traceId: "f".repeat(32), spanId: "f".repeat(16) };
 const LABEL_INTERVAL_MS = 1000;
@@ -64,17 +64,20 @@ export class Calls implements CallObserver {
   readonly #tracer: Tracer;
   readonly #open = new Map<BridgedCluster, Map<string, OpenCall>>();
   #size = 0;
-  /** Counts open calls by a few bits of their references and callers, so that most answers need no map lookup. */
+  /**
+   * Counts the open calls by a small hash of their reference and of their caller. If an answer's slot is 0, as it
+   * usually is, no map lookup is needed.
+   */
   readonly #slots = new Uint32Array(SLOTS);
   /**
-   * For each connection to another bridge, when we last sent a label (`#labelSentAt`) and last received one
+   * For each connection to another bridge, when we last sent a label (`#labelSentAt`) and when we last received a label
    * (`#labelReceivedAt`).
    */
   readonly #labelSentAt = new WeakMap<Connection, number>();
   readonly #labelReceivedAt = new WeakMap<Connection, number>();
   /**
-   * The reference of the most recent monitor on a process that does not exist. We remember it because the
-   * DOWN may arrive before the request does.
+   * The reference of the most recent monitor on a process that does not exist. We remember the reference because the
+   * monitor's DOWN may arrive before the call's request.
    */
   #missing: Reference | undefined;
 
@@ -95,7 +98,7 @@ export class Calls implements CallObserver {
     } else otherWork.received(to);
     if (answered !== undefined) return token;
     if (!isGroupMessage && mayBeRequest(delivery)) return this.#request(delivery, target);
-    // The caller of an untracked call sent no token, so its answer must not carry one.
+    // If the call is not tracked, its caller sent no token, so the answer must not carry a token either.
     if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
     return copyToken(this.#context(), delivery, target);
   }
@@ -164,8 +167,8 @@ export class Calls implements CallObserver {
   }
 
   /**
-   * Returns the request's label if we should honour it. A label from a node is ignored unless the rule sets
-   * `trace`, while a label from another bridge always counts.
+   * Returns the request's trace label, or undefined if the label must be ignored. A label from an ordinary node is used
+   * only if the rule sets `trace`. A label from another bridge is always used.
    */
   #counted({ cluster, source, trace }: Delivery, label: Label | undefined): Label | undefined {
     if (!cluster.isRemote) return trace ? label : undefined;

@@ -3,23 +3,24 @@ import { type Atom, Pid } from "@isthmus/etf";
 /** A server that has sampled calls in flight. */
 export interface Receiver {
   readonly key: Atom | number;
-  /** The number of messages that the server has received since the first of these calls. */
+  /** The number of messages that the server has received since the first of its sampled calls began. */
   messages: number;
   calls: number;
 }
 
-/** A process is remembered until at least this many other processes have answered after it. */
+/** How many processes each generation of `#answerers` holds. */
 const MAX_ANSWERERS = 65_536;
 
 /**
- * Tracks whether a server has handled other messages during a call, which `tracer.ts` needs to find a span's parent. It
- * counts all messages, sampled or not, without allocating. A hash collision can make two processes look like one, but
- * one process never looks like two.
+ * Tracks whether a server has handled other messages during a call. `tracer.ts` needs this to find a span's parent. All
+ * messages are counted, sampled or not, and counting allocates no memory. After a hash collision two processes share a
+ * count, so a server may look busier than it is, but never less busy.
  */
 export class OtherWork {
   readonly #receivers = new Map<Atom | number, Receiver>();
   /**
-   * The processes that have answered recently, in two generations so that old entries can be dropped cheaply.
+   * The processes that have answered a call recently. They are kept in two sets, so that the older set can be dropped
+   * all at once.
    */
   #answerers = new Set<number>();
   #earlier = new Set<number>();

@@ -24,7 +24,7 @@ export interface ExportStatus {
 
 const MAX_QUEUE = 8192;
 const MAX_BATCH = 512;
-/** How long a span waits for its batch to fill. */
+/** How long a span waits for more spans before its batch is sent. */
 const BATCH_MS = 1000;
 const RETRY: BackoffOptions = { firstMs: 2000, maxMs: 15_000 };
 const MAX_RETRY_AFTER_MS = 30_000;
@@ -41,7 +41,7 @@ const STATUS_ERROR = 2;
 interface Result {
   readonly lost: number;
   readonly problem?: string;
-  /** Set if a retry may succeed. It is the delay that the collector asked for, or 0. */
+  /** Set if a retry may succeed. The value is the delay that the collector asked for, or 0 if it asked for none. */
   readonly retryMs?: number;
 }
 
@@ -54,13 +54,16 @@ export class OtlpExporter {
   /** Each span is encoded when it is added, so that sending a batch does not block the event loop. */
   readonly #queue: string[] = [];
   readonly #lost = { queue_full: 0, unreachable: 0, refused: 0 };
-  /** `closing` ends the pauses between attempts. `closed` follows a second later and aborts the requests. */
+  /**
+   * `#closing` is aborted on shutdown, which ends the pauses between attempts. `#closed` is aborted a second later,
+   * which cancels the requests.
+   */
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #options: OtlpOptions | undefined;
   #exported = 0;
   #problem: string | undefined;
-  /** The reason in the last `spans lost` warning, so that it is not logged again for every batch. */
+  /** The reason given in the last `spans lost` warning. The same reason is not logged again for later batches. */
   #logged: string | undefined;
   #timer: Timer | undefined;
   #sending: Promise<void> | undefined;
@@ -112,7 +115,7 @@ export class OtlpExporter {
   }
 
   async #sendAll(): Promise<void> {
-    // Let the router finish the signal that filled the batch first.
+    // Yield first, so that the router can finish forwarding the signal that filled the batch.
     await undefined;
     for (let least = 1; this.#queue.length >= least; least = this.#closing.signal.aborted ? 1 : MAX_BATCH) {
       const batch = this.#queue.splice(0, MAX_BATCH);
@@ -216,10 +219,13 @@ interface Answer {
 /** Advice for common configuration mistakes, by HTTP status or error code. */
 const HINTS = [
   [/^40[13]$/, "Check tracing.headers"],
-  [/^40[45]$/, "Check the port and the path in its URL"],
+  [/^40[45]$/, "Check the port and the path in the collector's URL"],
   [/^415$/, "Configure the collector to accept JSON as well as protobuf"],
-  [/^EPROTO$/, "The collector may not use TLS. Try an http:// URL"],
-  [/SELF_SIGNED|^UNABLE_TO_/, "Set OTEL_EXPORTER_OTLP_CERTIFICATE to the file with its CA certificate"],
+  [/^EPROTO$/, "The collector does not seem to use TLS. Try an http:// URL"],
+  [
+    /SELF_SIGNED|^UNABLE_TO_/,
+    "Set OTEL_EXPORTER_OTLP_CERTIFICATE to the path of the collector's CA certificate",
+  ],
   [/^HPE_/, "The port does not speak HTTP/1.1, so it may be the collector's gRPC port"],
 ] as const;
 
@@ -228,10 +234,13 @@ function hintFor(what: string | number): string {
   return hint === undefined ? "" : `. ${hint[1]}`;
 }
 
-/** Interprets the collector's response. Its error text is left out, because that may repeat a secret header. */
+/**
+ * Interprets the collector's response. The response's error text is never logged, because it may contain the value of a
+ * secret header.
+ */
 function resultOf({ response: { statusCode: status = 0, headers }, text }: Answer, spans: number): Result {
   if (status >= 200 && status < 300) {
-    // A trace viewer or a login page answers every path with status 200.
+    // Status 200 does not prove success, because a trace viewer or a login page returns 200 for any path.
     if (headers["content-type"]?.startsWith("text/html") && text.includes("<"))
       return { lost: spans, problem: `the collector answers with a web page${hintFor(404)}` };
     const rejected = Math.min(spans, Number(/"rejected_?spans"\s*:\s*"?(\d+)/i.exec(text)?.[1] ?? 0));
@@ -273,7 +282,7 @@ function encode({ traceId, spanId, call, time, ms, cause, hasParent, outcome, an
   };
 }
 
-/** Protobuf's JSON encoding writes 64-bit integers as strings. */
+/** Encodes span attributes. Integers become strings, as protobuf's JSON encoding requires for 64-bit values. */
 function attributes(all: Readonly<Record<string, string | number | undefined>>): object[] {
   return Object.entries(all)
     .filter(([, value]) => value !== undefined)

@@ -48,7 +48,10 @@ export interface Span extends SpanContext {
   readonly time: number;
   /** The start time on the monotonic clock. */
   readonly since: number;
-  /** The span named by the caller's label. It is the parent if `hasParent` is set, and otherwise a link. */
+  /**
+   * The span that the caller's trace label refers to. If `hasParent` is set, that span is the parent. Otherwise it is
+   * exported as a span link.
+   */
   readonly cause: SpanContext | undefined;
   hasParent: boolean;
   /** Undefined until the call has ended. */

@@ -1,6 +1,6 @@
-// Reads and writes the `seq_trace` tokens that carry trace context between processes. A token is `{Flags, Label,
-// Serial, From, PreviousSerial}`, and our label is `{isthmus, Traceparent}`. A process inherits the token of each
-// message that it receives, and attaches it to everything that it sends next.
+// Reads and writes the `seq_trace` tokens that carry trace context between processes. A token is
+// `{Flags, Label, Serial, From, PreviousSerial}`, and our label is `{isthmus, Traceparent}`. A process inherits the
+// token of each message that it receives, and attaches that token to everything that it sends next.
 
 import type { Connection } from "@isthmus/core";
 import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
@@ -16,9 +16,9 @@ import type { SpanContext } from "./span.ts";
 export interface Label extends SpanContext {
   readonly isSampled: boolean;
   /**
-   * Whether the sender set the token on purpose for this signal, in which case `Serial` is 1 and
-   * `PreviousSerial` is 0. A process that received or inherited a token sends it with a higher serial, even
-   * after saving and restoring it.
+   * Whether the sender set the token on purpose for this signal, in which case `Serial` is 1 and `PreviousSerial` is 0.
+   * A token that a process has merely inherited always has a higher serial, even if the process has saved and restored
+   * it.
    */
   readonly isDeliberate: boolean;
   /** A BEAM multiplies the serials by 16 on each spawn, so they may be very large or negative. */
@@ -28,7 +28,7 @@ export interface Label extends SpanContext {
 
 /** The serial of a token that was set on purpose (see {@link Label.isDeliberate}). */
 export const FIRST_SERIAL = 1;
-/** A larger token cannot be one of ours, and is not kept for the answer. */
+/** A larger token cannot contain our label, and is not saved for the call's answer. */
 const MAX_TOKEN_BYTES = 1024;
 const ISTHMUS = atom("isthmus");
 /** The W3C `traceparent` format. Later versions may add fields, and an id is never all zeros. */
@@ -65,8 +65,8 @@ export function readLabel({ kind, bytes, tokenStart, tokenEnd, atomRefs }: Signa
 }
 
 /**
- * Builds the token that passes our label to the receiver of a call. Its flags are 0, so a `seq_trace` tracer
- * does not report it.
+ * Builds the token that passes our label to the receiver of a call. The token's flags are 0, so `seq_trace` tracers do
+ * not report the message.
  */
 export function labelToken(
   { direction, signal }: Delivery,
@@ -86,7 +86,8 @@ export function copyToken(
   const { source, signal, direction, trace } = delivery;
   if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels)) return undefined;
   const decodes = chargeNames(context, direction, source, target);
-  // The direction's copier is also used for spawn options, so a signal with options needs a separate copier.
+  // A signal with spawn options needs a separate copier for its token, because the options already use the shared
+  // copier.
   const copy = signal.optionsEnd > 0 ? new CopiedTerm(direction.translator) : direction.token;
   return copy.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
 }
@@ -104,7 +105,8 @@ export class KeptToken implements BodySource {
     const { tokenStart, tokenEnd } = signal;
     if (tokenEnd === 0 || tokenEnd - tokenStart > MAX_TOKEN_BYTES) return undefined;
     const copy = unlessMalformed(() => unchanged.copyInFull(signal, tokenStart, tokenEnd, ANY_TARGET));
-    // Copying resolves references to the atom cache, whose entries may change before the answer arrives.
+    // Save a copy with all atoms written out. References to the atom cache could be out of date when the answer
+    // arrives.
     const bytes = copy && bytesOf(copy);
     return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
   }

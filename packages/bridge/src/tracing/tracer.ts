@@ -7,9 +7,9 @@
 //   - The sender later replies to the labeled span's call. We only know that when the call ends, so possible children wait until then.
 //
 // A server that defers its reply (`noreply`) may get the label back from a worker pool while it is handling a different
-// call. So there is an extra condition if the sender got the label from another process rather than from the bridge: it
-// must have had no other work. That is true if no other message has crossed to the server, or if the sender has replied
-// to nothing else.
+// call. So if the sender got the label from another process rather than from the bridge, the sender must also have had
+// no other work. We assume so if no other message has crossed to the server, or if the sender has replied to nothing
+// else.
 //
 // In all other cases, the label becomes a span link instead of a parent.
 
@@ -32,7 +32,7 @@ export interface TracingStatus extends ExportStatus {
   readonly slowest: readonly SlowCall[];
 }
 
-/** A process with its cluster. The pid alone is not enough, because two clusters can have equal pids. */
+/** A process and its cluster. The pid alone is not enough, because the same pid can exist in two clusters. */
 export interface Sender {
   readonly cluster: BridgedCluster;
   readonly pid: Pid;
@@ -42,9 +42,9 @@ export interface Sender {
 interface PossibleChild {
   readonly span: Span;
   readonly sender: Sender;
-  /** Whether the last token that its sender received came from the bridge. */
+  /** Whether the caller received its most recent token directly from the bridge. */
   readonly isDirect: boolean;
-  /** Whether the server of the possible parent had received no other message in the meantime. */
+  /** Whether the server that handles the possible parent call has received no other message since that call began. */
   readonly isAlone: boolean;
 }
 
@@ -55,24 +55,28 @@ interface OpenSpan {
   readonly receiver: Receiver | undefined;
   /** The server's message count when this request arrived. */
   readonly messages: number | undefined;
-  /** The token serial of the last direct child. The child's reply carries it back to the server. */
+  /**
+   * The serial in the token of the server's most recent nested call. The reply to that call brings the token back to
+   * the server.
+   */
   serial: number | bigint;
 }
 
 /**
- * How many spans may wait for their possible parent to end. Beyond that, a span gets a span link instead of a parent.
+ * How many spans may wait for their possible parent to end. Any further span is exported with a span link instead of a
+ * parent.
  */
 const MAX_UNDECIDED = 16_384;
 /**
- * The maximum number of calls that are sampled because of one stale label. Without this limit, a process that
- * only makes calls would keep the label, and be sampled, forever.
+ * The maximum number of calls that are sampled because they carry the same stale label. A process that only makes calls
+ * never loses its label, so without this limit all its calls would be sampled forever.
  */
 const MAX_FOLLOWERS = 16;
 const MAX_STALE_LABELS = 4096;
 
 /** Creates spans, finds their parents, and hands finished spans to the exporter. */
 export class Tracer {
-  /** Whether `tracing` is configured. Open spans still end after it is turned off. */
+  /** Whether `tracing` is configured. Spans that are already open are still finished after tracing is turned off. */
   isOn = false;
   readonly otherWork = new OtherWork();
   #sample = 0;
@@ -126,8 +130,8 @@ export class Tracer {
     const hasParent = label?.isDeliberate === true;
     const mayWait = label !== undefined && !hasParent && this.#undecided.size < MAX_UNDECIDED;
     const cause = mayWait ? this.#open.get(label.spanId) : undefined;
-    // Trace viewers draw a link within one trace as if it were a parent. So a span that cannot become a child
-    // starts a new trace.
+    // A span that cannot become a child starts a new trace, because trace viewers draw a span link within one trace as
+    // if it were a parent.
     const traceId = hasParent || cause !== undefined ? label!.traceId : randomId(16);
     const span: Span = {
       traceId,
@@ -165,7 +169,8 @@ export class Tracer {
    */
   end(span: Span, outcome: Outcome, answerBytes = 0, answerer?: Sender): void {
     span.outcome = outcome;
-    // We cannot know when a caller without a monitor gave up.
+    // The duration of an unanswered call is unknown, because the bridge cannot see when a caller without a monitor
+    // gives up.
     span.ms = outcome === "unanswered" ? 0 : this.#clock.now() - span.since;
     span.answerBytes = answerBytes;
     const { children, receiver } = this.#open.get(span.spanId)!;

@@ -7,7 +7,7 @@ import type { Traffic } from "./traffic.ts";
 /** A signal that can describe itself for the log. */
 export interface Described {
   describe(): AuditRecord;
-  /** The counters of the signal's route. Their name labels the denial in metrics. */
+  /** The counters of the signal's route. Metrics report a denial under the name of these counters. */
   readonly traffic?: Traffic | undefined;
 }
 
@@ -41,7 +41,7 @@ export class AuditLog {
   readonly #clock: Clock;
 
   constructor(logger: Logger, clock: Clock) {
-    // Bound the rate of log lines, because a peer can invent names and each would be logged.
+    // Limit the rate of log lines. A peer could otherwise flood the log by sending to made-up names.
     this.logger = boundedLogger(logger, clock);
     this.#clock = clock;
     this.denials = new Denials(clock);
@@ -52,7 +52,7 @@ export class AuditLog {
    * log`, a denied signal is logged and then allowed.
    * @param size the body's size in bytes, or 0 if the signal has no body
    * @param found the special kinds of term in the body, as `FOUND` bits
-   * @param signal its `describe` method is called only if the decision is logged
+   * @param signal describes the signal for the log. `describe` is called only if the decision is logged.
    * @returns one of `VERDICT`
    */
   apply(decision: Decision, size: number, found: number, signal: Described): number {
@@ -61,7 +61,10 @@ export class AuditLog {
     return verdict;
   }
 
-  /** Counts what a rule with `mode: log` would have decided, and logs it if that differs from the actual verdict. */
+  /**
+   * Counts what a rule with `mode: log` would have decided, and logs the signal if that decision differs from the
+   * actual verdict.
+   */
   #try(decision: Decision, actual: number, size: number, found: number, signal: Described): void {
     const verdict = judge(decision, size, found);
     const allows = verdict === VERDICT.ALLOWED;
@@ -150,7 +153,10 @@ function recordOf(decision: Decision, verdict: number, found: number, signal: De
   return { ...record, reason: verdict === VERDICT.FUN ? contentReason(decision, found) : REASONS[verdict]! };
 }
 
-/** Explains for the log why a rule denies a term's content. Metrics use a single label for both cases. */
+/**
+ * Explains for the log why a rule denies a term's content, which is either a fun or a native record. Metrics use the
+ * same label for funs and records.
+ */
 export function contentReason(decision: Decision, found: number): string {
   return decision.denies(found & ~FOUND.RECORD)
     ? "contains a fun, which needs a rule with funs: true"

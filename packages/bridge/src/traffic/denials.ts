@@ -10,7 +10,7 @@ export interface DenialCount {
   readonly cluster: string;
   /**
    * The exported name, as in `TrafficStatus`. Names that no route exports are all counted as `(other)`, because nodes
-   * can make up any number of them.
+   * can make up any number of names.
    */
   readonly name: string;
   /** The reason, taken from a fixed set of labels. */
@@ -21,7 +21,7 @@ export interface DenialCount {
 /** How many different denials are remembered for each sending cluster. */
 const MAX_RECENT = 50;
 
-/** Counts denied signals, and remembers the most recent ones. */
+/** Counts denied signals, and remembers the most recent denials. */
 export class Denials {
   readonly #clock: Clock;
   readonly #counts = new Map<string, { -readonly [K in keyof DenialCount]: DenialCount[K] }>();
@@ -32,7 +32,7 @@ export class Denials {
   }
 
   /**
-   * Counts a denial and adds it to the recent ones.
+   * Counts a denial and adds it to the list of recent denials.
    * @param why the metrics label for the reason
    */
   add(record: AuditRecord, why: string, name = "(other)"): void {
@@ -75,7 +75,10 @@ export class Denials {
   }
 }
 
-/** Chooses the denial to evict. A node that invents names pushes out its own denials, not those of other nodes. */
+/**
+ * Chooses the denial to evict, preferring the oldest denial of `node`. A node that makes up names then cannot push out
+ * the denials of other nodes.
+ */
 function nextToEvict(recent: ReadonlyMap<string, { record: AuditRecord }>, node: string): string {
   for (const [kind, { record }] of recent) if (record.node === node) return kind;
   return recent.keys().next().value!;

@@ -1,9 +1,10 @@
 // Counts messages, and measures how long calls take and whether they fail.
 //
 // A caller monitors its server, sends the request, and gets a reply that carries the monitor's reference. A call can
-// therefore be looked up by that reference or by its caller. Both lookups use fixed-size tables, so a call allocates
-// nothing. If a call is still in flight when a newer call needs its slot, it moves to a map, so slow calls are counted
-// correctly even during a flood of fast ones. Function calls are much more expensive anyway, and always use the map.
+// therefore be looked up by that reference or by its caller. These lookups use fixed-size tables, so a call allocates
+// nothing. If a call is still in flight when a newer call needs its slot, the older call moves to a map. Slow calls are
+// therefore counted correctly even during a flood of fast calls. Remote function calls always use the map, because its
+// cost is small compared with theirs.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference } from "@isthmus/etf";
@@ -19,7 +20,10 @@ import { type NodeTraffic, Traffic, type TrafficStatus, UNNAMED, type UnnamedTra
 
 const SLOT_BITS = 13;
 const SLOTS = 1 << SLOT_BITS;
-/** How many numbers identify a call: its reference's creation and three words, and its caller's id and serial. */
+/**
+ * How many numbers identify a call. They are the reference's creation, the reference's three words, and the caller's id
+ * and serial.
+ */
 const WIDTH = 6;
 const NOPROC = atom("noproc");
 /** The size of the longest encoding of `noproc`. */
@@ -37,8 +41,8 @@ interface OpenCall {
 }
 
 /**
- * Keeps the traffic counters. Counters are named only after routes and rules, because nodes can make up any
- * number of other names.
+ * Keeps the traffic counters. Only routes and rules get their own counters. Other names do not, because nodes can make
+ * up any number of names.
  */
 export class TrafficMeter {
   readonly taps = new Taps();
@@ -49,12 +53,12 @@ export class TrafficMeter {
   readonly #nodes: (NodeTraffic | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #keys = new Uint32Array(WIDTH * SLOTS);
   readonly #since = new Float64Array(SLOTS);
-  /** The monitor reference of each slot, which is needed when its call moves to the map. */
+  /** The monitor reference of each slot, which is needed when the slot's call moves to the map. */
   readonly #refs: (Reference | undefined)[] = new Array(SLOTS).fill(undefined);
   /** The slot of each caller's last monitor. */
   readonly #byCaller = new Uint16Array(SLOTS);
   readonly #open = new Map<string, OpenCall>();
-  /** How many calls in the map hash to each slot. This is usually 0, which saves building a key for the lookup. */
+  /** How many calls in the map hash to each slot. The count is usually 0, in which case the map lookup is skipped. */
   readonly #openAt = new Uint32Array(SLOTS);
 
   constructor(clock: Clock) {
@@ -87,7 +91,7 @@ export class TrafficMeter {
     return [...this.#named.values(), ...used].map((one) => one.status());
   }
 
-  /** Records a monitor that may become a call. {@link TrafficMeter.ended} must be called when it ends. */
+  /** Records a monitor that may become a call. {@link TrafficMeter.ended} must be called when the monitor ends. */
   monitored(delivery: Delivery, ref: Reference): void {
     const { creation, words } = ref;
     const { id, serial } = delivery.signal.from as Pid;
@@ -267,8 +271,8 @@ function answeredMonitor({ signal, direction }: Delivery): Reference | undefined
 }
 
 /**
- * Hashes two numbers to a slot. Consecutive values of `b`, such as one caller's references, get slots that are close in
- * memory.
+ * Hashes two numbers to a slot. Consecutive values of `b`, such as the references of one caller, get neighbouring
+ * slots, which is good for the CPU cache.
  */
 function slotOf(a: number, b: number): number {
   return ((Math.imul(a, 0x9e3779b1) >>> (32 - SLOT_BITS)) + b) & (SLOTS - 1);

@@ -52,9 +52,9 @@ export interface TappedMessage {
    * The milliseconds since the request. Set for a call's answer, and for the `DOWN` of a process that did not answer.
    */
   readonly ms?: number | undefined;
-  /** The request or answer, without the `gen_server` envelope. Missing if the message is too large. */
+  /** The request or answer, without the `gen_server` envelope. This field is missing if the message is too large. */
   readonly term?: string;
-  /** The number of messages that were skipped since the previous reported one. */
+  /** The number of messages that were skipped since the last reported message. */
   readonly leftOut: number;
 }
 
@@ -208,8 +208,8 @@ function unwrap(body: Term | undefined, isAnswer: boolean): [string | undefined,
 }
 
 /**
- * Describes a term by its types and sizes only, apart from the leading atom that says what the message is. An
- * example is `{place, integer, binary(5)}`.
+ * Describes a term by its types and sizes only, such as `{place, integer, binary(5)}`. The leading atom is kept,
+ * because it says what kind of message this is.
  */
 function shapeOf(term: Term, syntax: "erlang" | "elixir", depth: number): string {
   if (term instanceof Tuple && depth < MAX_DEPTH) {

@@ -6,7 +6,7 @@ import type { Atom } from "@isthmus/etf";
  */
 export const DURATION_BOUNDS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000] as const;
 
-/** The labels of traffic that has no route. The parentheses keep them apart from exported names. */
+/** The labels of traffic that has no route. The parentheses distinguish these labels from exported names. */
 export const UNNAMED = { pid: "(pid)", rpc: "(rpc)", group: "(group)", mirror: "(mirror)" } as const;
 
 /** The traffic from one cluster to another under one name, since the bridge started. */
@@ -59,7 +59,7 @@ export class Traffic {
     this.name = name;
   }
 
-  /** Counts a call as in flight. Pass the result to `answered` or `failed` when it ends. */
+  /** Counts a call as in flight. When the call ends, pass the returned value to `answered` or `failed`. */
   started(name: Atom): NodeTraffic {
     let node = this.nodes.get(name);
     if (node === undefined) {

@@ -36,5 +36,6 @@ it("dials a remote shell at the address of its host's nodes, and looks up no unk
     "10.0.0.1",
     "10.0.0.66",
   ]);
-  for (const node of ["a@web2", "a@eb1"]) expect(() => hostOf(node)).toThrow("knows no node on the host");
+  for (const node of ["a@web2", "a@eb1"])
+    expect(() => hostOf(node)).toThrow("no known node runs on the host");
 });

@@ -3,12 +3,16 @@ import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 
 /** The name that barriers monitor. No process is ever registered under it. */
 export const BARRIER: Atom = atom("isthmus_barrier");
-/** The words of a barrier's reference. The last word is not used by any proxy or any other reference of our node. */
+/**
+ * The words of a barrier's reference. No other reference of our node has the same last word, so there are no
+ * collisions.
+ */
 const WORDS = [0, 0, 0x62617272];
 
 /**
  * Finds out when a node has processed all the signals sent to it. A barrier is a monitor of a name that does not exist.
- * The node processes signals in order, so its DOWN proves that it has handled everything before the barrier.
+ * The node processes signals in order, so the monitor's DOWN proves that the node has handled everything before the
+ * barrier.
  */
 export class Barriers {
   /** One callback for each unanswered barrier. */
@@ -31,7 +35,7 @@ export class Barriers {
     this.#reached.shift()?.();
   }
 
-  /** Releases everything that waits for a barrier when the connection closes. */
+  /** Called when the connection closes. Resolves the promises of all unanswered barriers. */
   lost(): void {
     for (const resolve of this.#reached.splice(0)) resolve();
   }

@@ -20,7 +20,7 @@ export interface Copying {
 
 /**
  * Copies a signal's body for `target`. A large body may take several calls. If the body mentions a node whose mirror is
- * starting or stopping, the copy restarts once that has finished.
+ * starting or stopping, the copy restarts once the mirror has started or stopped.
  * @throws IsthmusError if the term is malformed or over a limit, or if `target` cannot decode it
  */
 export function copyBody(context: RouterContext, copying: Copying, target: Connection): Progress {
@@ -28,7 +28,8 @@ export function copyBody(context: RouterContext, copying: Copying, target: Conne
   const { translator } = direction;
   const size = signal.bodyEnd - signal.bodyStart;
   const body = copying.partial ?? direction.body;
-  // Call this even for an empty body, because translating a group leader's pid is also charged to the sender.
+  // Call this even if the body is empty. A spawn request also has a group leader's pid, which counts against the
+  // sender's budget when it is translated.
   const decodes = chargeNames(context, direction, source, target);
   let isDone = true;
   copying.body = body;

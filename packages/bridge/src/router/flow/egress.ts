@@ -12,7 +12,9 @@ import type { Confirmation, Sender } from "./signal-queue.ts";
 /** How often a task that waits for a confirmation checks that the node is still reading. */
 const CHECK_MS = 50;
 
-/** The receiving cluster's identity entry for the sender's node. Undefined if no pid of that node has crossed yet. */
+/**
+ * The receiving cluster's creation map entry for the sender's node. Undefined if no pid of that node has crossed yet.
+ */
 function senderEntry(
   { translator }: Direction,
   source: Connection,
@@ -24,9 +26,9 @@ function senderEntry(
 }
 
 /**
- * Returns the egress node: our node in the receiving cluster that forwards the signals of `sender`. This is the mirror
- * of the sender's node if it has one, and otherwise the bridge's own node. The choice matters because a BEAM closes a
- * connection that carries links or monitors from another node's pids.
+ * Returns the egress node: our node in the receiving cluster that forwards the signals of `sender`. If the sender's
+ * node has a mirror, the mirror is the egress node. Otherwise the bridge's own node is. The choice matters because a
+ * BEAM closes a connection that carries links or monitors from another node's pids.
  */
 export function egressOf(direction: Direction, source: Connection, sender: Sender): HiddenNode {
   const { to } = direction;
@@ -69,8 +71,8 @@ export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Conf
   });
   return () => {
     if (isConfirmed) return undefined;
-    // The barrier may be stuck behind a backlog. As long as the node is reading it, senders get backpressure and
-    // nothing is dropped.
+    // The barrier may be stuck behind a backlog. As long as the node is reading that backlog, we pause the senders
+    // instead of dropping signals.
     const isDraining = asked.some(({ flowControl }) => flowControl.isDraining);
     return isDraining
       ? { reason: "backlog", until: atMost(clock, CHECK_MS, answers) }
@@ -89,8 +91,8 @@ export function markWritten({ states }: RouterContext, hop: Hop): void {
 }
 
 /**
- * The mirrors that may have sent this sender's signals. An unknown process at another site could be on any of its
- * nodes.
+ * Returns the mirrors through which this sender's signals may have been forwarded. If the sender is an unknown process
+ * at another site, that can be any mirror of the site's nodes.
  */
 function mirrorsOf({ direction, source, sender }: Hop): Iterable<HiddenNode> {
   if (direction.from.isRemote && !(sender instanceof Pid)) return direction.to.mirrors.values();

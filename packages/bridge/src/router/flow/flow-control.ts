@@ -8,29 +8,35 @@ import type { Barriers } from "./barriers.ts";
 
 /** After this much traffic, a barrier is sent to measure the queueing delay. */
 const BARRIER_BYTES = 64 * 1024;
-/** A connection that has recently sent less than this does not count as flooding. */
+/** A connection that has recently sent fewer bytes than this does not count as flooding. */
 const FLOOD_BYTES = 64 * 1024;
-/** The fixed cost of a signal for its receiver, added to its size. */
+/** The fixed cost of handling one signal, expressed in bytes. It is added to the signal's size. */
 const SIGNAL_BYTES = 100;
-/** The queueing delay that is tolerated on top of the round trip. */
+/** How much longer than the usual round trip a barrier may take before the node counts as slow. */
 const QUEUE_MS = 20;
 /** How often the estimate of the round-trip time may increase. */
 const LEARN_MS = 5000;
-/** How often paused connections are resumed, because they also carry replies that other processes are waiting for. */
+/**
+ * How often paused connections are resumed. They cannot stay paused, because they also carry replies that other
+ * processes are waiting for.
+ */
 const PAUSE_MS = 50;
 /**
- * `PAUSE_MS` is split into this many timers. When the bridge itself is busy, each timer gives the receiver another
- * chance to show that it is reading.
+ * `PAUSE_MS` is split into this many shorter timers. If the bridge itself is busy, a single timer could fire before the
+ * event loop has written anything, and the node would seem to have stopped reading.
  */
 const TIMERS = 5;
 /** Node.js reads this much from a connection at a time, or more if that is needed to complete a message. */
 const CHUNK_BYTES = 64 * 1024;
 /**
  * A node is making progress if it reads `readBytes` within `window` periods of `PAUSE_MS`. After `maxIdle` periods
- * without progress, senders no longer wait for it.
+ * without progress, senders are no longer paused for that node.
  */
 const NODE = { readBytes: 1024 * 1024, window: 1, maxIdle: 2 };
-/** A trunk to another site is slower, and may reconnect. */
+/**
+ * The same thresholds for a trunk to another site. They are more lenient, because a trunk is slower and may have to
+ * reconnect.
+ */
 const SITE = { readBytes: 512 * 1024, window: 10, maxIdle: 10 };
 
 /** For each sending connection, the number of nodes that it has recently sent to. */
@@ -42,12 +48,12 @@ const countReceiver = (source: Connection, change: 1 | -1): void =>
  * Applies backpressure to the connections that send to one node.
  *
  * The node is behind when its connection is blocked, or when it answers a barrier late. The barrier is needed because
- * the operating system would buffer megabytes for the node, and everyone else's messages would wait behind them. While
- * the node is behind, the heaviest senders are paused and read only at intervals.
+ * the operating system would buffer megabytes for the node, and everyone else's messages would wait behind that data.
+ * While the node is behind, the heaviest senders are paused and read only at intervals.
  *
  * Backpressure applies only while the node is making progress. If it has stopped reading, its senders are not paused,
- * because other nodes depend on them too. Its backlog then grows until it reaches the connection's limit, which closes
- * the connection. The node is not notified, but `isthmus top` shows the problem.
+ * because they also send to other nodes. The node's backlog then grows until it reaches the connection's limit, which
+ * closes the connection. The node is not notified, but `isthmus top` shows the problem.
  */
 export class FlowControl {
   readonly #connection: Connection;
@@ -66,11 +72,14 @@ export class FlowControl {
   #learnedAt = 0;
   #isLate = false;
   /**
-   * The paused connections, with how much each may send once resumed. Infinity marks a connection that serves only this
-   * node, which stays paused until the node catches up.
+   * The paused connections, with the number of bytes that each may send once it is resumed. Infinity marks a connection
+   * that sends only to this node. Such a connection stays paused until the node catches up.
    */
   readonly #paused = new Map<Connection, number>();
-  /** The allowance that was given out beyond what the node had read. It is deducted from the next period. */
+  /**
+   * How many bytes the senders were allowed beyond their quota for the period. This is deducted from the next period's
+   * quota.
+   */
   #owed = 0;
   #timer: Timer | undefined;
   /** The number of consecutive periods without enough progress. */
@@ -79,8 +88,9 @@ export class FlowControl {
   #taken = 0;
 
   /**
-   * @param isSite whether the peer is another site's bridge. This comes from our configuration, because a peer could
-   * lie.
+   * Creates the flow control for one receiving connection.
+   * @param isSite whether the peer is another site's bridge, according to our configuration. The peer's own claim
+   * cannot be trusted.
    */
   constructor(connection: Connection, barriers: Barriers, clock: Clock, isSite: boolean) {
     this.#connection = connection;
@@ -105,8 +115,8 @@ export class FlowControl {
   }
 
   /**
-   * Whether a message must wait, because the node is reading but this message would overflow its backlog and disconnect
-   * it.
+   * Whether a message of this size must wait. That is the case if the node is still reading, but the message would
+   * overflow the backlog and close the connection.
    */
   delays(size: number): boolean {
     const { backlog } = this.#connection;
@@ -133,14 +143,15 @@ export class FlowControl {
   #pause({ source, direction, mirrored, operation }: Delivery, size: number, own: number): void {
     const { blocked } = this.#connection;
     const { isRemote } = direction.from;
-    // A mirror's connection carries signals only for this node, so pausing it delays no other node. Replies are exempt,
-    // because a server must not wait for a slow client.
+    // A connection to a mirror carries signals for only one node, so pausing the connection delays no other node.
+    // Replies never cause a pause, because a server must not wait for a slow client.
     const isOwn = blocked && mirrored !== undefined && !isRemote && operation !== OPERATION.REPLY;
     const senders = this.#bySource.size;
-    // Many senders with equal shares also count as a flood.
+    // A sender is flooding if it sends at least half as much as the average sender. So many equally heavy senders all
+    // count.
     const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
-    // Do not pause a node that serves several clients just because one of them is slow.
+    // Do not pause a node that serves several clients just because one client is slow.
     const isServer = required(receivers.get(source), "the sender's receiver count") > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
@@ -149,8 +160,8 @@ export class FlowControl {
   }
 
   /**
-   * Whether the node is making progress. Also starts a timer that measures how much the node reads and lets its senders
-   * send half that amount, so that its queue shrinks.
+   * Whether the node is making progress. This also starts a timer that measures how much the node reads. The senders
+   * may then send half that amount, so that the node's backlog shrinks.
    */
   #isReading(): boolean {
     const { sent } = this.#connection;
@@ -203,7 +214,7 @@ export class FlowControl {
     }
   }
 
-  /** Sends a barrier, or checks whether the outstanding one is late. */
+  /** Sends a barrier. If a barrier is already in flight, checks whether its answer is late. */
   #measure(): void {
     const now = this.#clock.now();
     this.#unmeasured = 0;
@@ -222,8 +233,8 @@ export class FlowControl {
   }
 
   /**
-   * Updates the round-trip estimate. A lasting increase in delay means a longer round trip, but the estimate rises
-   * slowly so that a flood is not mistaken for one.
+   * Updates the estimate of the round-trip time. The estimate falls at once but rises only slowly, so that the delay
+   * caused by a flood is not mistaken for a slow network.
    */
   #learn(ms: number): void {
     const now = this.#clock.now();

@@ -20,7 +20,7 @@ export function isClear({ queues, to }: Direction): boolean {
 
 /**
  * Calls `write` after all of the sender's earlier signals to the same node, unless the receiver's connection has closed
- * by then.
+ * in the meantime.
  * @returns whether this completed immediately
  */
 export function notify(
@@ -55,8 +55,9 @@ export function waitForBacklog({ clock }: RouterContext, isReading = true): Prog
 }
 
 /**
- * Calls `end` for each link, monitor or request of a closed connection. This is queued like a signal from the
- * disconnected node, so it comes after that node's earlier signals and before any that it sends after reconnecting.
+ * Calls `end` for each link, monitor or request of a closed connection. The work is queued like a signal from the
+ * disconnected node. It therefore runs after that node's earlier signals, and before any signals that the node sends
+ * after reconnecting.
  * @param otherEnd returns the direction and the connection that lead to the other end of a relation
  */
 export function endAll<T>(
@@ -74,7 +75,7 @@ export function endAll<T>(
     else known.left.push(relation);
   }
   for (const [target, { direction, left }] of byTarget) {
-    // Each slice queues the next one, so that it runs after the notices that this slice has queued.
+    // Each slice queues the next slice, which therefore runs after the notices that the current slice has queued.
     const slice = (start: number): Task => ({
       source: lost,
       sender: undefined,

@@ -7,7 +7,7 @@
 //   backlog space    the receiver's node is reading, but has a large backlog
 //   the event loop   a large message is copied in slices, and so is a message to the members of a group
 //
-// All of them wait in the `SignalQueue` between the sender's node and the receiver's node. Each waiting signal is a
+// These signals wait in the `SignalQueue` between the sender's node and the receiver's node. Each waiting signal is a
 // `Task`, whose `step` method reports whether it is done, has more work to do, or is still waiting. Every later signal
 // from that process to that node is queued behind it, including DOWNs, exits and the notification that the sender's
 // node has disconnected. This is what keeps signals in order.
@@ -15,8 +15,8 @@
 // A queue is keyed by the two node names rather than by their connections, so it survives a reconnect on either side.
 // Within a queue, each sending process has its own lane (core's `SenderQueues`), so one large message does not delay
 // other processes. A node that is down or slow does not delay signals to other nodes. Two incarnations of the sender's
-// node never wait for each other. The new one may be waiting for its mirror, which starts only after the old one's
-// signals have left.
+// node never wait for each other. Such a wait could deadlock, because the new incarnation's mirror starts only after
+// the old incarnation's signals have been sent.
 //
 // Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
 // (backpressure). While a queue is stalled, a pause could last for seconds and block the sender's other traffic.
@@ -38,8 +38,8 @@ export const TASK_BYTES = 500;
 /** Why a task cannot continue yet. `until` never rejects. */
 export interface Wait {
   /**
-   * `backlog` means that the node is reading its backlog. `node` means that the node has to read or answer first, and may
-   * never do so.
+   * `backlog` means that the node is busy reading its backlog. `node` means that we are waiting for the node to read or
+   * answer, which may never happen.
    */
   readonly reason: "connection" | "node" | "backlog";
   readonly until: Promise<unknown>;
@@ -63,9 +63,9 @@ export interface Task {
   readonly sender: Sender;
   /** The size of the task's signal. */
   readonly bytes: number;
-  /** Pauses the sender earlier than usual, for a task that is much more work than its size suggests. */
+  /** A lower threshold for pausing the sender. It is set for a task that is much more work than its size suggests. */
   readonly backpressureBytes?: number;
-  /** Works for at most one turn of the event loop. */
+  /** Does the next piece of work, which takes at most one turn of the event loop. */
   step(): Progress;
 }
 
@@ -75,13 +75,13 @@ export interface QueueLimits {
   readonly waitingBudget: WaitingBudget;
 }
 
-/** One item in a lane: a task, followed by the tasks that it queued while it ran. */
+/** One item in a sender's queue. It holds a task, followed by any tasks that were queued while that task ran. */
 interface Entry {
   readonly tasks: Task[];
   wait: Wait | undefined;
   /**
-   * The size of the large message being copied. While the total is too high, the bridge stops reading large messages
-   * from this cluster.
+   * The size of the large message being copied. While the sum of these sizes is too high, the bridge stops reading
+   * large messages from this cluster.
    */
   busyBytes: number;
   readonly release: () => void;
@@ -96,7 +96,10 @@ export type Confirmation = () => Wait | undefined;
 export class SignalQueue {
   /** Set when a signal has been dropped because the queue is full. Cleared when the queue makes progress again. */
   isDropping = false;
-  /** The pairs of processes that already have a dropped-message report in this queue (see `relations/gaps.ts`). */
+  /**
+   * The sender and receiver pairs for which this queue already holds a task that reports a dropped message (see
+   * `relations/gaps.ts`).
+   */
   readonly gaps = new Set<string>();
   /** The connection that the newest task came from. */
   lastSource: Connection | undefined;
@@ -104,9 +107,9 @@ export class SignalQueue {
   readonly #onEmpty: () => void;
   readonly #lanes = new SenderQueues<Entry>(({ wait }) => wait === undefined);
   readonly #paused = new Set<Connection>();
-  /** How many tasks of each connection count for backpressure. */
+  /** For each connection, the number of its tasks that count towards backpressure. */
   readonly #counted = new Map<Connection, number>();
-  /** The entry whose step is running, and the one that runs next. */
+  /** The entry whose step is running, and the entry that runs next. */
   #running: Entry | undefined;
   #next: Entry | undefined;
   #stalls = 0;
@@ -128,16 +131,16 @@ export class SignalQueue {
   }
 
   /**
-   * Adds a task behind the earlier ones of its sender.
-   * @param progress the result of its first step, if it has had one
+   * Adds a task behind the earlier tasks of the same sender.
+   * @param progress the result of the task's first step, if that step has already run
    */
   append(task: Task, progress: Progress = false): void {
     const wait = typeof progress === "object" ? progress : undefined;
     this.lastSource = task.source;
     const release = this.#count(task, this.isStalled || stalls(wait));
     const entry: Entry = { tasks: [task], wait: undefined, busyBytes: 0, release };
-    // A task that waits for a connection blocks all senders, so that their signals leave in arrival order, as on a
-    // BEAM.
+    // A task that waits for a connection blocks all senders. Their signals then leave in the order of arrival, as they
+    // would on a BEAM.
     const lane = laneOf(wait?.reason === "connection" ? undefined : task.sender);
     this.#lanes.add(entry, task.source.peerCreation, lane);
     if (wait === undefined) this.#schedule();
@@ -154,8 +157,8 @@ export class SignalQueue {
   }
 
   /**
-   * Accounts for a task's memory.
-   * @returns a function that releases it
+   * Counts a task's memory against the limits.
+   * @returns a function that releases the memory again
    */
   #count({ source, bytes, backpressureBytes = BACKPRESSURE_BYTES }: Task, isStalled: boolean): () => void {
     const size = bytes + TASK_BYTES;
@@ -271,9 +274,9 @@ export class SignalQueues {
   }
 
   /**
-   * Runs a task immediately if its sender has nothing queued, and queues it otherwise. A task caused by another task of
-   * the same queue inherits that task's position.
-   * @returns whether it is done
+   * Runs a task immediately if its sender has nothing queued, and queues the task otherwise. A task caused by another
+   * task of the same queue inherits that task's position.
+   * @returns whether the task is done
    */
   post(to: Atom, task: Task): boolean {
     const queue = this.find(task.source.peer, to);
@@ -316,7 +319,7 @@ function stepOf(task: Task): Progress {
   }
 }
 
-/** Whether a wait depends on something that may take seconds. */
+/** Whether a task is waiting for something that may take seconds, such as a new connection. */
 export function stalls(progress: Progress | undefined): boolean {
   return typeof progress === "object" && progress.reason !== "backlog";
 }

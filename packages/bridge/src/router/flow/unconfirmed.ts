@@ -1,17 +1,21 @@
-// A node that has a mirror reaches each node of the other cluster over two connections: the mirror's and the bridge's
-// own. Its messages use the mirror's connection. But a spawn reply, DOWN or exit must use the connection on which the
-// request, monitor or link arrived, which may be the bridge's. The receiver reads the two connections independently, so
-// a signal on one could overtake an earlier signal on the other.
+// A node that has a mirror reaches each node of the other cluster over two connections: one from the mirror and one
+// from the bridge's own node. Ordinary messages use the mirror's connection. But a spawn reply, DOWN or exit must use
+// the connection on which the request, monitor or link arrived, which may be the bridge's. The receiver reads the two
+// connections independently, so a signal on one connection could overtake an earlier signal on the other.
 //
 // To prevent that, we remember which processes have written to each connection since its last barrier. Before a process
-// switches connections, it waits for a barrier on the old one. A process that stays on one connection never waits.
+// switches connections, it waits for a barrier on the old connection. A process that stays on one connection never
+// waits.
 
 import type { Connection } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
 import type { Barriers } from "./barriers.ts";
 import type { Sender } from "./signal-queue.ts";
 
-/** A set of processes is a bit mask indexed by `id % 32`. A collision only costs an unnecessary barrier. */
+/**
+ * The bit mask that contains all processes. Each process maps to the bit `id % 32`. A collision only costs an
+ * unnecessary barrier.
+ */
 const EVERYONE = -1;
 
 function bitsOf(sender: Sender): number {
@@ -49,7 +53,10 @@ class Senders {
   }
 }
 
-/** Tracks unread signals on two connections to the same node: a mirror's and the bridge's own. */
+/**
+ * Tracks the signals that a node may not have read yet, both on its connection to a mirror and on its connection to the
+ * bridge's own node.
+ */
 export class Unconfirmed {
   readonly onMirror = new Senders(0);
   /** Nothing was recorded before the mirror connected, so any process may have used the bridge's connection. */

@@ -1,12 +1,15 @@
 import type { Connection } from "@isthmus/core";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
 
-/** One connection may use up to twice the space that is still free, which is at most two thirds of the limit. */
+/**
+ * One connection may use up to twice as much space as is still free. A single connection can therefore fill at most two
+ * thirds of the limit.
+ */
 const SHARE = 2;
 
 /**
- * Limits the memory of one cluster's signals that wait in stalled queues, mostly for a node that is being dialed. No single sender
- * can use up `maxWaitingBytes`.
+ * Limits the memory used by one cluster's signals in stalled queues, where they mostly wait for a node that is being
+ * dialed. No single sender can use up all of `maxWaitingBytes`.
  */
 export class WaitingBudget {
   readonly #common: { readonly limits: BridgeLimits };
@@ -30,11 +33,11 @@ export class WaitingBudget {
   }
 
   /**
-   * Accounts for a waiting signal.
-   * @returns a function that releases its space
+   * Counts a waiting signal against the budget.
+   * @returns a function that releases the signal's space
    */
   take(source: Connection, size: number): () => void {
-    // A very large message counts for half of the limit, so that others can still wait.
+    // A very large message counts as at most half of the limit, which leaves space for other signals.
     const counted = Math.min(size, this.#common.limits.maxWaitingBytes / 2);
     this.#count(source, counted);
     return () => this.#count(source, -counted);

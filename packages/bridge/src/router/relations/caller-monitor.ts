@@ -9,7 +9,9 @@ const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
 /** Log events can contain large reports. */
 const MAX_LOG_ELEMENTS = 2 ** 14;
-/** One reader is reused, because after a `noproc` every request from that node is read here. */
+/**
+ * The reader is reused for speed. After a monitor has ended with `noproc`, every request from that node is read here.
+ */
 const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
 
 /**
@@ -41,8 +43,8 @@ export function leaderOfLog(signal: Signal): Pid | undefined {
 }
 
 /**
- * Calls `read` on a message that is a tuple, positioned after the tuple header. Returns undefined for any other
- * message.
+ * If the message is a tuple, calls `read` with a reader that is positioned after the tuple header. Returns undefined
+ * for any other message.
  */
 export function readTuple<T>(
   { bytes, bodyStart, bodyEnd, atomRefs }: Signal,

@@ -17,8 +17,8 @@ import { REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
 export const SMALL_REASON_BYTES = 1024;
 
 /**
- * Forwards a DOWN or an exit, in order, by calling `send` with a copy of the reason. The reason is replaced by
- * `refused` if it is denied or malformed, and by `system_limit` if the queue is full.
+ * Forwards a DOWN or an exit, in order, by calling `send` with a copy of the reason. A denied or malformed reason is
+ * replaced by `refused`. If the queue is full, the reason is replaced by `system_limit`.
  */
 export function forwardReason(
   context: RouterContext,
@@ -41,7 +41,9 @@ export function forwardReason(
   if (!notify(context, hop, write, signal.size)) copying.signal = signal.detach();
 }
 
-/** With full trust, a `seq_trace` token also crosses with an exit or a spawn reply, as it does within one cluster. */
+/**
+ * With full trust, a `seq_trace` token also crosses with an exit or a spawn reply, just as it would inside one cluster.
+ */
 export function trustedToken(context: RouterContext, hop: Hop, signal: Signal): TokenSource {
   const { direction, source, target } = hop;
   if (signal.tokenEnd === 0 || !direction.policy.trusted) return undefined;

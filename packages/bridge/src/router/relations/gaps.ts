@@ -1,6 +1,6 @@
 // In Erlang, a message is lost only when its connection closes, and then every monitor and link over that connection
-// fires. The bridge sometimes has to drop a single message. To keep Erlang's guarantee, it then ends the monitors and
-// links between the two processes before it delivers anything else from the sender.
+// fires. The bridge sometimes has to drop a single message. To keep Erlang's guarantee, the bridge then ends the
+// monitors and links between the sender and the receiver, before it delivers anything else from the sender.
 //
 // The bridge does not know which pid is behind a name or an alias, so it ends every link and monitor that could be
 // between the two processes.
@@ -16,8 +16,8 @@ import type { ClusterLinks } from "./links.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 
 /**
- * If messages are dropped for more process pairs than this while a node is being dialed, all links and monitors with
- * that node end.
+ * How many sender and receiver pairs with dropped messages are tracked while a node is being dialed. Beyond that
+ * number, all links and monitors with the node are ended.
  */
 const MAX_PAIRS = 1000;
 
@@ -48,14 +48,15 @@ export class Gaps {
     const sender = !isWide && signal.from instanceof Pid ? signal.from : undefined;
     const receiver = isWide ? undefined : this.#receiverOf(delivery);
     const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
-    // While the queue is dropping, no new monitor can get through, so one queued report per pair is enough.
+    // One queued report per pair of processes is enough, because no new monitor can get through while the queue is
+    // dropping signals.
     if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
     pending?.add(pair);
     const step = (): boolean => {
       pending?.delete(pair);
       // If the node is down there is nothing to end. Returning early keeps a flood of dropped messages cheap.
       if (this.#statesOf(direction.to, node).length === 0) return true;
-      // Match the creation too, because a node that has restarted in the meantime has lost no messages.
+      // Match the creation too. If the node has restarted in the meantime, its new links and monitors are not affected.
       for (const state of this.#statesOf(direction.from, source.peer, source.peerCreation))
         this.#end(state, node, [sender, receiver], reason);
       return true;
@@ -71,7 +72,7 @@ export class Gaps {
     return signal.to instanceof Reference ? watched?.get(referenceNumbers(signal.to))?.watcher : undefined;
   }
 
-  /** Returns the state of each of a node's connections, to the bridge's own node and to its mirrors. */
+  /** Returns the state of every connection that a node has with the bridge's own node or with a mirror. */
   #statesOf(cluster: BridgedCluster, node: Atom, creation?: number): ConnectionState[] {
     return [cluster.node, ...cluster.mirrors.values()].flatMap((own) => {
       const connection = own.connection(node);
@@ -87,8 +88,8 @@ export class Gaps {
         this.#monitors.end(monitor, reason);
     for (const monitor of state.watched.values()) {
       if (monitor.awaitsReply === true) continue;
-      // If neither the monitored process nor the receiver is known by pid, skip the monitor. Otherwise every call
-      // between the two nodes would fail.
+      // Skip the monitor if we know neither the monitored process nor the receiver by pid. Ending all such monitors
+      // would fail every call between the two nodes.
       const isKnown = monitor.to instanceof Pid || receiver instanceof Pid || sender === undefined;
       if (
         isKnown &&

@@ -13,13 +13,16 @@ import { forwardReason, SMALL_REASON_BYTES } from "./exit-reason.ts";
 import type { ClusterMonitors } from "./monitors.ts";
 import type { ClusterLink, LinkEnd } from "./records.ts";
 
-/** Marks the references of monitors that implement links. No other reference of our node has this third word. */
+/**
+ * The third word in the reference of a monitor that implements a one-way link. No other reference of our node uses this
+ * value.
+ */
 const LINK_WORD = 0x6c696e6b;
 const WORD_0 = 2 ** 18;
 
 /**
- * Links between clusters. By default a link is one-way: the linking process gets the exit signal of the remote process,
- * but its own exit does not kill the remote process, which the bridge only monitors. The link is mutual when both
+ * Links between clusters. By default a link is one-way, and the bridge implements it as a monitor. The linking process
+ * gets the remote process's exit signal, but cannot kill the remote process by exiting. The link is mutual when both
  * processes have linked, when a rule allows `exit`, or after `spawn_link`.
  */
 export class ClusterLinks {
@@ -38,10 +41,10 @@ export class ClusterLinks {
     const own = signal.from as Pid;
     const other = signal.to as Pid;
     const key = linkKey(own, other);
-    // The node sent this link before it received our unlink, which will remove the link again.
+    // Ignore the link. The node sent it before receiving our unlink, and that unlink will remove the link on the node.
     if (here?.unlinking.has(key) === true) return;
     const ownThere = direction.translator.pid(own);
-    // When the sender's node has disconnected, only the other end still has the record.
+    // If the sender's node has disconnected, the link is recorded only on the receiver's connection.
     const known =
       here?.links.get(key) ?? this.#context.states.get(target)?.links.get(linkKey(to as Pid, ownThere));
     if (known !== undefined) {
@@ -74,7 +77,7 @@ export class ClusterLinks {
     direction.queues.append(receiverNode, { source, sender: signal.from, bytes: 0, step });
   }
 
-  /** Records a link, replacing any earlier one between the same processes. */
+  /** Records a link, replacing any earlier link between the same processes. */
   add(first: LinkEnd, second: LinkEnd, isMutual: boolean): ClusterLink {
     const link: ClusterLink = { first, second, isMutual, monitor: undefined, hasEnded: false };
     const before = this.#context.states.get(first.connection)?.links.get(linkKey(first.own, first.other));
@@ -85,7 +88,7 @@ export class ClusterLinks {
     return link;
   }
 
-  /** Handles an unlink signal, which removes the link of both processes. */
+  /** Handles an unlink signal, which removes the link in both directions. */
   unlink(source: Connection, signal: Signal): void {
     const [from, to] = [signal.from as Pid, signal.to as Pid];
     // A BEAM closes the connection if it gets an acknowledgement for a pid from before its last restart.
@@ -122,10 +125,11 @@ export class ClusterLinks {
     return link !== undefined || waiting !== undefined;
   }
 
-  /** Queues the exit of a process behind its link, which is still waiting. */
+  /** Handles the exit of a process whose link request is still queued. The exit is delivered after the link. */
   #exitAfter(waiting: Delivery, signal: Signal): void {
     const { source, direction, receiverNode } = waiting;
-    // If the queue is full, truncate the reason. It then fails to decode and is delivered as `refused`.
+    // If the queue is full, truncate the reason to save memory. A truncated reason cannot be decoded, so the receiver
+    // gets `refused` instead.
     if (direction.queues.isFull(source, receiverNode, signal.size))
       signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + SMALL_REASON_BYTES);
     const exit = signal.detach();
@@ -185,7 +189,10 @@ export class ClusterLinks {
     );
   }
 
-  /** Removes a link that has ended at `source`. @returns the other end if its process must be notified */
+  /**
+   * Removes a link after the process at `source` has exited or disconnected.
+   * @returns the other end of the link, if that process must be notified
+   */
   #end(link: ClusterLink, source: Connection): LinkEnd | undefined {
     this.#forget(link);
     const remaining = otherEnd(link, source);
@@ -194,7 +201,8 @@ export class ClusterLinks {
   }
 
   /**
-   * Monitors the second process of a one-way link. If its node does not support monitors, only a disconnect is noticed.
+   * Monitors the target of a one-way link. If the target's node does not support monitors, we notice only when that
+   * node disconnects.
    */
   #watch(link: ClusterLink): void {
     const { connection: source, own: watcher, other: address } = link.first;
@@ -239,7 +247,7 @@ function hopTo(link: ClusterLink, end: LinkEnd): Hop {
 }
 
 /**
- * The counter for unlink ids and link monitors. All clusters share it, because several may monitor processes on the
- * same node. It stays below `2 ** 50`.
+ * The counter for unlink ids and link monitors. All clusters share it, because several clusters may monitor processes
+ * on the same node. The counter stays below `2 ** 50`.
  */
 let lastNumber = 0;

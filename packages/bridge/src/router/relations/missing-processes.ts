@@ -6,8 +6,8 @@ import { OPERATION } from "../../policy/operation.ts";
 import { callerMonitor } from "./caller-monitor.ts";
 
 /**
- * How long a monitor is remembered. Its request normally follows at once, but large messages or backpressure can delay
- * it.
+ * How long a monitor is remembered. A call's request normally arrives right after its monitor, but large messages or
+ * backpressure can delay the request.
  */
 const REMEMBER_MS = 60_000;
 const MAX_REMEMBERED = 10_000;

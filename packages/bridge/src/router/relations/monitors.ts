@@ -29,7 +29,8 @@ export class ClusterMonitors {
   monitor(delivery: Delivery, target: Connection, ref: Reference | undefined): void {
     const { source, signal, direction, route } = delivery;
     const here = this.#context.states.get(source);
-    // A reference that belongs to another node, or is already in use, would overwrite another monitor.
+    // Ignore a reference that belongs to another node or is already in use, because it could overwrite the record of
+    // another monitor.
     if (here === undefined || !belongsTo(source, ref)) return;
     if (here.watching.has(referenceNumbers(ref))) return;
     checkRelationLimit(this.#context, direction.from, source);
@@ -60,7 +61,7 @@ export class ClusterMonitors {
     monitor.route?.hold(monitor.watcher, monitor.ref);
   }
 
-  /** Handles a demonitor signal. @returns whether the monitor was one between clusters */
+  /** Handles a demonitor signal. @returns whether the reference belonged to a monitor between clusters */
   demonitor(source: Connection, ref: Reference): boolean {
     const state = this.#context.states.get(source);
     const key = referenceNumbers(ref);
@@ -89,7 +90,7 @@ export class ClusterMonitors {
     this.#context.calls.ended(monitor, reason.outcome);
     this.remove(monitor);
     const { source, address, watcher, ref, to } = monitor;
-    // For a monitor by name we do not know the pid, so the DOWN is ordered against all signals from that node.
+    // If the monitor is for a name, we do not know the pid. The DOWN then waits for all earlier signals from that node.
     notify(this.#context, backTo(monitor, to instanceof Pid ? to : undefined), () =>
       source.signals.down(address, watcher, ref, reason, senderOf(monitor), false),
     );
@@ -148,7 +149,7 @@ export class ClusterMonitors {
     );
   }
 
-  /** Ends all monitors of a closed connection. Processes that were monitoring that node get `noconnection`. */
+  /** Ends all monitors of a closed connection. Watchers of processes on the disconnected node get `noconnection`. */
   lost(connection: Connection, { watched, watching }: ConnectionState): void {
     const otherEnd = ({ direction, source, target }: ClusterMonitor): [Direction, Connection] =>
       source === connection ? [direction, target] : [direction.to.direction(direction.from), source];
@@ -175,8 +176,8 @@ function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sen
 }
 
 /**
- * The sender whose messages a DOWN must not overtake. This is the monitored process, or its whole node for a monitor by
- * name.
+ * Returns the sender whose messages a DOWN must not overtake. This is the monitored process. If the monitor is for a
+ * name, it is every process on the monitored node.
  */
 function senderOf({ direction, target, to }: ClusterMonitor): Pid | number | undefined {
   const { translator } = direction.to.direction(direction.from);

@@ -17,12 +17,12 @@ export interface LinkEnd {
 
 /** A link between processes of two clusters. */
 export interface ClusterLink {
-  /** The process that called `link/1`. If both did, the one that called it first. */
+  /** The process that called `link/1`. If both processes called it, this is the process that called it first. */
   readonly first: LinkEnd;
   readonly second: LinkEnd;
   /**
-   * Whether the second process is also linked on its own node, and so gets the first one's exit. Otherwise the bridge
-   * only monitors it.
+   * Whether the link works in both directions, so that the second process also gets the first process's exit signal.
+   * Otherwise the bridge only monitors the second process.
    */
   isMutual: boolean;
   monitor: ClusterMonitor | undefined;
@@ -33,7 +33,7 @@ export interface ClusterLink {
 
 /** A monitor between two clusters. */
 export interface ClusterMonitor {
-  /** From the monitoring process (the watcher) to the monitored one (the target). */
+  /** The direction from the monitoring process (the watcher) to the monitored process (the target). */
   readonly direction: Direction;
   /** The watcher's connection. The next three fields hold the values that the watcher's node sees. */
   readonly source: Connection;
@@ -47,11 +47,14 @@ export interface ClusterMonitor {
   readonly to: Pid | Atom;
   /** Set for a monitor of an exported name. */
   readonly route?: Destination | undefined;
-  /** Set for a monitor that the bridge made for a link. The watcher does not know its reference. */
+  /**
+   * Set if the bridge created this monitor to implement a one-way link. The watcher does not know the monitor's
+   * reference.
+   */
   readonly link?: ClusterLink;
   /**
-   * Set while the reply to its spawn request is still queued. A BEAM would close the connection if the DOWN arrived
-   * first.
+   * Set while the spawn reply that creates this monitor is still queued. A BEAM would close the connection if the DOWN
+   * arrived before that reply.
    */
   awaitsReply?: boolean;
   /** The map key of `refThere`. It is set by `ClusterMonitors.add`, and cleared when the monitor ends. */

@@ -1,22 +1,25 @@
 // Keeps routing a caller to the same process for as long as it monitors an exported name. We call this a binding.
 //
-// `gen_server:call` is a monitor followed by a request. If the two went to different nodes, the monitor would watch the wrong
-// process. So while a caller monitors a name, all its signals to that name go where the monitor went. A monitor
-// can also end before its request has arrived, and then the request still follows it.
+// `gen_server:call` is a monitor followed by a request. If the monitor and the request went to different nodes, the
+// monitor would watch the wrong process. So while a caller monitors a name, all its signals to that name go where the
+// monitor went. Even if the monitor ends before the request arrives, the request goes to the same node.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
 
-/** How many ended monitors are remembered for a request that may still follow, and for how long. */
+/**
+ * How many ended monitors are remembered, and for how long. They are remembered because the call's request may still
+ * arrive.
+ */
 const MAX_ENDED = 10_000;
 const ENDED_MS = 60_000;
 
 /** The monitors that one caller has on one name. */
 interface Binding<To> {
   readonly destination: To;
-  /** The first monitor is stored outside the set, because almost every caller has only one. */
+  /** The first monitor is stored outside the set, because almost every caller has only one monitor. */
   first: Reference | undefined;
   others: Set<Reference> | undefined;
   /** The newest monitor, whose request may still follow. Cleared when the caller sends a message. */
@@ -73,7 +76,8 @@ export class Bindings<To extends { readonly as: Atom }> {
 
   /**
    * Finds the destination that the sender's monitors went to.
-   * @returns "removed" if a reload has removed that destination. A call in flight still gets the destination.
+   * @returns "removed" if a reload has removed that destination, unless the signal is the request of a call that has
+   * already begun
    */
   find(
     signal: Signal,

@@ -1,6 +1,6 @@
-// A node accepts connections before its applications have started, and keeps them while they stop. A registered name
-// tells us whether its server is running, but a function gives no such sign. The bridge therefore polls
-// `init:get_status/0` on the nodes that run functions.
+// A node accepts connections before its applications have started, and stays connected while the applications stop. For
+// a registered name we can check whether the server is running, but there is no such check for a function. The bridge
+// therefore polls `init:get_status/0` on the nodes that run functions.
 
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { type Atom, atom, type Term, Tuple } from "@isthmus/etf";
@@ -8,15 +8,17 @@ import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
 import type { NodeChoice } from "./node-choice.ts";
 
 /**
- * The polling interval while functions are being called. It is multiplied for every `NODES_AT_ONCE` nodes, to limit the
- * load.
+ * The polling interval while functions are being called. To limit the load, the interval grows in proportion once there
+ * are more than `NODES_AT_ONCE` nodes.
  */
 const BUSY_MS = 100;
 const NODES_AT_ONCE = 20;
 /** After `BUSY_TURNS` intervals without a function call, started nodes are polled only every `IDLE_TURNS` intervals. */
 const IDLE_TURNS = 10;
 const BUSY_TURNS = 100;
-/** A node counts as started after this long, because a node that runs a script reports `starting` forever. */
+/**
+ * After this long, a node counts as started whatever it reports. A node that runs a script reports `starting` forever.
+ */
 const MAX_STARTING_MS = 60_000;
 const TIMEOUT_MS = 60_000;
 
@@ -28,9 +30,12 @@ export type BootPhase = "starting" | "started" | "stopping";
 interface Polled {
   readonly connection: Connection;
   readonly connectedAt: number;
-  /** Undefined until the node is first asked. It then counts as starting until it has answered. */
+  /** Undefined until the node is first polled. The node then counts as starting until it has answered. */
   phase: BootPhase | undefined;
-  /** False while a request is in flight, and permanently for a node that cannot answer it. */
+  /**
+   * Whether the node may be polled now. False while a request is in flight, and always false if the node has no `init`
+   * module.
+   */
   mayAsk: boolean;
 }
 
@@ -59,7 +64,7 @@ export class BootPhases {
     return this.#polled.get(node)?.phase ?? "started";
   }
 
-  /** Reports a function call, which keeps the polling fast. */
+  /** Records a function call. Nodes are polled more often while functions are being called. */
   used(): void {
     this.#usedAtTurn = this.#turn;
   }
@@ -121,7 +126,8 @@ function phaseOf(status: Term, connectedMs: number): BootPhase {
 }
 
 /**
- * Whether the call raised an error such as `undef`. An exit does not count, because a stopping BEAM may kill the call.
+ * Whether the call raised an error such as `undef`, which means that the node has no `init` module. An exit does not
+ * count, because a stopping BEAM may kill the process that runs the call.
  */
 function hasNoInit(error: unknown): boolean {
   return isIsthmusError(error) && error.code === "RPC_FAILED" && error.context["class"] === "error";

@@ -6,9 +6,12 @@ import type { Bindings } from "./bindings.ts";
 
 /** What a destination needs from the route that chose it. */
 export interface DestinationOwner {
-  /** The route's bindings. After a reload, these are the bindings of the route that replaced it. */
+  /** The route's bindings. After a reload, this returns the bindings of the new route. */
   readonly bindings: Bindings<Destination> | undefined;
-  /** Whether callers must be bound, because their next signal could go elsewhere. */
+  /**
+   * Whether a caller must be bound to its destination (see `bindings.ts`). This is needed if the route could choose
+   * differently next time.
+   */
   readonly binds: boolean;
   used(source: Connection): void;
 }
@@ -54,7 +57,10 @@ export class Destination {
     this.traffic = target.isRule ? undefined : target.calls;
   }
 
-  /** Reports that an allowed signal from `source` is sent here. @returns the address to send it to */
+  /**
+   * Records that an allowed signal from `source` goes to this destination.
+   * @returns the address to send the signal to
+   */
   use(source: Connection): Atom | Pid {
     this.target.owner?.used(source);
     return this.address;

@@ -24,7 +24,7 @@ export interface NameTable {
   currentBindings(as: Atom): Bindings<Destination> | undefined;
   /** Starts tracking where a name that matches a pattern is registered. */
   watch(name: ExportedName, source: Connection): void;
-  /** Ends a caller's monitor because the bridge no longer routes to its process. */
+  /** Sends DOWN for a caller's monitor, because the bridge no longer routes to the monitored process. */
   fire(source: Connection, signal: Signal, ref: Reference): void;
 }
 
@@ -39,7 +39,7 @@ export class ExportedName implements DestinationOwner {
   readonly #table: NameTable;
   readonly #bindings: Bindings<Destination>;
 
-  /** @param bindings shared by all names of a pattern */
+  /** @param bindings the callers' bindings. All names that match one pattern share the same object. */
   constructor(as: Atom, targets: readonly Target[], bindings: Bindings<Destination>, table: NameTable) {
     this.as = as;
     this.targets = targets;
@@ -70,8 +70,8 @@ export class ExportedName implements DestinationOwner {
   }
 
   /**
-   * A caller stays with the destination that its monitor went to. If a reload has removed that destination, the monitor
-   * fires before the caller is moved.
+   * Returns the destination that the caller's monitor went to, if there is one. If a reload has removed that
+   * destination, the monitor fires first, and the caller then gets a new destination.
    */
   #bound(source: Connection, signal: Signal): Destination | undefined {
     const bound = this.#bindings.find(signal, this.as, this);
@@ -91,7 +91,8 @@ export class ExportedName implements DestinationOwner {
     const { targets } = this;
     const caller = signal.from as Pid;
     const { cluster, enforces } = this.#table;
-    // For a monitor, prefer a target that the caller may call, and fall back to one that it may only monitor.
+    // For a monitor, prefer a target that the caller may also call. If there is none, use a target that the caller may
+    // only monitor.
     const operations = signal.kind === SIGNAL.MONITOR ? MONITOR_OPERATIONS : MESSAGE_OPERATIONS;
     for (const operation of enforces ? operations : []) {
       const allows = (target: Target, node: Atom): boolean => {
@@ -105,7 +106,7 @@ export class ExportedName implements DestinationOwner {
       const target = chooseTarget(targets, caller, allows);
       if (target !== undefined) return target.pick(allows);
     }
-    // No allowed target was found. Pick any, and the router will deny the signal or answer `noconnection`.
+    // No allowed target was found. Pick any target, and the router will deny the signal or answer `noconnection`.
     return (chooseTarget(targets, caller) ?? targets[0]!).pick();
   }
 }

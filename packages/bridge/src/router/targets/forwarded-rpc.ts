@@ -53,8 +53,9 @@ export class ForwardedRpc {
   }
 
   /**
-   * Finds a cluster whose functions the sender may run. {@link ForwardedRpc.choose} may pick another one once the function is known.
-   * @returns false when there is none
+   * Finds a cluster whose functions the sender may run. {@link ForwardedRpc.choose} may pick a different cluster once
+   * the function is known.
+   * @returns false if there is no such cluster
    */
   resolve(delivery: Delivery): boolean {
     const { cluster, context } = this.#parts;
@@ -152,18 +153,20 @@ export class ForwardedRpc {
     this.#forget(request);
     const { source: requester, watcher: caller, ref, watcherThere, refThere, direction } = request;
     const started = signal.result;
-    // Ignore flags that the caller did not ask for, because an unexpected link could kill it.
+    // Ignore flags that the caller did not ask for, because an unexpected link could kill the caller.
     const flags = signal.flags & request.relations;
     const isLinked = (flags & LINKED) !== 0;
     const isMonitored = (flags & MONITORED) !== 0;
-    // The result arrives in a DOWN, so without a monitor the call ends here.
+    // A function's result arrives in a DOWN. If there is no monitor, no result will come, so record the end of the call
+    // now.
     if (!isMonitored || !belongsTo<Pid>(source, started) || requester.closeReason !== undefined)
       this.#ended(
         request,
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
     if (requester.closeReason !== undefined) {
-      // The caller's node has disconnected. Tell the new process, as if the disconnect had come just after the reply.
+      // The caller's node has disconnected. Remove the monitor and break the link of the new process, as a disconnect
+      // just after the reply would have done.
       if (!belongsTo<Pid>(source, started)) return true;
       if (isMonitored) source.signals.demonitor(watcherThere, started, refThere);
       if (isLinked) source.signals.exit(watcherThere, started, NOCONNECTION);
@@ -174,7 +177,8 @@ export class ForwardedRpc {
       if (belongsTo(source, started as Pid | Atom)) {
         const { translator } = cluster.direction(direction.from);
         const proxy = translator.pid(started as Pid);
-        // A BEAM expects the new pid to be on the node that it asked, which may be the bridge rather than the mirror.
+        // A BEAM expects the new pid to be on the node that got the spawn request. That may be the bridge's own node
+        // even if there is a mirror.
         const { index } = required(
           translator.entry(source.peer, (started as Pid).creation),
           "the proxy pid's creation map entry",
@@ -210,8 +214,8 @@ export class ForwardedRpc {
       link.awaitsReply = true;
       relations.push(link);
     }
-    // The reply counts as the new process's first signal. A failed spawn has no process, so the reply is queued in the
-    // lane of the caller's proxy.
+    // Queue the reply as the new process's first signal. If the spawn failed there is no new process, so the caller's
+    // proxy pid is used as the sender instead.
     const sender = belongsTo<Pid>(source, started) ? started : watcherThere;
     const hop = { direction: cluster.direction(direction.from), source, sender, target: requester };
     const kept = signal.tokenEnd > 0 ? signal.detach() : undefined;
@@ -290,7 +294,10 @@ export class ForwardedRpc {
     target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
   }
 
-  /** The caller's own group leader if the policy allows io requests to it, otherwise the io sink. */
+  /**
+   * Returns the group leader for a called function. This is the caller's own group leader if the policy allows io
+   * requests to it, and the bridge's io sink otherwise.
+   */
   #groupLeader({ from, to, translator, policy }: Direction, target: Connection, asked: Pid | undefined): Pid {
     if (asked === undefined) return to.ioSink.pid;
     const back = to.direction(from).policy;
@@ -304,7 +311,10 @@ function hasOption(options: readonly Term[], name: Atom): boolean {
   return options.some((one) => one === name || (one instanceof Tuple && one.elements[0] === name));
 }
 
-/** Reads which function a request would run from its copied body. Undefined if the signal is not such a request. */
+/**
+ * Reads from a request's copied body which function it would run. Returns undefined if the signal is not a function
+ * call.
+ */
 export function readCall({ signal, body }: Delivery): FunctionCall | undefined {
   if (signal.kind !== SIGNAL.SPAWN_REQUEST) return rexCall(body.out, body.inner);
   return spawnedCall(body.out, signal.module!, signal.function!, signal.arity);

@@ -17,7 +17,7 @@ export interface NodeRanking {
  * pattern matches only connected nodes.
  */
 export class NodeChoice {
-  /** Whether there can be more than one node. */
+  /** Whether there can be more than one node to choose from. */
   readonly chooses: boolean;
   readonly #balance: Balance;
   readonly #given: readonly Pattern[];
@@ -46,7 +46,10 @@ export class NodeChoice {
     return this.#nodes;
   }
 
-  /** Whether a node is one of {@link NodeChoice.nodes}, or would be if it were connected and not leaving. */
+  /**
+   * Whether the `nodes` option includes a node. Unlike {@link NodeChoice.nodes}, this also counts nodes that are
+   * disconnected or leaving.
+   */
   covers({ text }: Atom): boolean {
     return this.#given.some(({ matches }) => matches(text));
   }
@@ -72,7 +75,8 @@ export class NodeChoice {
       if (rank === ranking.topRank && calls === 0) break;
     }
     if (best < 0) return undefined;
-    // Continue after the chosen node. Otherwise the node that follows an unusable one would get the calls of both.
+    // Start the next search after the chosen node. Otherwise a node that follows an unusable node would get twice its
+    // share of calls.
     this.#turn = best + 1;
     return nodes[best];
   }

@@ -7,7 +7,7 @@ import { Silence } from "./silence.ts";
 
 /** The list of names and functions that another site's bridge says it can serve. */
 export interface RemoteList {
-  /** Undefined for a bridge of an older version, which publishes no list. */
+  /** Whether the list has this entry. Undefined if the other bridge is an older version that publishes no list. */
   has(group: Term): boolean | undefined;
   /** Whether every node that serves this entry is silent. */
   isSilent(group: Term): boolean;
@@ -19,7 +19,7 @@ export class NodeHealth {
   readonly phases: BootPhases;
   /** The names that routes look for on these nodes. */
   readonly names = new Set<RegisteredName>();
-  /** Called after anything that may change what these nodes can serve. */
+  /** These functions are called whenever the names and functions that the nodes can serve may have changed. */
   readonly listeners = new Set<() => void>();
   /** Used only for a cluster at another site. */
   remoteList: RemoteList = { has: () => undefined, isSilent: () => false };

@@ -10,7 +10,7 @@ import type { FunctionCall } from "../../policy/classify.ts";
 import { OPERATION } from "../../policy/operation.ts";
 
 const CAST = atom("cast");
-/** The limit is small because only a reference, or the caller and its tag, comes before the function. */
+/** A small limit is enough, because only a few terms come before the function's name. */
 const reader = new TermReader({ maxElements: 64 });
 
 /** The function that a spawn request or a message to `rex` asks for, or undefined if it is malformed. */
@@ -24,7 +24,10 @@ export function peekCall(signal: Signal): FunctionCall | undefined {
   }
 }
 
-/** `erpc:execute_call(Ref, M, F, Args)`, `erpc:execute_cast(M, F, Args)`, or any other function. */
+/**
+ * Reads the function from a spawn request. For `erpc:execute_call(Ref, M, F, Args)` and
+ * `erpc:execute_cast(M, F, Args)`, the result is the inner function `M:F`.
+ */
 function spawned({ module, function: name, arity }: Signal): FunctionCall | undefined {
   const mfa = `${module?.text}:${name?.text}/${arity}`;
   const isCall = mfa === "erpc:execute_call/4";
@@ -35,7 +38,7 @@ function spawned({ module, function: name, arity }: Signal): FunctionCall | unde
   return called(isCall ? OPERATION.CALL : OPERATION.CAST);
 }
 
-/** The request `{Verb, M, F, Args, GroupLeader}` is the last element of a call or cast. */
+/** Reads the function from a call or cast to `rex`, whose last element is `{Verb, M, F, Args, GroupLeader}`. */
 function ofRex(): FunctionCall | undefined {
   const size = reader.tupleHeader();
   if (size !== 2 && size !== 3) return undefined;

@@ -13,22 +13,22 @@ import type { ViaName } from "../../plan/via-name.ts";
 import type { Barriers } from "../flow/barriers.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
-/** Marks the references of these monitors. No other reference of our node has this third word. */
+/** The third word in the reference of a name's monitor. No other reference of our node uses this value. */
 const NAME_WORD = 0x6e616d65;
 const WORD_0 = 2 ** 18;
 /** The polling interval while no node has the name. */
 const NOWHERE_MS = 100;
 /**
- * While some node has the name, the polling interval doubles from `FIRST_MS` to `STEADY_MS` after each change. It
- * starts short because applications tend to restart together.
+ * Once some node has the name, the polling interval starts at `FIRST_MS` after each change and doubles until it reaches
+ * `STEADY_MS`. The first intervals are short because applications tend to restart together.
  */
 const FIRST_MS = 10;
 const STEADY_MS = 1000;
-/** With more names than this, the intervals grow so that the total rate stays bounded. */
+/** If more names than this are tracked, the polling intervals grow so that the total request rate stays bounded. */
 const NAMES_AT_ONCE = 100;
 const LOOKUP_TIMEOUT_MS = 60_000;
 
-/** One of the bridge's own monitors of a name. */
+/** A monitor that the bridge itself holds on a registered name. */
 export interface NameMonitor {
   readonly name: RegisteredName;
   readonly ref: Reference;
@@ -82,9 +82,7 @@ export class RegisteredName {
   #recheckedAt: number;
   #nowhereSince: number | undefined;
 
-  /**
-   * @param charge charges the name's atom to the caller that used it, and throws if the node's atom budget is used up
-   */
+  /** @param charge counts the name against the caller's atom budget on a node, and throws if that budget is used up */
   constructor(
     { cluster, name, via }: { cluster: NameHost; name: Atom; via?: ViaName | undefined },
     context: Context,
@@ -102,7 +100,8 @@ export class RegisteredName {
 
   /**
    * Sets the nodes to ask. Results for nodes that remain are kept, so a reload does not interrupt routing.
-   * @param rechecks whether to keep asking nodes that have the name, which matters only if signals could go elsewhere
+   * @param rechecks whether to keep polling the nodes that have the name. This is useful only if there is another node
+   * to route to.
    */
   cover(choices: readonly NodeChoice[], rechecks: boolean): void {
     this.#choices = choices;
@@ -132,7 +131,10 @@ export class RegisteredName {
     return at?.has === true && at.address instanceof Pid ? at.address : undefined;
   }
 
-  /** Returns the nodes that have the name, the nodes that cannot be asked, and how long both lists have been empty. */
+  /**
+   * Returns the nodes that have the name and the nodes that cannot be asked. If both lists are empty, `nowhereMs` says
+   * for how long.
+   */
   status(): { nodes: string[]; unknown: string[]; nowhereMs: number | undefined } {
     const having = [...this.#nodes.values()].filter(({ has }) => has).map(({ connection }) => connection);
     const names = (known: boolean) =>
@@ -201,7 +203,7 @@ export class RegisteredName {
     this.#demonitor(at);
     at.has = false;
     if (!had) return;
-    // The name may already be registered again, here or on a node that did not have it when we last asked.
+    // Poll again soon. The name may already be registered again, on this node or on another node.
     this.#backoffMs = FIRST_MS;
     this.#askMissing();
     this.#changed();
@@ -234,7 +236,10 @@ export class RegisteredName {
     else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);
   }
 
-  /** Replaces our monitor. A node that had the name still counts as having it until the new monitor fires. */
+  /**
+   * Replaces our monitor of the name on one node. If the node had the name, we assume that it still does until the new
+   * monitor fires.
+   */
   #monitor(at: AtNode, address: Atom | Pid): void {
     const { connection } = at;
     const state = this.#context.states.get(connection);
@@ -274,7 +279,7 @@ export class RegisteredName {
     connection.signals.demonitor(watcher(connection), address, ref);
   }
 
-  /** Asks the nodes that have the name whether they still do. */
+  /** Checks that the name is still registered on the nodes that had it. */
   #recheck(): void {
     const { silent } = this.#cluster.health;
     this.#recheckedAt = this.#context.clock.now();

@@ -8,17 +8,17 @@ export interface RouteNameStatus {
   readonly to: string;
   /** The exported name, as the text of its atom. */
   readonly name: string;
-  /** The connected nodes of the route on which it is registered. */
+  /** The connected nodes of the route on which the name is registered. */
   readonly nodes: readonly string[];
   /** Connected nodes that cannot be asked, which are non-BEAM nodes and the bridges of other sites. */
   readonly unknown: readonly string[];
-  /** How long `nodes` and `unknown` have both been empty, in milliseconds. Undefined if either has an entry. */
+  /** How long `nodes` and `unknown` have both been empty, in milliseconds. Undefined if either list has an entry. */
   readonly nowhereMs: number | undefined;
 }
 
 /**
  * Whether a node can take a route's calls. `missing` means that the name is not registered on the node, and `not ready`
- * that the route's `ready` name is not. `starting` and `stopping` come from `init:get_status/0`.
+ * means that the route's `ready` name is not registered there. `starting` and `stopping` come from `init:get_status/0`.
  */
 export type NodeState = (typeof NODE_STATES)[number];
 /** Lists every {@link NodeState}, so that metrics can report 0 for a state that no node is in. */

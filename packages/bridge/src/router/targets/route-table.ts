@@ -25,7 +25,7 @@ const MAX_WATCHED = 1000;
 const UNUSED_MS = 30_000;
 const MAX_ARITY = 255;
 
-/** An exported pattern. Its targets are templates for the targets of each matching name. */
+/** An exported name pattern. Each name that matches gets its own copy of the pattern's targets. */
 interface ExportedPattern {
   readonly as: string;
   readonly targets: readonly Target[];
@@ -61,7 +61,7 @@ export class RouteTable implements NameTable {
   readonly #watched = new Set<ExportedName>();
   #timer: Timer | undefined;
 
-  /** @param before the table that this one replaces. Its tracking of registered names is taken over. */
+  /** @param before the previous table. The new table takes over its knowledge of where names are registered. */
   constructor(parts: RouteTableParts, before: RouteTable | undefined) {
     const { cluster, context } = parts;
     this.cluster = cluster;
@@ -103,7 +103,10 @@ export class RouteTable implements NameTable {
     this.#parts.fire(source, signal, ref);
   }
 
-  /** Starts tracking a name. The caller is charged for the name's atom on each node that is asked. */
+  /**
+   * Starts tracking where a name is registered. The name counts against the caller's atom budget on each node that is
+   * asked.
+   */
   watch(exported: ExportedName, { peer }: Connection): void {
     if (this.isReplaced || this.#watched.size >= MAX_WATCHED) return;
     const { context } = this.#parts;

@@ -5,8 +5,8 @@
 //       nodes                    by rank and `balance`                     target.ts, node-choice.ts
 //         destination            what the router sends to                  destination.ts
 //
-// A node's rank comes from `node-health.ts`: whether it has the name, answers, and has started. A caller that holds a monitor skips
-// the choice and stays where it is (`bindings.ts`).
+// A node's rank depends on whether the node has the name, answers, and has started (`node-health.ts`). A caller that
+// holds a monitor keeps its current destination (`bindings.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { SIGNAL } from "@isthmus/core/channel";
@@ -112,8 +112,8 @@ export class Routes {
   }
 
   /**
-   * After a reload, binds every caller that holds a monitor. A route that had only one node kept no bindings, but may
-   * need them now.
+   * After a reload, binds every caller that holds a monitor to its current destination. A route with a single node
+   * keeps no bindings, so they are missing if the reload has added nodes.
    */
   #rebind(): void {
     const cluster = this.#cluster;

@@ -22,7 +22,7 @@ export function served(plan: Plan, cluster: BridgedCluster, targets: readonly Ta
   const found = new Map<string, Served>();
   for (const target of targets) {
     const { kind, planned, as } = target.parts;
-    // Do not list one site's entries for another site, or two sites could keep each other's stale entries alive
+    // Never pass one site's entries on to another site. Two sites could otherwise keep each other's stale entries alive
     // forever.
     if (cluster.isRemote && planned.isRemote) continue;
     const rank = target.bestRank();

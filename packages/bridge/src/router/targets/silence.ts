@@ -12,7 +12,10 @@ import type { HealthContext } from "./health-context.ts";
 
 const ROUNDS = 20;
 const MIN_ROUND_MS = 10;
-/** While the feature is off, the timer only waits for a reload that turns it on. */
+/**
+ * The timer's interval while silence detection is turned off. The timer then only checks whether a reload has turned it
+ * on.
+ */
 const OFF_ROUND_MS = 1000;
 
 /** What a connection looked like at the last round. */
@@ -33,8 +36,8 @@ export class Silence {
   readonly #onChange: (node: Atom, isSilent: boolean) => void;
   readonly #watched = new Map<Connection, Watched>();
   /**
-   * The number of silent connections for each node. This includes its connections to mirrors, because calls may use
-   * them.
+   * For each node, the number of its connections that are silent. Connections to mirrors count too, because calls may
+   * use them.
    */
   readonly #silent = new Map<Atom, number>();
   #timer: Timer | undefined;

@@ -1,5 +1,6 @@
-// A target is one entry of `routes`, or one function of an `rpc` rule: a name or function on some nodes of one cluster.
-// Names, via names and functions differ only in how the bridge learns that a node has them. Ranking and choosing are the same.
+// A target is one entry of `routes`, or one function of an `rpc` rule. It stands for a name or function on some nodes
+// of one cluster. Registered names, via names and functions are all ranked and chosen in the same way. They differ only
+// in how the bridge finds out which nodes can serve them.
 
 import { type Atom, atom, encode, type Term, tuple } from "@isthmus/etf";
 import type { Target as PlannedTarget } from "../../plan/routes.ts";
@@ -10,13 +11,16 @@ import { Destination, type DestinationOwner } from "./destination.ts";
 import type { NodeChoice, NodeRanking } from "./node-choice.ts";
 import type { RegisteredName } from "./registered-name.ts";
 
-/** The bits of a node's rank. A silent node that has the name is better than a responsive one that lacks it. */
+/** The bits of a node's rank. A silent node that has the name is better than a responsive node without the name. */
 export const RANK = { HAS: 8, ANSWERS: 4, READY: 2, CONNECTED: 1 } as const;
 const EXCLUDED = -1;
 
-/** Stands in for a via name that no process has, so that the node answers monitors as it does for any missing name. */
+/**
+ * A name that is never registered. Signals for an unregistered via name are sent here, so that the node answers
+ * monitors with `noproc`.
+ */
 const UNREGISTERED = atom("isthmus_unregistered");
-/** Another site lists all the names that it exports through patterns as this single entry. */
+/** In another site's list, this single entry stands for all names that the site exports through patterns. */
 const ANY_PATTERN = tuple(atom("cluster"), atom("_"));
 
 /** Whether the policy lets the current caller use a target on a node. */
@@ -29,16 +33,16 @@ export interface TargetParts {
   readonly calls: Traffic;
   readonly kind: "name" | "pattern" | "function";
   readonly isRule: boolean;
-  /** The exported name and the name in `cluster`. For functions, both are the module. */
+  /** `as` is the exported name, and `name` is the name in `cluster`. For a function, both fields hold the module. */
   readonly as: Atom;
   readonly name: Atom;
   readonly via: ViaName | undefined;
   /**
-   * The name to check against the policy when there is no actual signal. For a function pattern, it is one function
-   * that matches.
+   * The name to use when the policy is checked without an actual signal. For a function pattern, this is an example of
+   * a matching function.
    */
   readonly judgedAs: string;
-  /** Distinguishes the targets of one export when callers are spread by weight. */
+  /** The seed for hashing callers to this target, which spreads them over the targets by weight. */
   readonly seed: number;
   readonly ready: RegisteredName | undefined;
 }
@@ -134,12 +138,16 @@ export class Target implements NodeRanking {
         remoteList.has(this.#group) !== false || (kind !== "function" && remoteList.has(ANY_PATTERN) === true)
       );
     }
-    // Nodes are asked about a name that matches a pattern only once it is used. Until then it could be on any of them.
+    // If a name matches a pattern, we look for it on the nodes only after its first use. Until then, assume that any
+    // node could have the name.
     if (kind === "pattern" && this.registered?.isKnown !== true) return true;
     return this.registered?.has(node) ?? true;
   }
 
-  /** In Kubernetes every deployment brings new node names, so the old ones must not pile up. */
+  /**
+   * Forgets the nodes that have disconnected. In Kubernetes every deployment brings new node names, so old names would
+   * pile up.
+   */
   #forgetDisconnected(): void {
     const { connected } = this.cluster;
     for (const node of this.#destinations.keys())
