@@ -26,9 +26,9 @@ import { fromReceived, type TextOptions } from "./values/from-term.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
 
-/** How many generated names `connect` tries before it gives up. */
+/** How many generated node names `connect` tries before it gives up. */
 const MAX_NAMES = 10;
-/** How long `connect` waits for a strategy to find the first node. */
+/** How long `connect` waits for a discovery strategy to find the first node. */
 const DISCOVERY_TIMEOUT_MS = 10_000;
 
 /** How {@link connect} reaches the nodes, and how the client behaves. */
@@ -36,12 +36,12 @@ export interface ConnectOptions {
   /**
    * How long to keep trying while no node can be reached. Set this if your application may start before the Elixir nodes
    * do. It may be `Infinity`. Permanent errors, such as a wrong cookie, fail at once.
-   * @default 0: one attempt
+   * @default 0, which means a single attempt
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * Chooses the node for each request when several are connected: always the first, round-robin, or the node
-   * that your function returns.
+   * Chooses the node for each request when several nodes are connected. `"first"` always uses the first node, and
+   * `"round-robin"` uses the nodes in turn. You can also pass a function that returns the node to use.
    * @default "first"
    */
   readonly balance?: ClientBalance | undefined;
@@ -54,13 +54,13 @@ export interface ConnectOptions {
    */
   readonly profile?: ProfileName | undefined;
   /**
-   * Whether error messages contain the strings and numbers that were sent and received. By default they show only the shape of
-   * a value, because messages end up in logs and HTTP responses. @default false
+   * Whether error messages contain the strings and numbers that were sent and received. By default an error message
+   * shows only the shape of a value, because errors end up in logs and HTTP responses. @default false
    */
   readonly showValuesInErrors?: boolean | undefined;
   /**
-   * A node that stays silent for this long counts as disconnected. The client pings each node, so this does
-   * not have to match the cluster's `net_ticktime`.
+   * A node that stays silent for this many seconds counts as disconnected. The client pings each node, so this setting
+   * does not have to match the cluster's `net_ticktime`.
    * @default 60
    */
   readonly tickTimeSeconds?: number | undefined;
@@ -70,9 +70,9 @@ export interface ConnectOptions {
   readonly tls?: NonNullable<NodeOptions["tls"]>["dial"] | undefined;
   /** The client's own node name. @default generated from the host name and a number that no other client uses */
   readonly name?: string | undefined;
-  /** How to find the ports of the nodes. @default epmd on their hosts */
+  /** How to find the ports of the nodes. @default asks epmd on each node's host */
   readonly resolver?: NonNullable<NodeOptions["resolver"]> | undefined;
-  /** Receives warnings about connections, and the output of called functions. You can pass a pino logger. */
+  /** Receives warnings about connections, and anything that the remote functions print. You can pass a pino logger. */
   readonly logger?: Logger | undefined;
 }
 
@@ -89,7 +89,7 @@ export interface ClientStatus {
   readonly gaps: number;
 }
 
-/** The timeout, abort signal and handling of binaries for one {@link Client.call}. */
+/** The options for a single {@link Client.call}: its timeout, its abort signal, and how binaries are converted. */
 export interface FunctionCallOptions extends CallOptions, TextOptions {}
 
 /** How {@link Client.subscribe} buffers, converts and checks events. */
@@ -156,8 +156,8 @@ async function firstConnection(
     const node = await startNode({
       ...(Object.fromEntries(Object.entries(rest).filter(([, value]) => value !== undefined)) as object),
       name: options.name ?? (name as ClientName).text,
-      // `cookie: undefined` usually comes from an unset environment variable, so it must fail instead of using
-      // `~/.erlang.cookie`.
+      // An explicit `cookie: undefined` usually comes from an unset environment variable. Let that fail instead of
+      // falling back to `~/.erlang.cookie`.
       cookie: "cookie" in options ? (options.cookie as string) : userCookie(),
       ...(tls === undefined ? {} : { tls: { dial: tls, accept: tls } }),
       listen: false,
@@ -211,7 +211,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   readonly #logger: Logger;
   #gaps = 0;
 
-  /** Use {@link connect}. */
+  /** Do not call this constructor directly. Use {@link connect}. */
   constructor(
     connections: ClientConnections,
     profile: ProfileName,
@@ -315,8 +315,7 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Returns a handle for a GenServer, given its name or a pid that you have received. This does not send
-   * anything.
+   * Returns a handle for a GenServer, given the server's name or pid. Creating the handle sends nothing to the node.
    * @example `await shop.server("MyApp.Orders").call("get", 42)`
    * @param address a name in Elixir syntax: `MyApp.Orders`, `:orders` or `orders`. An atom is used
    *   unchanged.
@@ -371,8 +370,9 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   }
 
   /**
-   * Shuts down gracefully. It stops receiving events, lets your loops read the remaining ones, waits for requests in flight, and
-   * then closes all connections. Stop your own HTTP server first.
+   * Shuts the client down gracefully. The client stops receiving events, and waits for your loops to read the buffered
+   * events and for requests in flight to finish. Then it closes all connections. Stop your own HTTP server before you
+   * call this.
    * @param timeoutMs the longest time to wait before the client is closed anyway
    */
   async drain(timeoutMs = 5000): Promise<void> {
@@ -398,7 +398,8 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
 
   /** Ends all subscriptions, sends buffered messages, and closes all connections. Calls in flight fail. It is safe to call twice. */
   async close(): Promise<void> {
-    // If the process was just frozen, requests are waiting for the liveness check. Let them be sent before closing.
+    // If the process has just resumed from a freeze, requests may be waiting for the connections to be checked. Let
+    // those requests be sent before closing.
     const checking = this.#requests.counts.running > 0 ? this.#connections.liveness.check() : undefined;
     if (checking !== undefined) await checking;
     this.#closing.abort();

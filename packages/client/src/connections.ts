@@ -11,7 +11,7 @@ import type { Gap } from "./subscription.ts";
 import { isTemporary } from "./temporary.ts";
 
 const DELAYS = backoffDelays({ firstMs: 100, maxMs: 3000 }, Math.random);
-/** When a node comes back, calls to it wait at most this long for the subscriptions to be restored. */
+/** When a node reconnects, calls to that node wait at most this long for our subscriptions to be restored. */
 const MAX_PREPARING_MS = 1000;
 
 /** Chooses which of several connected nodes gets a request. See `ConnectOptions.balance`. */
@@ -36,21 +36,21 @@ interface ConnectionsOptions {
   readonly balance: ClientBalance;
   readonly discovered: NodeFinder | undefined;
   readonly tickTimeMs: number;
-  /** Generates another name for our node. Undefined if the application chose the name itself. */
+  /** Generates a new name for our node. It is undefined if the application passed its own `name`. */
   readonly nextName: (() => Promise<string>) | undefined;
 }
 
 /**
- * The connections to the nodes that a client was given or has discovered. The client stays connected to all of them, so that it gets
- * the events of each, and can fail over at once.
+ * Manages the connections to the nodes that a client was given or has discovered. The client stays connected to every
+ * node, so that it receives every node's events and can fail over at once.
  */
 export class ClientConnections {
   readonly node: HiddenNode;
   readonly closing: AbortSignal;
   readonly events = new EventEmitter<ClientEvents>();
-  /** Restores the subscriptions on a node that has connected. @param since when we began to miss its events */
+  /** Restores the subscriptions on a node that has connected. @param since when we began to miss the node's events */
   prepare: (node: string, since: Date | undefined) => Promise<void> | undefined = () => undefined;
-  /** Called when discovery has dropped a disconnected node. @param since when we began to miss its events */
+  /** Called when discovery has dropped a disconnected node. @param since when we began to miss the node's events */
   forgotten: (node: string, since: Date) => void = () => undefined;
   /** Called after our node has been renamed. */
   renamed: () => void = () => undefined;
@@ -67,7 +67,8 @@ export class ClientConnections {
   /** Nodes that we are reconnecting to. */
   readonly #reconnecting = new Set<string>();
   /**
-   * For each node, when it last connected, and how many connections in a row were lost soon after connecting.
+   * For each node, the time when it last connected, and how many times in a row it has disconnected soon after
+   * connecting.
    */
   readonly #history = new Map<string, { upAt: number; quickLosses: number }>();
   /** When we began to miss each node's events. */
@@ -122,8 +123,8 @@ export class ClientConnections {
   /**
    * Resolves with the first node that is connected and ready.
    * @param timeoutMs how long to keep trying after temporary errors
-   * @throws IsthmusError the error of `HiddenNode.connect` if there is one node, or else `NODES_UNREACHABLE`. If aborted,
-   *   it throws the signal's reason.
+   * @throws IsthmusError `NODES_UNREACHABLE`. A client with a single node throws that node's connection error instead.
+   *   If aborted, it throws the signal's reason.
    */
   async connect(signal?: AbortSignal, timeoutMs = 0): Promise<Atom> {
     const end = performance.now() + timeoutMs;
@@ -144,8 +145,8 @@ export class ClientConnections {
   }
 
   /**
-   * Whether any node refuses our node name as taken. The first node may have accepted the name while another client uses it
-   * on a different node. Nodes that are slow to answer are ignored.
+   * Whether any node reports that our node name is already taken. One node may accept the name even though another
+   * client is using it on a different node. Nodes that are slow to answer are ignored.
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>
@@ -167,7 +168,7 @@ export class ClientConnections {
     } catch (error) {
       if (!this.#keepsConnected || this.#nextName === undefined || !hasCause(error, ["NODE_NAME_TAKEN"]))
         throw error;
-      // Another client took our generated name while we were frozen or disconnected.
+      // Another client took our generated name while our process was frozen or disconnected.
       if (this.node.name === ownName) this.#renaming ??= this.#rename(this.#nextName);
       await this.#renaming;
       await this.node.connect(name, options);
@@ -199,8 +200,8 @@ export class ClientConnections {
       const reasons = errors.map(({ message }) => message).join(" ");
       const text =
         errors.length === 0
-          ? "No node was discovered yet. Check the node names or the discovery strategy that you passed to connect()."
-          : `None of ${errors.length} nodes can be connected. ${reasons}`;
+          ? "No node has been discovered yet. Check the node names or the discovery strategy that you passed to connect()."
+          : `Could not connect to any of the ${errors.length} nodes. ${reasons}`;
       throw clientError("NODES_UNREACHABLE", text, { cause: error });
     }
   }
@@ -212,8 +213,8 @@ export class ClientConnections {
   }
 
   /**
-   * Runs a request on a connected node, connecting first if there is none. A request is never retried,
-   * because it may already have been executed when its connection was lost.
+   * Runs a request on a connected node. If no node is connected, it connects first. A request is never retried, because
+   * the node may have executed it before the connection was lost.
    * @param only the node that must get the request, whether or not it is connected
    */
   async request<T>(
@@ -294,7 +295,7 @@ export class ClientConnections {
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
     void this.#reconnect(node, true);
-    // Emit only after starting to reconnect, because a listener may throw.
+    // Start reconnecting before the event is emitted, because a listener may throw.
     this.events.emit("disconnect", { node, reason });
     this.#forget();
   }
@@ -342,8 +343,8 @@ export class ClientConnections {
 }
 
 /**
- * The errors that a handshake fails with when another node has our name, or is connecting with it at the same
- * moment.
+ * The error codes of a handshake that failed because another node has our name, or is connecting with that name at the
+ * same moment.
  */
 const NAME_CODES = ["NODE_NAME_TAKEN", "HANDSHAKE_NOK", "HANDSHAKE_CLOSED"];
 

@@ -1,12 +1,15 @@
 import { type Clock, type IsthmusError, type Logger, systemClock } from "@isthmus/wire";
 import { clientError } from "./errors.ts";
 
-/** The host and port of each node, if the source knows them. Otherwise they come from the name and from epmd. */
+/**
+ * The host and port of each node, if discovery provides them. Otherwise the host comes from the node name, and the port
+ * from epmd.
+ */
 type Endpoints = Readonly<
   Record<string, { readonly host?: string | undefined; readonly port?: number | undefined }>
 >;
 
-/** What a source of node names reports: the complete list of nodes, or the reason why it cannot get one. */
+/** A report from a discovery source. It holds either the complete list of nodes or the error that prevented the lookup. */
 type Report =
   | { readonly ok: true; readonly nodes: readonly string[]; readonly endpoints?: Endpoints }
   | { readonly ok: false; readonly error: IsthmusError };
@@ -26,7 +29,7 @@ export interface NodeSource {
     readonly passive?: boolean;
     readonly keepsConnections?: boolean;
   }): void | Promise<void>;
-  /** Stops everything that `start` began. */
+  /** Stops the discovery and releases its resources. */
   stop(): Promise<void>;
 }
 

@@ -10,7 +10,7 @@ export const CLIENT_ERRORS = {
   },
   ATOM_LIMIT: {
     meaning:
-      "Your application has sent 10,000 different keys or strings as atoms. The client refuses to create more, because a BEAM never frees atoms.",
+      "Your application has sent 10,000 different object keys or strings as atoms. The client refuses to create more atoms, because a BEAM never frees atoms.",
     cure: "Wrap untrusted data in `stringKeys`, so that its keys are sent as strings.",
   },
   NODES_UNREACHABLE: {
@@ -20,7 +20,7 @@ export const CLIENT_ERRORS = {
   ERROR_REPLY: {
     meaning:
       "The reply passed to `ok()` was `:error`, or a tuple that starts with `:error`. The reason is in `context.reason`.",
-    cure: "Catch the error and handle that reason, or correct the request.",
+    cure: "Catch the error and handle `context.reason`, or correct the request.",
   },
   SCHEMA_MISMATCH: {
     meaning: "A value does not match your schema. The details are in `context.issues`.",
@@ -31,8 +31,8 @@ export const CLIENT_ERRORS = {
     cure: "Read faster, raise `maxWaiting`, or subscribe to fewer events.",
   },
   PUBSUB_MISSING: {
-    meaning: "A node has no PubSub server with this name.",
-    cure: "Check the name, and that the server has been started.",
+    meaning: "The node has no PubSub server with the name that you subscribed to.",
+    cure: "Check the name, and make sure that the server has been started.",
   },
 } satisfies ErrorFacts;
 
@@ -42,5 +42,5 @@ export const CLIENT_ERROR_CODES = codesOf(CLIENT_ERRORS);
 /** One of {@link CLIENT_ERROR_CODES}. */
 export type ClientErrorCode = keyof typeof CLIENT_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an error with a code from {@link CLIENT_ERRORS}. */
 export const clientError: ErrorOf<ClientErrorCode> = newError;

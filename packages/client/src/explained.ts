@@ -4,7 +4,7 @@ import { type Term, TermMap, Tuple } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Request } from "./requests.ts";
 
-/** Errors that happen on the remote node. Their messages do not say what was sent. */
+/** The codes of errors that happen on the remote node. These errors do not say which arguments were sent. */
 const REMOTE_FAILURES: ReadonlySet<string> = new Set(["CALL_EXIT", "RPC_FAILED"]);
 
 /**
@@ -28,7 +28,7 @@ export function explained(error: unknown, request: Request, showsValues: boolean
 function adviceFor({ kind, sent }: Request): string {
   const parts = sent instanceof Tuple ? sent.elements.slice(1) : Array.isArray(sent) ? (sent as Term[]) : [];
   if (kind !== "function" && parts.length === 1 && Array.isArray(parts[0]))
-    return " Pass the arguments one by one instead of in an array, as in call(name, 1, 2).";
+    return " Pass the arguments one by one, as in call(name, 1, 2), instead of in an array.";
   if (parts.some((part) => typeof part === "string" && /^[a-z_]\w{0,60}$/.test(part)))
     return ' If Elixir expects an atom where you sent a string, write atom("name").';
   return parts.some((part) => part instanceof TermMap)

@@ -14,9 +14,12 @@ import { atom, tuple } from "@isthmus/etf";
 
 /** How often we note that the process is running. */
 const HEARTBEAT_MS = 500;
-/** If no heartbeat has run for longer than this, we assume that the process was frozen. */
+/**
+ * If no heartbeat has run for longer than this, we assume that the process was frozen, as serverless platforms do
+ * between requests.
+ */
 const FROZEN_MS = 2000;
-/** How long requests wait for the ping after a freeze. */
+/** How long requests wait for the nodes to answer a ping after the process was frozen. */
 const PING_MS = 1000;
 const NET_KERNEL = atom("net_kernel");
 const IS_AUTH = atom("is_auth");
@@ -24,7 +27,10 @@ const IS_AUTH = atom("is_auth");
 export class Liveness {
   readonly #node: HiddenNode;
   readonly #tickTimeMs: number;
-  /** Wall-clock time, because the monotonic clock may stand still while a virtual machine is suspended. */
+  /**
+   * When the last heartbeat ran. This is wall-clock time, because the monotonic clock may stand still while a virtual
+   * machine is suspended.
+   */
   #seenAt = Date.now();
   #pingedAt = Date.now();
   #checking: Promise<void> | undefined;
@@ -38,8 +44,8 @@ export class Liveness {
   }
 
   /**
-   * Returns undefined if the connections can be used at once. After a freeze, returns a promise that resolves
-   * when they have been checked.
+   * Returns undefined if the connections can be used at once. If the process was frozen, returns a promise that
+   * resolves when the connections have been checked.
    */
   check(): Promise<void> | undefined {
     const now = Date.now();
@@ -63,8 +69,8 @@ export class Liveness {
     const verify = async ({ node }: { node: string }): Promise<void> => {
       const late = setTimeout(PING_MS, true, { ref: false });
       const isSilent = await Promise.race([this.#ping(node), late]);
-      // If we were frozen for longer than the tick time, a silent node has disconnected us, even if we never saw the socket
-      // close.
+      // A node drops our connection if we are frozen for longer than the tick time. So if the node does not answer now,
+      // treat it as disconnected, even if we never saw the socket close.
       if (isSilent === true && frozenMs > this.#tickTimeMs) this.#node.disconnect(node);
     };
     await Promise.all(this.#node.nodes().map(verify));

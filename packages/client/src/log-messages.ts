@@ -8,11 +8,12 @@ export const CLIENT_LOG = {
   },
   "node disconnected": {
     meaning:
-      "A node has disconnected. The client reconnects, and sends requests to its other nodes meanwhile.",
+      "A node has disconnected. Until the client has reconnected, it sends requests to the other nodes.",
     cure: "If the node was not stopped on purpose, check its log and the network.",
   },
   "events may be missed": {
-    meaning: "A subscription was interrupted. The events from that time will not be delivered.",
+    meaning:
+      "A subscription was interrupted. Events that were broadcast during the interruption will not be delivered.",
     cure: "Reload your state in the `onGap` callback.",
   },
 } satisfies LogFacts;

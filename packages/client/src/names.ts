@@ -11,8 +11,8 @@ export function elixirName(name: string): Atom {
 /** The numbers that this thread's clients are using in their generated node names. */
 const taken = new Set<number>();
 /**
- * The prefix for the socket names that we use as locks. These sockets are not files, so they disappear when
- * their process exits. Only some operating systems have them.
+ * The path prefix of the named sockets that we use as locks. These sockets are not files, so they disappear when their
+ * process exits. They exist only on Linux and Windows.
  */
 const LOCKS = { linux: "\0", win32: "\\\\.\\pipe\\" }[process.platform as string];
 
@@ -27,8 +27,9 @@ export class ClientName implements Disposable {
   readonly #lock: Server;
 
   /**
-   * @param attempt how many names have turned out to be taken. Each attempt picks from a larger range of
-   *   numbers.
+   * Generates a node name that no other client on this machine is using.
+   * @param attempt how many names the nodes have already refused as taken. Later attempts pick the name's number from a
+   *   larger range.
    */
   static async take(host: string, attempt: number): Promise<ClientName> {
     const first = firstNumber() + (attempt === 0 ? 0 : Math.floor(Math.random() * 2 ** (attempt + 2)));
@@ -47,11 +48,11 @@ export class ClientName implements Disposable {
     const machine = hostname()
       .replaceAll(/[^\w-]/g, "-")
       .slice(0, 100);
-    // The prefix makes Swarm and libring ignore this node, as they do with remote shells.
+    // The `remsh` prefix makes the libraries Swarm and libring treat this node as a remote shell and ignore it.
     this.text = `remsh-js-${machine}-${number}@${host}`;
   }
 
-  /** Tries to lock the number. Returns false if another thread or process holds it. */
+  /** Tries to lock this name's number. Returns false if another thread or process holds the lock. */
   async #hold(): Promise<boolean> {
     if (LOCKS === undefined) return true;
     const error = await new Promise<unknown>((resolve) => {
@@ -69,8 +70,8 @@ export class ClientName implements Disposable {
 }
 
 /**
- * Picks the first number to try from our IP address. Containers may share a host name without seeing each other's locks,
- * but their addresses differ, so each container gets its own range of numbers.
+ * Derives the first number to try in a node name from our IP address. Containers can share a host name but cannot see
+ * each other's locks. Their IP addresses differ, so this gives each container its own range of numbers.
  */
 function firstNumber(): number {
   try {

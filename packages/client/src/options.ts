@@ -2,10 +2,13 @@ import { setMaxListeners } from "node:events";
 import type { CallOptions } from "@isthmus/core";
 import { IsthmusError } from "@isthmus/wire";
 
-/** The longest delay that a timer supports. With a longer one, Node.js fires the timer immediately. */
+/** The longest delay that a timer supports. With a longer delay, Node.js fires the timer immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** Validates `timeoutMs`, and treats one that is too long for a timer as no limit. @throws IsthmusError `OPTION_INVALID` */
+/**
+ * Validates `timeoutMs`. A timeout that is too long for a timer is treated as `Infinity`.
+ * @throws IsthmusError `OPTION_INVALID`
+ */
 export function withLimits<
   Options extends { readonly [Name in keyof CallOptions]?: CallOptions[Name] | undefined },
 >(options: Options): Options {
@@ -29,7 +32,7 @@ export function checkChoice(name: string, value: unknown, choices: readonly stri
   );
 }
 
-/** Refuses a subscription that would never get an event, or would buffer without limit. @throws IsthmusError `OPTION_INVALID` */
+/** Checks the topic and the buffer limit of a subscription. @throws IsthmusError `OPTION_INVALID` */
 export function checkSubscription(
   topic: unknown,
   { maxWaiting = 1 }: { readonly maxWaiting?: number | undefined },

@@ -1,9 +1,10 @@
 /**
  * Subscriptions to `Phoenix.PubSub`.
  *
- * Phoenix sends each broadcast to the members of a `pg` group, one for each node, so the client joins those groups while it has
- * subscriptions. Joining is not acknowledged. To know that events will arrive, the client asks a node for the group's members
- * until it finds itself among them. The time between losing a node and that answer is reported as a gap.
+ * Phoenix sends each broadcast to the members of a `pg` group, which has one member for each node. The client joins
+ * these groups while it has subscriptions. Joining is not acknowledged. To know that events will arrive, the client
+ * asks a node for the group's members until the answer includes the client. The time from a node's disconnection until
+ * that answer is reported as a gap.
  */
 import { setMaxListeners } from "node:events";
 import { setTimeout as setTimer } from "node:timers";
@@ -30,16 +31,16 @@ const POOL_SIZE = 64;
 /** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
 const STARTING_MS = 3000;
 /**
- * Replaces `STARTING_MS` for a node that says it is still starting, as it does while `mix` compiles the
- * application.
+ * How long to wait for the PubSub server of a node that reports that it is still starting, for example because `mix` is
+ * compiling the application.
  */
 const COMPILING_MS = 60_000;
 const POLL_MS = 20;
 const MAX_POLL_MS = 1000;
 const POLL_GROWTH = 1.2;
 /**
- * A restarted `pg` scope does not announce itself to hidden nodes, so we poll at this interval until it
- * answers.
+ * How often we try to contact a `pg` scope that has restarted. We have to poll, because the scope does not announce
+ * itself to hidden nodes.
  */
 const DISCOVER_MS = 100;
 
@@ -70,11 +71,14 @@ interface Server {
   readonly watcher: Process;
 }
 
-/** The `Phoenix.PubSub` servers that our node has joined. The node leaves a server when its last subscription there ends. */
+/**
+ * The `Phoenix.PubSub` servers that our node has joined. Our node leaves a server when the last subscription to that
+ * server ends.
+ */
 export class PubSubs {
   readonly #node: HiddenNode;
   readonly #connected: (signal: AbortSignal) => Promise<unknown>;
-  /** Keyed by the text of the atom that the server is registered under. */
+  /** The servers, keyed by their registered names. */
   readonly #servers = new Map<string, Server>();
   #scope: PgScope | undefined;
 
@@ -104,7 +108,7 @@ export class PubSubs {
         stopped.abort();
         server.topics.delete(entry);
         if (server.topics.size > 0 || this.#servers.get(key) !== server) return;
-        // Leave the PubSub server, or all of its broadcasts would still be sent to this node.
+        // Leave the PubSub server. Otherwise it would keep sending all its broadcasts to our node.
         this.#servers.delete(key);
         server.left.abort();
         if (server.watcher.alive) server.watcher.exit();
@@ -152,7 +156,7 @@ export class PubSubs {
     return Promise.all(all).then(() => undefined);
   }
 
-  /** Reports the gap of a node that will not come back. */
+  /** Tells the subscriptions that they may have missed events from a node that will not reconnect. */
   forgotten(node: string, since: Date): void {
     for (const server of this.#servers.values()) {
       if (!server.away.has(node)) server.away.set(node, since);
@@ -199,9 +203,10 @@ export class PubSubs {
   }
 
   /**
-   * Waits until a node sends us its events again, and then reports the gap. If the node disconnects first, the gap
-   * continues.
-   * @param isStarting whether to also wait for the node's PubSub server, so that its application is up when `onGap` runs
+   * Waits until a node is sending us its events again, and then reports the period in which we missed events (the gap).
+   * If the node disconnects first, nothing is reported yet.
+   * @param isStarting whether to also wait for the node's PubSub server, so that `onGap` does not run before the node's
+   *   application is up
    */
   async #rejoin(
     server: Server,
@@ -225,8 +230,8 @@ export class PubSubs {
   }
 
   /**
-   * If there is only one node, an event proves that this node is back, so report its gap before delivering
-   * the event.
+   * Reports a pending gap before an event is delivered. We can do this only with a single node, because only then does
+   * the event prove that this node is back.
    */
   #beforeEvent(server: Server): void {
     if (server.away.size === 0) return;
@@ -234,7 +239,7 @@ export class PubSubs {
     if (node !== undefined && other === undefined) reportGap(server, node);
   }
 
-  /** Fails a subscription if none of the connected nodes has a PubSub server with that name. */
+  /** Fails a subscription if none of the connected nodes has a PubSub server with the requested name. */
   async #check(server: Server, sink: EventSink, signal: AbortSignal): Promise<void> {
     const start = performance.now();
     for (let pause = POLL_MS; !signal.aborted; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
@@ -261,7 +266,10 @@ export class PubSubs {
     }
   }
 
-  /** Whether a node is still starting its applications, and has no PubSub server yet. @param start when we began to wait */
+  /**
+   * Whether a node is still starting its applications and has no PubSub server yet.
+   * @param start when we began to wait
+   */
   async #isStarting(node: string, start: number, signal: AbortSignal): Promise<boolean> {
     if (performance.now() - start > COMPILING_MS) return false;
     const { erpc } = this.#node.processes;
@@ -277,8 +285,8 @@ export class PubSubs {
   async #members(node: string, { pubSub }: Server, signal: AbortSignal) {
     const first = pubSub.groups[0] as Atom;
     const isOfNode = (pid: Pid): boolean => pid.node.text === node;
-    // Once we know the node's groups, we have joined all of them. The node handles our joins in order, so it is enough to
-    // check that we are in the last group.
+    // As soon as we learn which groups the node has, we join all of them. The node handles our joins in order, so we
+    // only need to check that we are in the last group.
     const knowsPool = this.#scope?.members(first).some(isOfNode) === true;
     const [members, ofLast] = await Promise.all(
       [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, signal)),
@@ -298,8 +306,9 @@ export class PubSubs {
       return (await ask()) as Pid[];
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
-      // A Node.js node, such as one in a test, has no `pg:get_members`, so we use our own view of the group. If we have
-      // received that node's members, it will have received ours by the time it answers one more call.
+      // The peer may be another Node.js node, for example in a test. Such a node has no `pg:get_members`, so use our
+      // own list of the group's members. Once we have the peer's member list, one more round trip ensures that the peer
+      // has our list too.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);
@@ -320,6 +329,6 @@ function reportGap({ name, topics, away }: Server, node: string): void {
 function missing(node: string, name: string): Error {
   return clientError(
     "PUBSUB_MISSING",
-    `${node} has no PubSub server ${name}. Check the name, and that the server has been started.`,
+    `${node} has no PubSub server ${name}. Check the name, and make sure that the server has been started.`,
   );
 }

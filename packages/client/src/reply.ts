@@ -27,15 +27,15 @@ export type OkOf<Reply> = 0 extends 1 & Reply // This condition is true only for
  * `{:error, reason}` or the `{:error, step, reason, changes}` of a failed `Ecto.Multi`. Any other reply is returned as it is,
  * including the list `[:ok, 1]` and the string `"error"`.
  * @example `const order = ok(await orders.call("get", 42))`
- * @throws IsthmusError `ERROR_REPLY`. Its `context.reason` is the reason, or for a longer tuple an array of all elements after
- * `:error`
+ * @throws IsthmusError `ERROR_REPLY`. `context.reason` holds the reason. If the tuple has more than two elements,
+ *   `context.reason` is an array of all elements after `:error`.
  */
 export function ok<Reply>(reply: Reply): OkOf<Reply> {
   // Accept a promise too. Otherwise `await ok(orders.call(...))` would let every error through.
   const later = promiseOf(reply);
   if (later !== undefined) return later.then(ok) as OkOf<Reply>;
-  // The atom `:error` and the binary "error" both arrive as the same JavaScript string, so `readReply` records which one it
-  // was. The record lasts for one turn of the event loop, which is enough for `ok(await ...)`.
+  // The atom `:error` and the binary "error" both arrive as the JavaScript string "error", so `readReply` notes whether
+  // the reply was a binary. The note is kept for one turn of the event loop, which is long enough for `ok(await ...)`.
   if (reply === "error" && errorsAreStrings.shift() === true) return reply as OkOf<Reply>;
   const [tag, ...rest] = elementsOf(adoptTerm(reply));
   const name = tag instanceof Atom ? tag.text : tag;
@@ -45,8 +45,8 @@ export function ok<Reply>(reply: Reply): OkOf<Reply> {
 }
 
 /**
- * Returns the elements of a tuple that starts with an atom. A bare atom counts as one element, and other
- * values have none.
+ * Returns the elements of a tuple that starts with an atom. For a bare atom it returns just that atom, and for any
+ * other value an empty array.
  */
 function elementsOf(reply: unknown): readonly unknown[] {
   if (reply === "error" || reply instanceof Atom) return [reply];
@@ -54,7 +54,7 @@ function elementsOf(reply: unknown): readonly unknown[] {
     return adoptTerm(reply.elements[0]) instanceof Atom ? reply.elements.map(adoptTerm) : [];
   if (!Array.isArray(reply)) return [];
   const origin = originOf(reply);
-  // An array whose Elixir type is no longer known, for example after a trip through JSON, may have been a
+  // This array has lost its Elixir type, for example by going through JSON. It may have been a tuple, so treat it as a
   // tuple.
   if (origin === undefined) return reply.length > 1 ? reply : [];
   const isTagged = origin instanceof Tuple && (origin.elements[0] ?? reply[0]) instanceof Atom;
@@ -67,7 +67,7 @@ function errorReply(reply: unknown, reason: unknown): Error {
   const isAtom = term instanceof Tuple && term.size === 2 && term.elements[1] instanceof Atom;
   return clientError(
     "ERROR_REPLY",
-    `The other side replied ${text}. Handle this reason, or correct the request.`,
+    `The other side replied ${text}. Catch this error, or correct the request.`,
     {
       context: isAtom ? { reason } : contextWith({ reason }),
     },

@@ -9,11 +9,11 @@ import { withLimits } from "./options.ts";
 import type { ValueSettings } from "./reply.ts";
 
 /**
- * One call, cast or function call, as published on the tracing channel `isthmus.client.call`. `node` is set
- * by the time of `asyncStart`, and `durationMs` and `outcome` by the time of `asyncEnd`.
+ * Describes a GenServer call, a cast or a function call on the tracing channel `isthmus.client.call`. `node` is set
+ * before the `asyncStart` event. `durationMs` and `outcome` are set before the `asyncEnd` event.
  */
 export interface CallTrace {
-  /** `call` and `cast` go to a GenServer, `function` calls a function. */
+  /** The kind of request. A `call` or a `cast` goes to a GenServer, and `function` is a remote function call. */
   readonly kind: "call" | "cast" | "function";
   /** The name of the server or module, in Elixir syntax. */
   readonly server: string;

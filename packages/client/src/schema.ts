@@ -28,8 +28,8 @@ export type OutputOf<S> = S extends Schema<infer _Input, infer Output> ? Output 
 /**
  * Validates a value against a schema. The result keeps the Elixir types of the original value.
  *
- * It returns a promise only if the schema is asynchronous. That way, all other requests are sent immediately
- * and in order, before the application can change their arguments.
+ * It returns a promise only if the schema is asynchronous. A request with a synchronous schema is therefore sent at
+ * once, which keeps requests in order and leaves the application no time to change the arguments.
  * @param what how the error message refers to the value, such as "The reply to get"
  * @throws IsthmusError `SCHEMA_MISMATCH`
  */
@@ -61,8 +61,8 @@ function accept(result: Validated<unknown>, value: unknown, what: string, showsV
 }
 
 /**
- * Removes the value from a schema library's message. Valibot ends its messages with `received "abc"`, and
- * ArkType with `(was "abc")`. A custom message may contain the value anywhere.
+ * Removes the rejected value from a schema library's error message, to keep user data out of logs. Valibot ends its
+ * messages with `received "abc"`, and ArkType with `(was "abc")`. A custom message may contain the value anywhere.
  */
 function withoutValue(message: string, value: unknown): string {
   const type = `<${value === null ? "null" : Array.isArray(value) ? "array" : typeof value}>`;

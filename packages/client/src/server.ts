@@ -32,13 +32,14 @@ export type MessagesOf<Schemas extends MessageSchemas> = {
 
 /** The timeout, abort signal and schemas for all requests through one `Client.server` handle. */
 export interface ServerCallOptions extends CallOptions, TextOptions {
-  /** Schemas for messages and replies. Other messages are sent unchecked. */
+  /** Schemas for messages and their replies. A message without a schema is sent unchecked. */
   readonly messages?: MessageSchemas | undefined;
 }
 
 /**
- * A handle for a GenServer, or for another process that is called like one. It holds only an address and options, so it is
- * cheap to create one for each request: `shop.server("MyApp.Orders", { signal: request.signal })`.
+ * A handle for a GenServer, or for any process that answers GenServer calls. A handle holds only an address and
+ * options, so it is cheap to create a new handle for each request: `shop.server("MyApp.Orders", { signal:
+ * request.signal })`.
  */
 export class Server<Messages extends object = AnyFunctions> {
   readonly #requests: Requests;
@@ -46,7 +47,7 @@ export class Server<Messages extends object = AnyFunctions> {
   readonly #address: Atom | Pid;
   readonly #options: ServerCallOptions;
 
-  /** Use `Client.server`. */
+  /** Do not call this constructor directly. Use `Client.server`. */
   constructor(requests: Requests, profile: ProfileName, address: Atom | Pid, options: ServerCallOptions) {
     this.#requests = requests;
     this.#profile = profile;
@@ -78,9 +79,9 @@ export class Server<Messages extends object = AnyFunctions> {
   }
 
   /**
-   * Sends a message without waiting for a reply, like `GenServer.cast`. Resolves when the message has been
-   * handed to the operating system, so the program may exit afterwards. As in Elixir, you do not learn
-   * whether the server exists.
+   * Sends a message without waiting for a reply, like `GenServer.cast`. Resolves when the message has been handed to
+   * the operating system, after which your process can safely exit. As in Elixir, you do not learn whether the server
+   * exists.
    * @throws IsthmusError `VALUE_INVALID`, `SCHEMA_MISMATCH`, `CALL_TIMEOUT` if the node does not read the
    *   message in time, or a connection error. If aborted, it throws the signal's reason.
    */
@@ -127,7 +128,7 @@ export class Server<Messages extends object = AnyFunctions> {
     if (name === undefined) {
       if (args.length === 0) return toTerm(message, this.#profile);
       const text =
-        "Extra arguments are allowed only after a message name. To send several values, wrap them in tuple(first, second). Options belong in server(name, options).";
+        "Extra arguments are allowed only if the first argument is a message name. To send several values, wrap them in tuple(first, second). To set options, pass them to server(name, options).";
       throw clientError("VALUE_INVALID", text);
     }
     const build = (parts: unknown): Term => {

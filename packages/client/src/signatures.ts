@@ -19,8 +19,8 @@
 export type AnyModules = Readonly<Record<string, AnyFunctions>>;
 
 /**
- * Functions, or a server's messages, keyed by name. Without declared types, results are `any`, as with
- * `JSON.parse`.
+ * The signatures of a module's functions or a server's messages, keyed by name. If you declare no types, every result
+ * has the type `any`, like the result of `JSON.parse`.
  */
 // biome-ignore lint/suspicious/noExplicitAny: without types, results must be as usable as in JavaScript
 export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>;
@@ -28,12 +28,12 @@ export type AnyFunctions = Readonly<Record<string, (...args: unknown[]) => any>>
 /** The string keys of an interface. */
 export type NamesOf<T> = keyof T & string;
 
-/** The arguments that one of the signatures takes. */
+/** The argument types of a function signature. For a union of signatures, this is the union of their argument types. */
 export type ArgumentsOf<Signature> = Signature extends (...args: infer Arguments) => unknown
   ? Arguments
   : never;
 
-/** The result of the signature that takes these arguments. */
+/** The return type of the signature that accepts the arguments `Given`. */
 export type ResultOf<Signature, Given> = Signature extends (...args: infer Arguments) => infer Result
   ? Given extends Arguments
     ? Result

@@ -13,16 +13,19 @@ class GapMarker {
 
 const DEFAULT_MAX_WAITING = 10_000;
 
-/** How a subscription ends, and what it does when events are lost. */
+/** Options that control when a subscription ends, and what happens when it misses events. */
 export interface SubscriptionLimits {
   /** Aborting this signal ends the subscription. */
   readonly signal?: AbortSignal | undefined;
-  /** How many unread events are buffered. If more arrive, the loop fails with `EVENTS_LOST`. @default 10000 */
+  /**
+   * How many unread events are buffered. If more events arrive, your `for await` loop throws `EVENTS_LOST`.
+   * @default 10000
+   */
   readonly maxWaiting?: number | undefined;
   /**
-   * Called when a node was disconnected and its events from that time are lost. Reload your state here. The
-   * callback runs inside your `for await` loop, at the position of the gap. The loop awaits it, and fails if
-   * it throws.
+   * Called when events may have been missed because a node was disconnected. Reload your state here. Your `for await`
+   * loop runs the callback after the events from before the gap, and awaits it before reading further events. If the
+   * callback throws, so does the loop.
    * @default a warning in the log
    */
   readonly onGap?: ((gap: Gap) => unknown) | undefined;
@@ -66,10 +69,10 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
   #closed = false;
   #error: Error | undefined;
   readonly #onGap: (gap: Gap) => unknown;
-  /** Callbacks of readers that wait for an event or the end. */
+  /** Callbacks that wake the readers who are waiting for the next event or for the end of the subscription. */
   readonly #readers: (() => void)[] = [];
 
-  /** Use `Client.subscribe`. */
+  /** Do not call this constructor directly. Use `Client.subscribe`. */
   constructor(
     start: (sink: EventSink) => EventSource,
     convert: (event: unknown) => Promise<Event>,
@@ -158,7 +161,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     }
   }
 
-  /** Ends the subscription, as leaving the loop does. */
+  /** Ends the subscription. JavaScript calls this when you leave a `for await` loop. */
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.#isHandling = false;
     this.#events = [];
@@ -198,7 +201,7 @@ export class Subscription<Event> implements AsyncIterableIterator<Event, undefin
     this.close();
     return clientError(
       "EVENTS_LOST",
-      `${lost} events were lost, because the buffer was full with ${this.#maxWaiting} unread events. Read faster, raise maxWaiting, or subscribe to fewer events.`,
+      `${lost} events were lost, because the buffer already held its maximum of ${this.#maxWaiting} unread events. Read faster, raise maxWaiting, or subscribe to fewer events.`,
       { context: { lost } },
     );
   }

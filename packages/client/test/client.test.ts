@@ -211,7 +211,9 @@ describe("a client", () => {
     await expect(attempt(node.name, "wrong")).rejects.toMatchObject({ code: "HANDSHAKE_COOKIE_REJECTED" });
     await expect(attempt([node.name, "shop2@127.0.0.1"], "wrong")).rejects.toMatchObject({
       code: "NODES_UNREACHABLE",
-      message: expect.stringMatching(/^None of 2 nodes can be connected\. .*cookie.*shop2@127\.0\.0\.1/),
+      message: expect.stringMatching(
+        /^Could not connect to any of the 2 nodes\. .*cookie.*shop2@127\.0\.0\.1/,
+      ),
     });
   });
 

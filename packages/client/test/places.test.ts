@@ -120,7 +120,7 @@ describe("a new value takes the type of the old one, but never its data:", () =>
     const value = received({ pid: new Pid(bareAtom("a@b"), 1, 2, 3), id: Buffer.of(255), at: new Date(5) });
     expect(sent(like(value, JSON.parse(JSON.stringify(value))))).toBe(sent(value));
     expect(() => sent(like(value, structuredClone(value)))).toThrow(
-      "pid: This is a copy of a term such as a pid",
+      "pid: This object is a copy of a term such as a pid",
     );
   });
 
@@ -227,7 +227,7 @@ it("a new key takes the type of the map's other keys, or is refused", () => {
   );
   const roles = received({ ada: atom("admin"), bob: atom("guest") });
   expect(() => sent(Object.assign(roles, { eve: "guest" }))).toThrow(
-    "eve: All other values of this map are atoms. Write atom(text) for an atom",
+    "eve: This string could be meant as an atom, because all other values of this map are atoms. Write atom(text) for an atom",
   );
 });
 

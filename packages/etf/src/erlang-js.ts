@@ -44,7 +44,7 @@ export interface ErlangJsNamespace {
 
 /** How the adapter converts `null` and whole floats, and its depth limit. */
 export interface ErlangJsOptions {
-  /** The atom for `null`, as set with `Erlang.set_undefined`. Default `undefined`. */
+  /** The atom that represents `null`, as set with `Erlang.set_undefined`. The default is `"undefined"`. */
   readonly undefined?: string;
   /**
    * How to decode a float with a whole value. `"keep"`, the default, gives a {@link Float}, which is encoded
@@ -95,7 +95,7 @@ export function erlangJs(erlang: ErlangJsNamespace, options: ErlangJsOptions = {
   };
 }
 
-/** The fields of all `erlang_js` objects. */
+/** Every field that an `erlang_js` object can have. */
 interface Fields {
   readonly value: unknown;
   readonly bits: number;
@@ -158,7 +158,7 @@ function isInstance(value: unknown, type: Constructor | undefined): boolean {
   return type !== undefined && value instanceof type;
 }
 
-/** `erlang_js` represents a list of bytes as a string. */
+/** Converts a string to a list of bytes, because `erlang_js` represents such lists as strings. */
 function byteList(text: string): number[] {
   return Array.from({ length: text.length }, (_, index) => text.charCodeAt(index) & 255);
 }

@@ -16,20 +16,21 @@ export const ETF_ERRORS = {
     cure: "Use `decodePrefix` if the input may contain more than one term.",
   },
   ETF_TAG_UNKNOWN: {
-    meaning: "A tag is unknown, or not allowed at this point.",
-    cure: "Check the sender. If it runs a newer OTP release, upgrade this package.",
+    meaning: "A term's type tag is unknown, or is not allowed at that position.",
+    cure: "Check the program that encoded the term. If it runs a newer OTP release, upgrade this package.",
   },
   ETF_MALFORMED: {
-    meaning: "A field has an invalid value, or the input is not bytes.",
-    cure: "Check the sender, because the data is corrupt.",
+    meaning:
+      "Part of the encoded term is invalid, or the input is not a `Buffer`, a `Uint8Array` or an `ArrayBuffer`.",
+    cure: "Check the program that encoded the term, and pass the bytes unchanged.",
   },
   ETF_ATOM_INVALID: {
     meaning: "An atom is too long, is not valid UTF-8, or refers to an atom cache entry that does not exist.",
-    cure: "Use a different name. If the atom was received, check the sender.",
+    cure: "Use a different name. If the error occurred while decoding, check the program that encoded the term.",
   },
   ETF_DUPLICATE_KEY: {
     meaning: "A map has the same key twice.",
-    cure: "Remove one of the two entries. If the map was received, check the sender.",
+    cure: "Remove one of the two entries. If the error occurred while decoding, check the program that encoded the term.",
   },
   ETF_COMPRESSED_INVALID: {
     meaning: "A compressed term is corrupt, or does not expand to the size that its header declares.",
@@ -61,19 +62,19 @@ export const ETF_ERRORS = {
   },
   ETF_UNREPRESENTABLE: {
     meaning: "A value is not a term, or the receiver cannot decode it.",
-    cure: "Use the constructors of this package, or `toTerm` of `@isthmus/client`. If the receiver is too old for the term, upgrade it.",
+    cure: "Build the term with the constructors in `@isthmus/etf`, or with `toTerm` from `@isthmus/client`. If the receiving node is too old to decode the term, upgrade that node.",
   },
   ETF_SIZE_LIMIT: {
     meaning: "A term or a part of it is too large to encode or to forward.",
     cure: "Split the term.",
   },
   ETF_TEXT_INVALID: {
-    meaning: "The text for `parseTerm` is not a valid literal.",
+    meaning: "The text passed to `parseTerm` is not a valid literal.",
     cure: "Correct the text at the line and column that the message gives.",
   },
   ETF_CONVERSION: {
     meaning: "The `erlang_js` adapter cannot convert a value.",
-    cure: "Convert it to plain data or a term first.",
+    cure: "Convert the value to plain data or to a term first.",
   },
 } satisfies ErrorFacts;
 

@@ -1,6 +1,6 @@
 import { etfError } from "./errors.ts";
 
-/** Limits for terms from a peer. Each has its own error code. */
+/** Limits on the terms that are decoded. Exceeding a limit throws the error code that is given with it below. */
 export interface TermLimits {
   /** The maximum nesting depth (`ETF_DEPTH_LIMIT`). */
   readonly maxDepth: number;
@@ -32,7 +32,7 @@ export const DEFAULT_TERM_LIMITS: TermLimits = Object.freeze({
   maxInflatedBytes: 64 * 1024 * 1024,
 });
 
-/** Adds the defaults to `limits`. Each limit must be an integer, 0 or more. */
+/** Fills in the default for each missing limit, and checks that every limit is a non-negative integer. */
 export function completeLimits(limits: Partial<TermLimits> | undefined): TermLimits {
   if (limits === undefined || limits === DEFAULT_TERM_LIMITS) return DEFAULT_TERM_LIMITS;
   return {

@@ -15,9 +15,15 @@ import { isOfOtherCopy, type TermObject } from "./terms/kind.ts";
 import { BitString, Float, LocalTerm } from "./terms/scalars.ts";
 import { TermMap } from "./terms/term-map.ts";
 
-/** How the encoder recognizes the values of `@isthmus/client`, whose tuples are arrays and whose structs are plain objects. */
+/**
+ * A hook that lets the encoder handle values from `@isthmus/client`, which represents tuples as arrays and structs as
+ * plain objects.
+ */
 interface ClientValues {
-  /** Returns the term for such a value, and undefined for any other object. It is set when the client is loaded. */
+  /**
+   * Returns the term for a value from the client, and undefined for any other object. The client sets this hook when it
+   * is loaded.
+   */
   toTerm: ((value: object) => Term | undefined) | undefined;
 }
 
@@ -73,14 +79,14 @@ function rebuilt(term: TermObject): Term {
     case "local":
       return new LocalTerm(term.bytes);
     default:
-      // This kind was added by a newer release. The encoder will refuse it.
+      // This kind of term comes from a newer release of this package. The encoder will refuse it.
       return term;
   }
 }
 
 /**
  * Like {@link adoptTerm}, but also converts the elements of lists, tuples and maps at any depth.
- * @param known earlier results, so that the same object is always converted to the same object
+ * @param known a cache of earlier results, which ensures that converting an object twice gives the same result
  */
 export function adoptTermDeeply(root: Term, known = new WeakMap<object, Term>()): Term {
   return rebuild<Term, Term>(root, 1_000_000, (value) => {

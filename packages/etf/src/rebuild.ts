@@ -1,6 +1,9 @@
 import { etfError } from "./errors.ts";
 
-/** An inner node of the tree that {@link rebuild} converts. `build` creates its result from its converted children. */
+/**
+ * An inner node of the tree that {@link rebuild} converts. `build` takes the converted children and returns the
+ * converted node.
+ */
 export class Branch<In, Out> {
   readonly parts: readonly In[];
   readonly build: (built: Out[]) => Out;
@@ -12,8 +15,8 @@ export class Branch<In, Out> {
 }
 
 /**
- * Converts a tree from the leaves up, without recursion, because a peer can send trees of any depth.
- * @param open returns the result for a leaf, or the parts of a branch
+ * Converts a tree from the leaves up. It does not use recursion, because a peer can send a tree of any depth.
+ * @param open returns the result for a leaf, or a {@link Branch} for an inner node
  * @throws IsthmusError `ETF_DEPTH_LIMIT` beyond `maxDepth`
  */
 export function rebuild<In, Out>(
@@ -29,7 +32,7 @@ export function rebuild<In, Out>(
       if (branches.length >= maxDepth) {
         throw etfError(
           "ETF_DEPTH_LIMIT",
-          `The value is nested deeper than ${maxDepth}. Raise maxDepth, unless the value has a circular reference.`,
+          `The value is nested deeper than ${maxDepth} levels. Check it for a circular reference, or raise maxDepth.`,
         );
       }
       branches.push(value);

@@ -1,6 +1,6 @@
 /**
- * The class that `Buffer.subarray` uses internally. Calling it directly is two and a half times as fast when
- * `buffer` is read once for many views.
+ * The class that `Buffer.subarray` uses internally. Constructing a view with it is 2.5 times as fast as `subarray`,
+ * provided that the caller reads the `buffer` property only once for many views.
  */
 export const BufferView = (
   Buffer as unknown as {

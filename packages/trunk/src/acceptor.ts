@@ -19,13 +19,17 @@ import type { Wire } from "./wire.ts";
 export interface AcceptorOptions {
   /** Our site's name. */
   readonly site: string;
-  /** The maximum number of handshakes in progress. When one more starts, the oldest is closed. @default 64 */
+  /**
+   * The maximum number of handshakes in progress. At this limit, a new handshake closes the oldest handshake's
+   * connection.
+   * @default 64
+   */
   readonly maxPending?: number;
   /** How long a handshake may take, in milliseconds. @default 10000 */
   readonly handshakeMs?: number;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** @default {@link TRUNK_VERSIONS} */
+  /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
 }
 
@@ -66,7 +70,8 @@ export class TrunkAcceptor {
   }
 
   /**
-   * Creates a link that a remote site may connect to. Once you close the link, its connections are refused again.
+   * Registers a link, so that the remote site can connect to it. After you close the link, connections for it are
+   * refused.
    * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
    */
   accept(options: LinkOptions): TrunkLink {

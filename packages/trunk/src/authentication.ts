@@ -10,7 +10,10 @@ const MIN_SECRET_BYTES = 16;
 
 /** How two sites authenticate each other. At least one of the two methods is required. */
 export interface CredentialOptions {
-  /** A random secret of at least 16 bytes that both sites share. It is never sent; each side only proves that it knows it. */
+  /**
+   * A random secret of at least 16 bytes that both sites share. The secret is never sent. Each side only proves that it
+   * knows the secret.
+   */
   readonly secret?: string | Buffer;
   /** Whether the remote site must present a TLS certificate that contains its site name. @default false */
   readonly certificate?: boolean;
@@ -49,7 +52,8 @@ export function checkSites(site: string, peer: string): void {
   );
 }
 
-// Each proof includes the sender's role, so that one side's proof cannot be reflected back as the other's.
+// Each proof includes the sender's role. Otherwise an attacker could send one side's proof back and pass it off as the
+// other side's proof.
 const DIALING = "isthmus trunk 2 dialing\0";
 const ACCEPTING = "isthmus trunk 2 accepting\0";
 

@@ -1,5 +1,6 @@
 /**
- * A sentence to append to a connection error if the server's certificate was rejected, or else an empty string.
+ * Returns advice to append to a connection error if the server's certificate was rejected. Returns an empty string for
+ * any other error.
  * @param caOption the option that names the CA certificates to trust
  */
 export function certificateAdvice(error: unknown, caOption: string): string {
@@ -7,7 +8,7 @@ export function certificateAdvice(error: unknown, caOption: string): string {
   const { code, cause } = (error ?? {}) as { code?: unknown; cause?: { code?: unknown } };
   const codes = `${code} ${cause?.code}`;
   if (/SELF_SIGNED|UNABLE_TO_(GET_ISSUER|VERIFY)/.test(codes))
-    return ` Its certificate is not signed by a CA that we trust. For a private CA, set ${caOption} to the CA's certificate.`;
+    return ` The server's certificate is not signed by a CA that we trust. For a private CA, set ${caOption} to the CA's certificate.`;
   if (codes.includes("ERR_TLS_CERT_ALTNAME_INVALID"))
     return " Use one of the host names that are listed in the server's certificate.";
   if (codes.includes("CERTIFICATE_REQUIRED")) return " The server requires a client certificate.";

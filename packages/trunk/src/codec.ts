@@ -24,11 +24,11 @@ const decoder = new Decoder({
   maxStrLength: 1024,
   maxBinLength: MAX_METADATA_BYTES,
   maxExtLength: 0,
-  // The key cache would retain whatever keys an unauthenticated peer sends.
+  // Turn off the decoder's key cache, which would keep any keys that an unauthenticated peer sends.
   keyDecoder: null,
 });
 
-/** A decoded message: its kind, then fields that are not checked yet. */
+/** A decoded message. The first element is its kind, and the remaining fields have not been validated yet. */
 export type Message = readonly [kind: number, ...fields: unknown[]];
 
 export function encodeMessage(...message: Message): Buffer {
@@ -82,14 +82,14 @@ export function booleanField(message: Message, index: number): boolean {
   return value;
 }
 
-/** Encodes a HELLO message. Both proofs are later computed over these bytes. */
+/** Encodes a HELLO message. The authentication proofs of both sites are later computed over these bytes. */
 export function encodeHello({ resume, ...hello }: Hello): Buffer {
   return encodeMessage(KIND.HELLO, { ...hello, ...resume });
 }
 
 /**
- * Reads only the version list of a hello, which every protocol version can parse. {@link decodeHello} reads
- * the rest.
+ * Reads only the list of protocol versions from a HELLO message. This list has the same format in every version. {@link
+ * decodeHello} reads the other fields.
  * @throws IsthmusError `TRUNK_PROTOCOL`
  */
 export function helloVersions(message: Message): readonly TrunkVersion[] {

@@ -16,7 +16,7 @@ import type { TrunkVersion } from "./protocol.ts";
 import { runHandshake } from "./run-handshake.ts";
 import type { Wire } from "./wire.ts";
 
-/** Opens a connection for a link to a remote site. The promise must settle soon after `signal` is aborted. */
+/** Opens a connection to the remote site for the named link. The promise must settle soon after `signal` is aborted. */
 export type OpenWire = (signal: AbortSignal, link: string) => Promise<Wire>;
 
 /** Describes a link that this site dials, and how to reach the remote site. */
@@ -24,8 +24,9 @@ export interface DialOptions extends LinkOptions {
   /** Our site's name. */
   readonly site: string;
   /**
-   * The result of `webSocket(...)` or `natsDialer(...)`, or a list of them to try in turn. After a disconnection, the entry
-   * that last worked is tried first, because only the process that holds the session can resume it.
+   * How to open a connection. Pass the result of `webSocket(...)` or `natsDialer(...)`, or a list of these to try in
+   * turn. After a disconnection, the entry that last worked is tried first, because only the remote process that holds
+   * the session can resume it.
    */
   readonly open: OpenWire | readonly OpenWire[];
   /** The delays between connection attempts. @default 200 ms to 10 s */
@@ -34,7 +35,7 @@ export interface DialOptions extends LinkOptions {
   readonly clock?: Clock;
   /** Returns a random number in [0, 1), for the jitter of the delays. @default Math.random */
   readonly random?: () => number;
-  /** @default {@link TRUNK_VERSIONS} */
+  /** The protocol versions to offer. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
 }
 
@@ -76,7 +77,7 @@ class Dialer {
     if (this.#open.length > 0) return;
     throw trunkError(
       "TRUNK_OPTIONS_INVALID",
-      `Site ${options.peer} has no address to connect to. Configure at least one.`,
+      `No address is configured for site ${options.peer}. Add at least one address.`,
     );
   }
 
@@ -94,7 +95,8 @@ class Dialer {
   #retry(reason: IsthmusError): void {
     if (this.#link.closed) return;
     const { backoff = DEFAULT_BACKOFF, random = Math.random } = this.#options;
-    // Another bridge of this site has taken over. Reconnecting at once would only make the two replace each other in a loop.
+    // `TRUNK_REPLACED` means that another bridge of our site has taken over the link. Wait for the longest delay,
+    // because the two bridges would otherwise keep replacing each other.
     const attempt = reason.code === "TRUNK_REPLACED" ? Number.POSITIVE_INFINITY : this.#attempt;
     this.#attempt++;
     this.#timer?.cancel();

@@ -13,14 +13,14 @@ export const TRUNK_ERRORS = {
   },
   TRUNK_AUTHENTICATION: {
     meaning: "The secret or the certificate is wrong.",
-    cure: "Give both sites the same secret, or certificates that contain their site names.",
+    cure: "Give both sites the same secret. If you use certificates, each site's certificate must contain that site's name.",
   },
   TRUNK_SITE: {
-    meaning: "A different site than the expected one answered at this address.",
+    meaning: "The site that answered at this address has a different name than expected.",
     cure: "Correct the site names or the address.",
   },
   TRUNK_LINK_UNKNOWN: {
-    meaning: "The remote site has no link between these two clusters.",
+    meaning: "The remote site is not configured to connect the two clusters that this site asked for.",
     cure: "Configure the same two clusters at both sites.",
   },
   TRUNK_PROTOCOL: {
@@ -49,7 +49,8 @@ export const TRUNK_ERRORS = {
     cure: "Check why the sites cannot reach each other.",
   },
   TRUNK_SESSION_UNKNOWN: {
-    meaning: "The remote site no longer has the session. It has restarted, or another process answered.",
+    meaning:
+      "The remote site no longer has the session. Either its bridge has restarted, or a different bridge process answered.",
     cure: "No action is needed.",
   },
   TRUNK_REPLACED: {
@@ -62,7 +63,7 @@ export const TRUNK_ERRORS = {
   },
   TRUNK_DENIED: {
     meaning: "The NATS server denies access to a subject that this link needs.",
-    cure: "Give the site's NATS user that permission. The trunk keeps trying.",
+    cure: "Give this site's NATS user access to the subject that the message names. The trunk keeps trying.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;
@@ -73,5 +74,5 @@ export const TRUNK_ERROR_CODES = codesOf(TRUNK_ERRORS);
 /** One of {@link TRUNK_ERROR_CODES}. */
 export type TrunkErrorCode = keyof typeof TRUNK_ERRORS;
 
-/** Creates an error with one of these codes. */
+/** Creates an error with a code from {@link TRUNK_ERRORS}. */
 export const trunkError: ErrorOf<TrunkErrorCode> = newError;

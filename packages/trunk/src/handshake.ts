@@ -49,7 +49,7 @@ export interface Established extends SessionState {
   readonly terms: SessionTerms;
 }
 
-/** One side of a handshake: messages in, messages out, no I/O. */
+/** One side of a handshake. It takes the peer's messages and returns the replies, but does no I/O itself. */
 export interface Handshake {
   /** The message that opens the handshake, or undefined on the accepting side. */
   readonly first: Buffer | undefined;
@@ -65,13 +65,13 @@ export interface Handshake {
 }
 
 export interface DialingOptions extends Introduction {
-  /** The site that must answer. */
+  /** The name of the site that we expect to answer. */
   readonly peer: string;
   readonly link: string;
   readonly credentials: Credentials;
   readonly resume: Resumption | undefined;
   readonly certificateNames: readonly string[] | undefined;
-  /** @default {@link TRUNK_VERSIONS} */
+  /** The protocol versions to offer. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
 }
 
@@ -147,13 +147,13 @@ export class DialingHandshake implements Handshake {
 
 /** A link that a site may connect to. */
 export interface AcceptedLink extends Introduction {
-  /** Called once the remote site has authenticated. Resumes the session or starts a new one. */
+  /** Called once the remote site has authenticated. Resumes the session or starts a new session. */
   start(resume: Resumption | undefined, terms: SessionTerms): SessionState;
 }
 
 export interface AcceptingOptions {
   readonly site: string;
-  /** Looks up a site's credentials and one of its links. Both are undefined for an unknown site. */
+  /** Looks up the credentials for a site, and the link that it asks for. For an unknown site, the result has neither. */
   readonly lookup: (
     site: string,
     link: string,
@@ -161,7 +161,7 @@ export interface AcceptingOptions {
   /** The limits to announce to an unknown site. */
   readonly limits: TrunkLimits;
   readonly certificateNames: readonly string[] | undefined;
-  /** @default {@link TRUNK_VERSIONS} */
+  /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
 }
 
@@ -169,7 +169,7 @@ export interface AcceptingOptions {
 export class AcceptingHandshake implements Handshake {
   readonly first = undefined;
   established: Established | undefined;
-  /** The site and link named in the peer's hello. Undefined until the hello has arrived. */
+  /** The site and link named in the peer's HELLO message. Undefined until that message has arrived. */
   peer: Pick<Hello, "site" | "link"> | undefined;
   readonly #options: AcceptingOptions;
   #exchange: HelloExchange | undefined;
@@ -198,7 +198,8 @@ export class AcceptingHandshake implements Handshake {
     const theirs = decodeHello(message);
     this.peer = theirs;
     const known = lookup(theirs.site, theirs.link);
-    // An unknown site is treated like one with a wrong secret, so that nobody can probe for site names.
+    // Treat an unknown site like a known site with a wrong secret. That way, an attacker cannot find out which site
+    // names exist.
     const credentials = known.credentials ?? { secret: randomBytes(NONCE_BYTES), certificate: false };
     checkCredentials(theirs, credentials, certificateNames);
     const unknownSite = { site, limits, metadata: Buffer.alloc(0) };
@@ -231,8 +232,8 @@ export class AcceptingHandshake implements Handshake {
     }
     const agreed = terms(ours, theirs, version);
     const state = link.start(theirs.resume, agreed);
-    // `state.acknowledged` is how far we have read, and goes to the peer in WELCOME. Our own session needs to know how far
-    // the peer has read, which the peer said in its HELLO.
+    // `state.acknowledged` says how much of the peer's data we have read, and is sent to the peer in WELCOME. Our
+    // session needs the opposite: how much of our data the peer has read. The peer sent that in its HELLO.
     this.#pending = {
       ...state,
       acknowledged: state.resumed ? theirs.resume!.acknowledged : 0,
@@ -269,7 +270,7 @@ function introduction({
 
 function terms(ours: Hello, theirs: Hello, version: TrunkVersion): SessionTerms {
   if (theirs.window < MIN_WINDOW_BYTES)
-    throw malformed(`it announced a window of less than ${MIN_WINDOW_BYTES} bytes`);
+    throw malformed(`it announced a flow control window of less than ${MIN_WINDOW_BYTES} bytes`);
   return {
     version,
     windowBytes: Math.min(ours.window, theirs.window),
@@ -279,7 +280,8 @@ function terms(ours: Hello, theirs: Hello, version: TrunkVersion): SessionTerms 
 }
 
 /**
- * Picks the highest major version that both sides support, with the lower of their two minor versions.
+ * Picks the highest major version that both sides support. The minor version is the lower of the two sides' minor
+ * versions.
  * @throws IsthmusError `TRUNK_VERSION`
  */
 function common(ours: readonly TrunkVersion[], theirs: readonly TrunkVersion[]): TrunkVersion {
@@ -295,7 +297,7 @@ function common(ours: readonly TrunkVersion[], theirs: readonly TrunkVersion[]):
     versions.map(([major, minor]) => `${major}.${minor}`).join(", ");
   throw trunkError(
     "TRUNK_VERSION",
-    `The sites have no trunk protocol version in common. The dialing site supports ${list(theirs)}, and the listening site supports ${list(ours)}. Upgrade the older one.`,
+    `The sites have no trunk protocol version in common. The dialing site supports ${list(theirs)}, and the listening site supports ${list(ours)}. Upgrade the site with the older version.`,
     { context: { ours, theirs } },
   );
 }

@@ -13,7 +13,7 @@ export class KeepAlive {
   #dueAt = 0;
   #timer: Timer | undefined;
 
-  /** @param silent called when nothing has arrived for `silenceMs`, after which no more pings are sent */
+  /** @param silent called when nothing has arrived for `silenceMs`. No more pings are sent after that. */
   constructor(clock: Clock, limits: TrunkLimits, ping: () => void, silent: (reason: IsthmusError) => void) {
     this.#clock = clock;
     this.#limits = limits;

@@ -19,7 +19,7 @@ export interface TrunkLimits {
    * setting of the two sites applies. @default 30000
    */
   readonly graceMs: number;
-  /** The timeout for connecting, and again for the handshake, in milliseconds. @default 10000 */
+  /** The timeout for connecting, in milliseconds. The handshake then gets the same amount of time. @default 10000 */
   readonly handshakeMs: number;
 }
 

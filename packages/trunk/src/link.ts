@@ -1,5 +1,5 @@
-// A link is the long-lived relationship between two sites. It has at most one session at a time, and a session uses one
-// connection after another. When the connection breaks, the link suspends the session and starts the grace timer. A
+// A link is the long-lived relationship between two sites. It has at most one session at a time, and a session can
+// outlive many connections. When the connection breaks, the link suspends the session and starts the grace timer. A
 // handshake that resumes the session cancels the timer. If the timer fires or the peer starts a new session, the old
 // session's stream ends with an error.
 
@@ -27,7 +27,7 @@ import type { Wire } from "./wire.ts";
  */
 export type TrunkState = "down" | "up" | "suspended";
 
-/** Options of a link that both the dialing and the accepting side have. */
+/** The options of a link that apply to both the dialing side and the accepting side. */
 export interface LinkOptions extends CredentialOptions {
   /** The remote site's name. A peer with any other name is refused. */
   readonly peer: string;
@@ -37,8 +37,8 @@ export interface LinkOptions extends CredentialOptions {
    */
   readonly link?: string;
   /**
-   * Called when a session starts. The stream delivers each byte once and in order, across reconnections. It
-   * is closed with an error when the session is lost. End or destroy it to start a new session.
+   * Called when a session starts. The stream delivers each byte once and in order, across reconnections. The stream is
+   * closed with an error when the session is lost. End or destroy the stream to start a new session.
    * @param metadata the remote site's metadata
    */
   readonly onSession: (stream: Duplex, metadata: Buffer) => void;
@@ -65,7 +65,7 @@ export interface TrunkStatus {
   readonly incomingBytes: number;
   /** The counters of the current session. */
   readonly counters: Readonly<SessionCounters> | undefined;
-  /** Why the last connection ended, or could not be made. */
+  /** Why the last connection ended, or why the last connection attempt failed. */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
 
@@ -84,7 +84,7 @@ export function checkLink(site: string, options: LinkOptions): CheckedLink {
   if (!isName(link) || metadata.length > MAX_METADATA_BYTES) {
     throw trunkError(
       "TRUNK_OPTIONS_INVALID",
-      `A link needs a name of 1 to 255 bytes without control characters, and at most ${MAX_METADATA_BYTES} bytes of metadata.`,
+      `A link's name must be 1 to 255 bytes long and must not contain control characters. Its metadata must not exceed ${MAX_METADATA_BYTES} bytes.`,
       { context: { link, metadataBytes: metadata.length } },
     );
   }
@@ -115,7 +115,7 @@ export class TrunkLink {
   #lastReason: IsthmusError | undefined;
   #idleWaiters: (() => void)[] = [];
 
-  /** Use {@link dialTrunk} or {@link TrunkAcceptor.accept}. */
+  /** Do not call this constructor directly. Use {@link dialTrunk} or {@link TrunkAcceptor.accept}. */
   constructor(options: CheckedLink, clock: Clock, logger: Logger) {
     this.#options = options;
     this.#clock = clock;
@@ -137,7 +137,7 @@ export class TrunkLink {
 
   /**
    * Waits up to `ms` milliseconds for the remote site to acknowledge everything that was written.
-   * @returns true if it did, and false after a timeout or if the session was lost
+   * @returns true if everything was acknowledged, and false after a timeout or if the session was lost
    */
   async drain(ms: number): Promise<boolean> {
     const session = this.#session;
@@ -182,7 +182,7 @@ export class TrunkLink {
 
   // ---- called by the dialing or accepting side
 
-  /** The session that our next HELLO should ask to resume, if there is one. */
+  /** Returns the session that our next HELLO asks to resume, or undefined if there is no session. */
   resumption(): Resumption | undefined {
     const session = this.#session;
     return session === undefined ? undefined : { session: session.id, acknowledged: session.taken };
@@ -198,7 +198,10 @@ export class TrunkLink {
     const session = this.#session;
     if (session !== undefined && resume?.session.equals(session.id)) {
       this.#broken(
-        trunkError("TRUNK_BROKEN", "The remote site has opened a new connection, which replaces this one."),
+        trunkError(
+          "TRUNK_BROKEN",
+          "The remote site has opened a new connection, which replaces the current connection.",
+        ),
       );
       return { session: session.id, resumed: true, acknowledged: session.taken };
     }
@@ -211,7 +214,7 @@ export class TrunkLink {
 
   /** Called on the accepting side when READY arrives. */
   ready(established: Established, wire: Wire): void {
-    // A later handshake may have replaced the session.
+    // A later handshake may have replaced the session in the meantime.
     if (this.#closed || !this.#session?.id.equals(established.session)) wire.close();
     else this.#attach(this.#session, established.acknowledged, wire);
   }
@@ -225,7 +228,7 @@ export class TrunkLink {
       this.#lose(
         trunkError(
           "TRUNK_SESSION_UNKNOWN",
-          `Site ${this.peer} no longer has the session, because it has restarted.`,
+          `Site ${this.peer} has restarted, so it no longer has the session.`,
         ),
       );
       this.#session = this.#newSession(id, terms);
@@ -335,7 +338,7 @@ export class TrunkLink {
       wire.close();
     }
     this.#wakeIdle();
-    // Nobody listens for errors on a stream that was never handed to `onSession`.
+    // Pass the error only if the stream was handed to `onSession`. Otherwise nothing would handle its `error` event.
     session.destroy(announced ? reason : undefined);
     if (!announced) return;
     this.#losses++;

@@ -8,7 +8,7 @@ export const TRUNK_LOG = {
   },
   "trunk cannot listen over NATS": {
     meaning:
-      "The NATS server does not let this site subscribe to the subject that other sites use to reach it. The trunk keeps trying.",
+      "Other sites cannot reach this site, because the NATS server has denied its subscription. The trunk keeps trying.",
     cure: "Allow the NATS user to subscribe to the subject in `reason`.",
   },
   "trunk cannot reach NATS": {
@@ -30,7 +30,8 @@ export const TRUNK_LOG = {
     cure: "Check the NATS server.",
   },
   "trunk lost": {
-    meaning: "The session with a site has expired. Its links and monitors ended with `noconnection`.",
+    meaning:
+      "The session with a site has expired. All process links and monitors to that site ended with `noconnection`.",
     cure: "Check the network between the sites.",
   },
   "trunk resumed": {

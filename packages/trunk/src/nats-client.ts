@@ -46,12 +46,18 @@ export interface NatsPackage {
   connect(options: object): Promise<NatsConnection>;
 }
 
-/** The successor of `nats`. The name is in a variable so that compilers and bundlers do not require the package. */
+/**
+ * The npm package that replaces `nats`. Its name is kept in a variable so that compilers and bundlers do not require
+ * the package to be installed.
+ */
 const SUCCESSOR: string = "@nats-io/transport-node";
 const loadNats = (): Promise<NatsPackage> => import(/* @vite-ignore */ SUCCESSOR).catch(() => import("nats"));
 
 const DRAIN_MS = 2_000;
-/** The NATS client disconnects when two pings are unanswered and the third is due, which takes at most 27 s. */
+/**
+ * With these settings, the NATS client notices a dead server within 27 s. It disconnects when two pings are unanswered
+ * and the third is due.
+ */
 const HEARTBEAT = { pingInterval: 9_000, maxPingOut: 2 };
 /**
  * How long one server may take to accept a connection before the client tries the next. With the client's default of 20 s,
@@ -98,7 +104,7 @@ export async function connectNats(
   await connection.close();
   throw trunkError(
     "TRUNK_OPTIONS_INVALID",
-    `The NATS server accepts messages of up to ${limit} bytes, but a trunk needs ${LARGEST_MESSAGE_BYTES}. Raise max_payload on the server.`,
+    `The NATS server accepts messages of up to ${limit} bytes, but a trunk needs ${LARGEST_MESSAGE_BYTES} bytes. Raise max_payload on the server.`,
     { context: { limit } },
   );
 }

@@ -24,7 +24,7 @@ export interface NatsDialerOptions extends NatsOptions {
 }
 
 /**
- * Connects to a remote site over NATS. Every attempt opens its own NATS connection.
+ * Returns a function that opens connections to a remote site over NATS. Every attempt uses its own NATS connection.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsDialer(options: NatsDialerOptions): OpenWire {
@@ -62,7 +62,8 @@ export function natsDialer(options: NatsDialerOptions): OpenWire {
     const abort = (): void => wire.close();
     signal.addEventListener("abort", abort, { once: true });
     try {
-      // The server must know our subscriptions before the remote site answers. If it denies one, we learn that here.
+      // Wait until the server has registered our subscriptions, or we could miss the remote site's answer. This also
+      // tells us if the server denies a subscription.
       await connection.flush().catch((error: unknown) => Promise.reject(wire.failure ?? error));
       if (wire.failure !== undefined) throw wire.failure;
     } finally {

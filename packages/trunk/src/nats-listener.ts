@@ -36,17 +36,20 @@ export interface NatsListenerOptions extends NatsOptions {
   readonly load?: () => Promise<NatsPackage>;
 }
 
-/** Accepts connections of remote sites over NATS. */
+/** Accepts connections from remote sites over NATS. */
 export interface NatsListener extends AsyncDisposable {
   /** Whether the listener is connected to NATS. */
   readonly connected: boolean;
-  /** Stops accepting connections and closes the open ones, but not their links. It is safe to call more than once. */
+  /**
+   * Stops accepting connections and closes all open connections. The links are not closed. It is safe to call more than
+   * once.
+   */
   close(): Promise<void>;
 }
 
 /**
- * Listens for remote sites over NATS, and reconnects to NATS automatically. Only one process per site may
- * listen at a time, so use a lease if you run several.
+ * Listens for remote sites over NATS, and reconnects to NATS automatically. Only one process per site may listen at a
+ * time, so if you run several processes, elect one of them with a lease.
  * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, `TRUNK_UNREACHABLE`, `TRUNK_OPTIONS_INVALID`
  */
 export async function startNatsListener(options: NatsListenerOptions): Promise<NatsListener> {
@@ -146,8 +149,9 @@ class Listener implements NatsListener {
   }
 
   /**
-   * Subscribes to the first message of each new connection. We do not use a queue group, because an unresponsive server
-   * keeps our old subscription alive for minutes, and a queue group would send half of the messages there.
+   * Subscribes to the subject on which new connections send their first message. We avoid a NATS queue group here. An
+   * unresponsive server keeps our old subscription alive for minutes, and a queue group would send half of the messages
+   * to that dead subscription.
    */
   #subscribe(connection: NatsConnection): void {
     const hellos = this.#subjects.hellos(this.#options.acceptor.site);
@@ -160,8 +164,8 @@ class Listener implements NatsListener {
   }
 
   /**
-   * Handles a denied subscription by trying again later. The server does not restore the subscription by itself when the
-   * permission is granted.
+   * Subscribes again later, after the server has denied a subscription. We have to retry, because the server does not
+   * restore the subscription when the permission is granted.
    */
   #refused(connection: NatsConnection, subject: string): void {
     if (this.#connection !== connection) return;

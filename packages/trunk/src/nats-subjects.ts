@@ -9,16 +9,16 @@ export interface LinkSubjects {
   /** The subject on which we receive the remote site's messages. */
   readonly incoming: string;
   /**
-   * The listening site publishes here when it starts to listen, which means that its earlier connections are
-   * gone.
+   * The listening site publishes here when it starts to listen. That tells the dialing site that all earlier
+   * connections are gone.
    */
   readonly listening: string;
 }
 
 /**
- * Builds the NATS subjects, which all have the form `PREFIX.FROM.TO.KIND.LINK`. FROM is the site that
- * publishes, and TO is the site that subscribes. KIND is `hello`, `data` or `listening`. LINK has one token
- * for each word of the link's name, and those words are the names of two clusters.
+ * Builds the NATS subjects, which all have the form `PREFIX.FROM.TO.KIND.LINK`. FROM is the site that publishes, and TO
+ * is the site that subscribes. KIND is `hello`, `data` or `listening`. LINK is the link's name, with each word as a
+ * separate token. A bridge names a link after the two clusters that it connects.
  */
 export class NatsSubjects {
   readonly #prefix: string;
@@ -34,7 +34,7 @@ export class NatsSubjects {
     this.#prefix = prefix;
   }
 
-  /** The subjects of the dialing site. */
+  /** Returns the subjects of a link as the dialing site sees them. */
   dialing(site: string, peer: string, link: string): LinkSubjects {
     return this.#link(token(site), token(peer), link.split(" ").map(clusterToken).join("."), true);
   }
@@ -77,8 +77,8 @@ function token(name: string): string {
 }
 
 /**
- * Like {@link token}, but for a cluster name inside a link name. Such a name is already escaped except for its dots, so
- * existing escapes are kept.
+ * Like {@link token}, but for a cluster name inside a link name. Everything but the dots in such a name has already
+ * been escaped, so existing escapes are left unchanged.
  */
 function clusterToken(word: string): string {
   if (word === "") return "=";

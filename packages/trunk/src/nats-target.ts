@@ -25,7 +25,8 @@ export interface NatsOptions {
 }
 
 /**
- * Builds the NATS client's options for servers and login. The client itself ignores everything in a URL but host and port.
+ * Builds the NATS client's options for the servers and the login. We parse the URLs ourselves, because the client uses
+ * only their host and port.
  * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
  */
 export function natsTarget({ servers, token, user, password, tls }: NatsOptions): object {
@@ -36,7 +37,7 @@ export function natsTarget({ servers, token, user, password, tls }: NatsOptions)
   logins.delete(":");
   if (logins.size > 1)
     throw invalid(
-      "The NATS server addresses contain different logins. Use the same login in all of them, or put it in only one.",
+      "The NATS server addresses contain different logins. Use the same login in every address, or put the login in only one address.",
     );
   const [{ username, password: secret } = { username: "", password: "" }] = logins.values();
   const login =
@@ -63,7 +64,7 @@ function parseServer(server: string): URL {
     decodeURIComponent(url.username + url.password);
   } catch {
     throw invalid(
-      'The login in the address of a NATS server contains a "%" that does not start a percent-encoded character. Write it as %25.',
+      'The login in the address of a NATS server contains an unescaped "%". Write a percent sign as %25.',
     );
   }
   return url;

@@ -7,12 +7,12 @@ import type { Wire, WireEvents } from "./wire.ts";
 
 export interface NatsWireOptions {
   readonly connection: NatsConnection;
-  /** Distinguishes this connection from earlier ones of the same link. */
+  /** Distinguishes this connection from earlier connections of the same link. */
   readonly id: Buffer;
   readonly subjects: LinkSubjects;
-  /** Whether the first message goes to `subjects.hello`. */
+  /** Whether we are the dialing side, which sends its first message to `subjects.hello`. */
   readonly dials: boolean;
-  /** Called once when the wire closes. Its last messages may still be in flight. */
+  /** Called once when the connection closes. The last messages that we sent may still be in flight. */
   readonly onClosed: () => void;
 }
 
@@ -24,7 +24,10 @@ export class NatsWire implements Wire {
   readonly description: string;
   readonly certificateNames = undefined;
   events: WireEvents | undefined;
-  /** Why the wire failed. It can fail while it is being opened, before anybody listens to its events. */
+  /**
+   * The error with which the connection failed. It is stored because a failure can happen during opening, before
+   * `events` is set.
+   */
   failure: IsthmusError | undefined;
   readonly #options: NatsWireOptions;
   #subject: string;
@@ -53,7 +56,7 @@ export class NatsWire implements Wire {
     else this.fail(trunkError("TRUNK_BROKEN", "The remote site closed the connection over NATS."));
   }
 
-  /** Called when the server denies publishing to `subject`. Fails the wire if the wire uses that subject. */
+  /** Called when the server denies publishing to `subject`. If this connection uses that subject, the connection fails. */
   denied(subject: string): void {
     const { hello, outgoing } = this.#options.subjects;
     if (subject === hello || subject === outgoing) this.fail(natsDenied("publish", subject));
@@ -83,7 +86,7 @@ export class NatsWire implements Wire {
   }
 }
 
-/** The error that wires fail with when their NATS connection has ended. */
+/** Creates the error for a trunk connection whose underlying NATS connection has ended. */
 export function natsClosed(cause: unknown): IsthmusError {
   const why = cause instanceof Error ? `: ${cause.message}` : "";
   return trunkError(

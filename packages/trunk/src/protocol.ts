@@ -28,15 +28,15 @@ export const KIND = {
   WELCOME: 3,
   /** `[kind]`: the dialing side has accepted the session. */
   READY: 4,
-  /** `[kind, code, text]`: the last message on a connection. After READY, it also ends the session. */
+  /** `[kind, code, text]`: the last message on a connection. If it is sent after READY, it also ends the session. */
   GOODBYE: 5,
 } as const;
 
 /**
- * The kinds of frame within a session. A frame consists of its kind (one byte), the sender's position (six
- * bytes), the position that the sender acknowledges (six bytes), and then the data. A first byte of
- * {@link FIRST_ARRAY} or higher starts a MessagePack message instead. Frames of any other unknown kind are
- * ignored.
+ * The kinds of frame within a session. A frame starts with its kind (one byte), its position in the sender's stream
+ * (six bytes), and the position up to which the sender acknowledges our data (six bytes). The data follows. If the
+ * first byte is {@link FIRST_ARRAY} or higher, the message is MessagePack and not a frame. Frames of an unknown kind
+ * are ignored.
  */
 export const FRAME = {
   DATA: 0,
@@ -47,7 +47,10 @@ export const FRAME = {
 
 /** The lowest byte that a MessagePack array can start with. */
 export const FIRST_ARRAY = 0x90;
-/** The size of a frame header. Headers count toward the position, so the window also limits the number of tiny frames. */
+/**
+ * The size of a frame header. Headers count toward the flow control window, which limits how many tiny frames can be in
+ * flight.
+ */
 export const HEADER_BYTES = 13;
 /** The maximum payload of one frame. */
 export const CHUNK_BYTES: number = 64 * 1024;
@@ -68,7 +71,7 @@ export const MAX_NAME_BYTES = 255;
 /** The maximum size of a link's metadata. */
 export const MAX_METADATA_BYTES = 1024;
 
-/** A session to resume: its id, and the position that this side acknowledges. */
+/** Identifies a session to resume, and says how much of the peer's data this side has read. */
 export interface Resumption {
   readonly session: Buffer;
   readonly acknowledged: number;
@@ -77,7 +80,7 @@ export interface Resumption {
 /** The first message that each side sends. */
 export interface Hello {
   /**
-   * The dialing side lists the versions that it supports, and the accepting side answers with the one it
+   * The dialing side lists the versions that it supports, and the accepting side answers with the version that it
    * chose.
    */
   readonly versions: readonly TrunkVersion[];
@@ -86,16 +89,19 @@ export interface Hello {
   readonly nonce: Buffer;
   /** Whether proofs of a shared secret are exchanged. Both sides must agree. */
   readonly secret: boolean;
-  /** How many unacknowledged bytes may be in flight. The smaller value of the two hellos applies. */
+  /** How many unacknowledged bytes may be in flight. If the two sites announce different values, the smaller applies. */
   readonly window: number;
-  /** How long a session waits for a new connection, in milliseconds. The shorter value of the two hellos applies. */
+  /**
+   * How long a session waits for a new connection, in milliseconds. If the two sites announce different values, the
+   * shorter applies.
+   */
   readonly grace: number;
   /** Application data for the remote site. See `LinkOptions.metadata`. */
   readonly metadata: Buffer;
   readonly resume: Resumption | undefined;
 }
 
-/** The session parameters negotiated from the two hellos. */
+/** The session parameters that were negotiated from the two HELLO messages. */
 export interface SessionTerms {
   readonly version: TrunkVersion;
   readonly windowBytes: number;

@@ -17,8 +17,8 @@ import {
 import type { Wire } from "./wire.ts";
 
 /**
- * How long an acknowledgement may wait to be piggybacked on outgoing data. Once a quarter of the window needs
- * acknowledging, it is sent immediately.
+ * How long we delay an acknowledgement in the hope of sending it along with outgoing data. There is no delay once a
+ * quarter of the window is waiting to be acknowledged.
  */
 const ACK_DELAY_MS = 20;
 
@@ -64,8 +64,9 @@ export interface SessionOptions {
 /**
  * A byte stream to the remote site that survives reconnections.
  *
- * Each direction numbers its bytes, headers included, and such a number is called a position. The sender keeps every frame
- * until it is acknowledged, and resends it after a reconnection. The receiver ignores frames that it already has.
+ * A position is a byte offset in one direction of the stream, and counts frame headers as well as data. The sender
+ * keeps every frame until it is acknowledged, and resends it after a reconnection. The receiver ignores frames that it
+ * already has.
  *
  * Backpressure works through acknowledgements alone. The receiver acknowledges data only once the application has read it,
  * and the sender stops when a full window is unacknowledged. The receiver can therefore always keep reading from the wire.
@@ -114,7 +115,7 @@ export class Session extends Duplex implements CopyingStream {
   #timer: Timer | undefined;
 
   constructor({ id, terms, limits, clock, owner }: SessionOptions) {
-    // With a high-water mark of 0, `_read` tells us that the application has read everything.
+    // With a high-water mark of 0, Node.js calls `_read` only when the application has read everything.
     super({ readableHighWaterMark: 0 });
     this.id = id;
     this.terms = terms;
@@ -133,8 +134,8 @@ export class Session extends Duplex implements CopyingStream {
   }
 
   /**
-   * The position up to which the application has read. This is a lower bound, because the count of unread headers is an
-   * estimate.
+   * The position up to which the application has read. The value may be too low, because we only estimate how many
+   * frame headers belong to the unread data.
    */
   get taken(): number {
     const waiting = this.readableLength;
@@ -154,7 +155,7 @@ export class Session extends Duplex implements CopyingStream {
 
   /**
    * Resumes the session on `wire`, and resends the frames that the peer has not acknowledged.
-   * @param acknowledged the peer's {@link Session.taken}
+   * @param acknowledged the position up to which the peer has read our data
    * @throws IsthmusError `TRUNK_PROTOCOL` if the peer acknowledges more than we have sent
    */
   attach(wire: Wire, acknowledged: number): void {
@@ -198,7 +199,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#acknowledge();
   }
 
-  /** Returns nothing once the stream is destroyed. Node.js would otherwise hand buffered data to a reader that resumes. */
+  /** Returns null once the stream is destroyed. Without this override, Node.js would still hand out buffered data. */
   override read(size?: number): Buffer | null {
     return this.destroyed ? null : super.read(size);
   }
@@ -216,7 +217,7 @@ export class Session extends Duplex implements CopyingStream {
     this.#fill();
   }
 
-  /** Ends the stream, and with it the session, once the peer has acknowledged everything. */
+  /** Ends the stream and the session once the peer has acknowledged everything. */
   override _final(done: () => void): void {
     if (this.idle) done();
     else this.#finished = done;
@@ -262,7 +263,7 @@ export class Session extends Duplex implements CopyingStream {
     if (data.length === 0 || data.length > CHUNK_BYTES) throw malformed("a data frame is empty or too large");
     this.#received += HEADER_BYTES + data.length;
     if (this.#received - this.#confirmed > this.terms.windowBytes + HEADER_BYTES + CHUNK_BYTES)
-      throw malformed("it sent more unacknowledged data than the window allows");
+      throw malformed("it sent more unacknowledged data than the flow control window allows");
     return data;
   }
 

@@ -1,8 +1,8 @@
 import type { IsthmusError } from "@isthmus/wire";
 
 /**
- * One connection between two sites, over a WebSocket or NATS subjects. It delivers messages in order. It may lose some, which
- * the session notices when the next one arrives.
+ * A single connection between two sites, over a WebSocket or NATS subjects. It delivers messages in order, but may lose
+ * messages. The session notices a loss when the next message arrives.
  */
 export interface Wire {
   /** The peer's address, for the log. */
@@ -12,17 +12,20 @@ export interface Wire {
    * certificate.
    */
   readonly certificateNames: readonly string[] | undefined;
-  /** Whether sending copies the message, so that its buffer can be reused once the peer has it. @default false */
+  /**
+   * Whether `send` copies the message. If so, the caller can reuse the buffer once the peer has received the message.
+   * @default false
+   */
   readonly copies?: boolean;
-  /** Must be set in the same event loop turn in which the wire is created. */
+  /** The callbacks for this connection. Set them in the same turn of the event loop in which the connection is created. */
   events: WireEvents | undefined;
-  /** Sends a message, whose data must not change afterwards. Does nothing once the wire is closed. */
+  /** Sends a message. Do not change the buffer afterwards. Does nothing once the connection is closed. */
   send(message: Buffer): void;
   /** Sends pending messages and then closes, without emitting an event. It is safe to call more than once. */
   close(): void;
 }
 
-/** The callbacks through which a wire reports to its user. */
+/** The callbacks through which a {@link Wire} reports incoming messages and the end of the connection. */
 export interface WireEvents {
   /** Called with each message that arrives. The wire does not reuse the buffer. */
   message(message: Buffer): void;

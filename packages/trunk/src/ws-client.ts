@@ -12,9 +12,9 @@ import { alternativeNames, WEB_SOCKET_OPTIONS, WebSocketWire } from "./ws-wire.t
 
 /** TLS settings for the dialing side. Certificates and keys are in PEM format. */
 export interface WebSocketTls {
-  /** Certificates to trust. @default the system's */
+  /** The CA certificates to trust. @default the system's CA certificates */
   readonly ca?: string | Buffer;
-  /** Our own certificate and key, for a remote site that asks for one. */
+  /** Our client certificate and its key, in case the remote site asks for a certificate. */
   readonly cert?: string | Buffer;
   readonly key?: string | Buffer;
   readonly passphrase?: string;
@@ -34,7 +34,7 @@ export interface WebSocketOptions {
    * @default taken from the environment variables
    */
   readonly proxy?: string | false;
-  /** The CA certificates to trust for an HTTPS proxy, in PEM format. @default the system's */
+  /** The CA certificates to trust for an HTTPS proxy, in PEM format. @default the system's CA certificates */
   readonly proxyCa?: string | Buffer;
   /**
    * Where to read the environment variables `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`.
@@ -81,8 +81,8 @@ function open(
       headers: { ...headers },
       ...(secure ? tlsOptions(url, tls ?? {}) : {}),
       ...(proxy && { agent: new HttpsProxyAgent(proxy, proxyCa === undefined ? {} : { ca: proxyCa }) }),
-      // Clients mask their frames to protect proxies that inspect traffic (RFC 6455, 10.3). Proxies cannot see inside TLS,
-      // so there we use an all-zero mask, which saves a pass over the data.
+      // A WebSocket client masks its frames to protect proxies that inspect traffic (RFC 6455, 10.3). Proxies cannot
+      // see inside TLS, so with TLS we use an all-zero mask, which saves a pass over the data.
       ...(secure && { generateMask: (mask: Buffer) => void mask.fill(0) }),
     });
     const abort = (): void => {
@@ -96,7 +96,8 @@ function open(
       socket = response.socket ?? undefined;
       socket?.setNoDelay(true);
     });
-    // This listener is never removed. Once the connection is open, the wire reports errors and the `reject` has no effect.
+    // This listener stays in place after the connection has opened. By then `reject` has no effect, and `WebSocketWire`
+    // reports the errors.
     webSocket.on("error", (error) => {
       signal.removeEventListener("abort", abort);
       const through = proxy === undefined ? "" : ` through the proxy ${proxy.protocol}//${proxy.host}`;
@@ -116,8 +117,8 @@ function open(
 }
 
 /**
- * A sentence to append to a connection error if our own certificate has expired or is not valid yet. A site that rejects
- * such a certificate rarely says why.
+ * Returns advice to append to a connection error if our own certificate has expired or is not valid yet. We check this
+ * ourselves, because a site that rejects such a certificate rarely says why.
  */
 function ownCertificateAdvice({ cert }: WebSocketTls = {}): string {
   if (cert === undefined) return "";

@@ -16,7 +16,10 @@ export interface WebSocketListenerTls {
   readonly cert: string | Buffer;
   readonly key: string | Buffer;
   readonly passphrase?: string;
-  /** The CA certificates for client certificates. If this is set, every remote site must present one. */
+  /**
+   * The CA certificates that client certificates are verified against. If this is set, every remote site must present a
+   * client certificate.
+   */
   readonly ca?: string | Buffer;
 }
 
@@ -34,19 +37,26 @@ export interface WebSocketListenerOptions {
    */
   readonly path?: string;
   readonly tls?: WebSocketListenerTls;
-  /** The maximum number of unauthenticated connections. When one more arrives, the oldest is closed. @default 256 */
+  /**
+   * The maximum number of unauthenticated connections. At this limit, a new connection closes the oldest
+   * unauthenticated connection.
+   * @default 256
+   */
   readonly maxConnections?: number;
   readonly logger?: Logger;
 }
 
-/** Accepts connections of remote sites. */
+/** Accepts connections from remote sites over WebSocket. */
 export interface WebSocketListener extends AsyncDisposable {
   readonly port: number;
-  /** Stops accepting connections and closes the open ones, but not their links. It is safe to call more than once. */
+  /**
+   * Stops accepting connections and closes all open connections. The links are not closed. It is safe to call more than
+   * once.
+   */
   close(): Promise<void>;
 }
 
-/** How long a client may take for the TLS handshake, and again for its HTTP request. */
+/** The time limit for a client's TLS handshake. The client then gets the same amount of time for its HTTP request. */
 const REQUEST_MS = 10_000;
 
 /**
@@ -97,7 +107,7 @@ export async function startWebSocketListener(options: WebSocketListenerOptions):
   logger.info({ host, port: listening, path, tls: options.tls !== undefined }, "trunk listens");
   const close = async (): Promise<void> => {
     for (const webSocket of webSockets.clients) {
-      // The other WebSockets are already closing, which takes at most `closeTimeout`.
+      // A WebSocket that is not open is already closing, and will be gone within `closeTimeout`.
       if (webSocket.readyState === webSocket.OPEN) webSocket.terminate();
     }
     server.closeAllConnections();
@@ -122,7 +132,7 @@ function makeServer(tls: WebSocketListenerTls | undefined): Server {
       ...(ca === undefined ? {} : { ca, requestCert: true, rejectUnauthorized: true }),
     });
     const [start] = server.listeners("connection");
-    // Runtimes other than Node.js have no such listener.
+    // Only Node.js starts the TLS handshake from a `connection` listener. On other runtimes, use the server as it is.
     if (start === undefined) return server;
     return server.removeAllListeners("connection").on("connection", (socket: Socket) => {
       socket.on("error", () => socket.destroy()).setTimeout(REQUEST_MS, () => socket.destroy());

@@ -5,7 +5,7 @@ import { trunkError } from "./errors.ts";
 import { MAX_MESSAGE_BYTES } from "./protocol.ts";
 import type { Wire, WireEvents } from "./wire.ts";
 
-/** Options of the npm package `ws` for both sides. */
+/** The options that the client and the server both pass to the npm package `ws`. */
 export const WEB_SOCKET_OPTIONS = {
   perMessageDeflate: false,
   maxPayload: MAX_MESSAGE_BYTES,
@@ -22,7 +22,7 @@ export class WebSocketWire implements Wire {
   readonly #webSocket: WebSocket;
   readonly #socket: Socket | undefined;
 
-  /** Takes over an open WebSocket and its socket, if that is known. */
+  /** Takes over an open WebSocket. `socket` is its underlying socket, or undefined if the runtime does not expose it. */
   constructor(webSocket: WebSocket, socket: Socket | undefined) {
     this.#webSocket = webSocket;
     this.#socket = socket;
@@ -47,7 +47,7 @@ export class WebSocketWire implements Wire {
   send(message: Buffer): void {
     if (this.#webSocket.readyState !== this.#webSocket.OPEN) return;
     const socket = this.#socket;
-    // A full frame is usually followed by more, and writing them together wakes the peer only once.
+    // A frame of the maximum size is usually followed by more frames. Writing them together wakes the peer only once.
     if (message.length === MAX_MESSAGE_BYTES && socket?.writableCorked === 0) {
       socket.cork();
       process.nextTick(() => socket.uncork());

@@ -1,6 +1,7 @@
 /**
- * Matches scalars and copied objects with the terms that they came from. Unlike the objects that `from-term.ts` creates,
- * they cannot remember their original term, so they are compared by value. `to-term.ts` explains the design.
+ * Matches scalars and copied objects with the terms that they came from. An object that `from-term.ts` creates
+ * remembers its original term, but a scalar or a copy cannot, so these are matched by value. `to-term.ts` explains the
+ * design.
  */
 import { isDate, isMap } from "node:util/types";
 import { Atom, kindOf, type Term, Tuple } from "@isthmus/etf";
@@ -10,7 +11,7 @@ import { structForm } from "./structs.ts";
 
 type Fields = ReadonlyMap<Term, Term>;
 
-/** How many fields of a list element are compared when looking for the original of a copy. */
+/** The maximum number of fields that are compared to find out which list element an object was copied from. */
 const MAX_PARTS = 64;
 
 /**
@@ -29,7 +30,7 @@ export function isSame(term: Term, value: unknown, profile: Profile): boolean {
   return isDate(value) ? before.getTime() === value.getTime() : before.toISOString() === value;
 }
 
-/** The scalar or `Date` that a term was converted to. For a container, it returns the term itself. */
+/** Returns the JavaScript scalar or `Date` that `term` converts to. A container is returned unchanged. */
 export function convertedValue(term: Term, profile: Profile): unknown {
   if (Array.isArray(term) && profile.charlists && isCharacters(term)) return textOfCharacters(term);
   const form = structForm(term);
@@ -49,8 +50,8 @@ function isOpaque(value: unknown): boolean {
 }
 
 /**
- * Whether a plain object is a broken copy of an atom or of the term `here`. `structuredClone` and spreading
- * copy a term's fields but lose its class.
+ * Whether a plain object was made by copying an atom, or by copying the term `here`. `structuredClone` and spreading
+ * keep a term's fields but lose its class, so such a copy is no longer a term.
  */
 export function isBrokenCopy(value: object, here: Term | undefined): boolean {
   if (Object.hasOwn(value, "hashA") && Object.hasOwn(value, "hashB") && Object.hasOwn(value, "text"))
@@ -61,13 +62,17 @@ export function isBrokenCopy(value: object, here: Term | undefined): boolean {
 }
 
 /**
- * The elements that have been removed from a list. Code such as `lines.filter(isOpen).map((line) => ({ ...line }))`
- * replaces elements with copies at different indexes, so the index does not tell which element a copy should take its types
- * from. Instead, a copy is matched with the removed element that has the most field values in common with it.
+ * Finds out which of a list's old elements a copied element came from, so that the copy can take that element's types.
+ * The index is no help, because code such as `lines.filter(isOpen).map((line) => ({ ...line }))` puts the copies at
+ * different indexes. Instead, a copy is matched with the removed element that has the most field values in common with
+ * it.
  */
 export class Removed {
   readonly #scalars = new Map<Term, ReadonlyMap<string, unknown>>();
-  /** For each field name and scalar value, the first element that has that value in that field. */
+  /**
+   * An index of the elements, by field name and then by the field's value. Only the first element with each value is
+   * kept.
+   */
   readonly #having = new Map<string, Map<unknown, Term>>();
 
   constructor(terms: readonly Term[], profile: Profile) {

@@ -12,8 +12,8 @@ import { PROFILES, type Profile, type ProfileName } from "./profile.ts";
 import { STRUCT, structForm } from "./structs.ts";
 
 /**
- * The conversion is recursive, so without a limit a deeply nested reply could overflow the stack. This depth uses about a
- * quarter of it.
+ * The maximum nesting depth. The conversion is recursive, so a deeply nested reply could otherwise overflow the stack.
+ * This depth uses about a quarter of the stack.
  */
 export const MAX_DEPTH = 250;
 const ELIXIR = "Elixir.";
@@ -29,7 +29,7 @@ export interface TextOptions {
 
 /**
  * Converts a term to plain JavaScript, as in the guide's table of values. Objects and arrays remember their Elixir types.
- * @throws IsthmusError `VALUE_INVALID` for a term that is nested deeper than 250
+ * @throws IsthmusError `VALUE_INVALID` for a term that is nested more than 250 levels deep
  */
 export function fromTerm(
   term: Term,
@@ -40,9 +40,9 @@ export function fromTerm(
 }
 
 /**
- * Like {@link fromTerm}, but may modify the term, so use it only for a term that has just arrived. The binaries inside the
- * term are replaced by strings or copies, so that keeping a small part of a large reply does not keep all of it in memory.
- * A large term is converted over several turns of the event loop, and then the result is a promise.
+ * Like {@link fromTerm}, but may modify the term, so use it only for a term that has just arrived. The binaries inside
+ * the term are replaced by strings or copies, because a view of the received buffer would keep the whole reply in
+ * memory. A large term is converted over several turns of the event loop, and then the result is a promise.
  */
 export function fromReceived(term: Term, profile: ProfileName, { text = true }: TextOptions): unknown {
   const reading = new TermConverter(PROFILES[profile], text, true);
@@ -51,7 +51,7 @@ export function fromReceived(term: Term, profile: ProfileName, { text = true }: 
 
 /** A term with more nested elements than this is converted in time slices, so that it does not block the event loop. */
 const MANY_PARTS = 1000;
-/** The longest that one slice blocks the event loop. */
+/** The longest time for which a conversion blocks the event loop before it yields. */
 const SLICE_MS = 10;
 const NO_PARTS: readonly Term[] = [];
 
@@ -74,7 +74,7 @@ function partsOf(term: Term): readonly Term[] {
 class TermConverter {
   readonly #profile: Profile;
   readonly #text: boolean;
-  /** Whether we own the term, and so may replace its binaries with their converted values. */
+  /** Whether nothing else uses the term. If so, we may replace the binaries in it with their converted values. */
   readonly #owns: boolean;
   /** The nested terms that `inSlices` has already converted, with their values. */
   #ready: ReadonlyMap<Term, unknown> | undefined;
@@ -112,8 +112,7 @@ class TermConverter {
       if (depth > MAX_DEPTH) throw tooDeep();
       const parts = partsOf(container);
       const isList = Array.isArray(container);
-      // A struct with a special form, such as a MapSet, is converted as a whole, so its fields are not converted one by
-      // one.
+      // A struct that has its own JavaScript form, such as a MapSet, is converted as a whole and not field by field.
       const isForm = structForm(container) !== undefined;
       const made: unknown[] = [];
       for (let i = 0; i < parts.length; i++) {
@@ -196,14 +195,14 @@ class TermConverter {
   }
 }
 
-/** Copies a view that uses less than half of its buffer, so that the rest can be freed. */
+/** If `bytes` is a view of less than half of its underlying buffer, returns a copy, which lets the buffer be freed. */
 function copyOfPart(bytes: Uint8Array): Uint8Array {
   return bytes.length * 2 < bytes.buffer.byteLength ? Buffer.from(bytes) : bytes;
 }
 
 /**
- * Copies the binaries in a term that the application gets unconverted, so that the term does not keep the whole message's
- * buffer in memory.
+ * Copies the binaries in a term that is handed to the application unconverted. Otherwise the binaries would keep the
+ * buffer of the whole message in memory.
  */
 function detached(term: Term): Term {
   if (term instanceof Uint8Array) return copyOfPart(term);
@@ -226,13 +225,16 @@ interface Layout {
 }
 
 /**
- * Caches the layouts of maps whose keys are atoms or short strings. Many maps have the same keys, such as the rows of a
- * query result.
+ * Caches the property names for maps whose keys are atoms or short strings. This pays off because many maps have the
+ * same keys, such as the rows of a query result.
  */
 const layouts: ({ readonly keys: readonly Term[]; readonly layout: Layout | undefined } | undefined)[] = [];
 const MAX_LAYOUTS = 256;
 
-/** Returns undefined if a key cannot become a property name, or if two keys would become the same name. */
+/**
+ * Works out the property names for a map's keys. Returns undefined if a key cannot become a property name, or if two
+ * keys would get the same name.
+ */
 function layoutOf(flat: readonly Term[]): Layout | undefined {
   const first = flat[0];
   const last = flat[flat.length - 2];
@@ -323,7 +325,7 @@ function textOf(binary: Uint8Array): string | undefined {
     ? binary
     : Buffer.from(binary.buffer, binary.byteOffset, binary.length);
   const text = bytes.toString();
-  // U+FFFD may mark invalid UTF-8, but it may also really be in the text.
+  // Decoding replaces invalid UTF-8 with U+FFFD, but valid text can contain that character too.
   return text.includes("\ufffd") && !isUtf8(binary) ? undefined : text;
 }
 

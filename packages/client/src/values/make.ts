@@ -7,7 +7,7 @@ import { definedEntries, invalid, isPlainObject } from "./objects.ts";
 import { STRUCT, structForm, structOf, withPrecision } from "./structs.ts";
 import { toTerm } from "./to-term.ts";
 
-/** An atom with a known text. */
+/** The type of one specific atom. For example, `AtomOf<"asc">` is `:asc`. */
 export type AtomOf<Text extends string> = Atom & { readonly text: Text };
 
 declare const KIND: unique symbol;
@@ -15,7 +15,7 @@ declare const KIND: unique symbol;
 /** An array that is sent as a tuple. */
 export type TupleOf<Elements extends readonly unknown[]> = Elements & { readonly [KIND]: "tuple" };
 
-/** A keyword list: an array of names and values. */
+/** A keyword list, which is an array of `[name, value]` pairs. */
 export type KeywordOf<Fields extends object> = [keyof Fields & string, Fields[keyof Fields]][] & {
   readonly [KIND]: "keyword";
 };
@@ -23,7 +23,10 @@ export type KeywordOf<Fields extends object> = [keyof Fields & string, Fields[ke
 /** A struct whose JavaScript form is a string, such as `Decimal`. */
 export type StructOf<Name extends string> = TermMap & { readonly [KIND]: Name };
 
-/** A placeholder for a value of unknown type in a remembered term. Such a value is converted by the default rules. */
+/**
+ * Stands for an element of unknown type in the term that a value remembers. That element is converted by the default
+ * rules.
+ */
 const ANY = undefined as unknown as Term;
 
 /**
@@ -64,15 +67,15 @@ export interface TimeOptions {
   /**
    * The precision of the timestamp, by name or as a number of digits from 0 to 6. Ecto's `:utc_datetime` needs `"second"`, and
    * `:utc_datetime_usec` needs `"microsecond"`. Further digits are cut off.
-   * @default milliseconds for a `Date`, and as many digits as a string has
+   * @default milliseconds for a `Date`. A string keeps the digits that it has.
    */
   readonly precision?: "second" | "millisecond" | "microsecond" | number | undefined;
 }
 
 /**
- * Creates a struct, such as `struct("MyApp.Order", { id: 42, count: 1
- * })`. You must give all of its fields. `Decimal`, `Date`, `Time`, `NaiveDateTime` and `DateTime` are created from a
- * string, and the last two also from a JavaScript `Date`.
+ * Creates a struct from an object with all of its fields: `struct("MyApp.Order", { id: 42, count: 1 })`. `Decimal`,
+ * `Date`, `Time`, `NaiveDateTime` and `DateTime` are created from a string instead. `NaiveDateTime` and `DateTime` also
+ * accept a JavaScript `Date`.
  * @example `struct("Decimal", "12.50")`, `struct("DateTime", new Date(), { precision: "second" })`
  * @throws IsthmusError `VALUE_INVALID`
  */
@@ -94,7 +97,7 @@ export function struct(name: string, value: object | string, { precision }: Time
   }
   if (typeof value !== "object" || isDate(value) || Symbol.iterator in value)
     throw invalid(
-      `The struct ${name} must be created from an object that has its fields. Write struct("${name}", { ... }).`,
+      `The struct ${name} must be created from an object that contains the struct's fields. Write struct("${name}", { ... }).`,
     );
   // A copy of a struct already has a `__struct__` property, which `name` replaces.
   const { __struct__: _, ...rest } = value as Record<string, unknown>;

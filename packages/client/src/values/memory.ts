@@ -7,7 +7,10 @@
 import { type Term, Tuple } from "@isthmus/etf";
 import { adoptTermDeeply } from "@isthmus/etf/internal";
 
-/** Lets a subclass add a private field to an existing object. */
+/**
+ * A base class whose constructor returns the object that it is given. A subclass then adds its private fields to that
+ * object.
+ */
 class ExistingObject {
   constructor(object: object) {
     // biome-ignore lint/correctness/noConstructorReturn: `super(object)` then adds the field to it
@@ -16,8 +19,8 @@ class ExistingObject {
 }
 
 /**
- * Keeps the origin in a private field of the object itself. Such a field is invisible to spreading and to loggers, and is
- * about ten times cheaper than an entry in a `WeakMap`.
+ * Stores an object's original term in a private field of the object itself. The field is invisible to spreading and to
+ * loggers, and is about ten times cheaper than an entry in a `WeakMap`.
  */
 class OriginField extends ExistingObject {
   #term: Term;
@@ -37,20 +40,24 @@ class OriginField extends ExistingObject {
   }
 }
 
-/** The state that all copies of this package share. Later releases may add members, but must keep the existing ones. */
+/** The state that all copies of this package share. Later releases may add members, but must not remove any. */
 const created = {
   Origin: OriginField,
-  /** The origins of frozen objects, which cannot take a new field. */
+  /** The original terms of frozen objects. They are stored here because a frozen object cannot get a new field. */
   ofFrozen: new WeakMap<object, Term>(),
   /** For each value that was passed to {@link like}, the object that it takes its types from. */
   models: new WeakMap<object, object>(),
-  /** Replies of clients that have the option `showValuesInErrors`. */
+  /** The replies whose contents may appear in error messages, because their client has `showValuesInErrors` set. */
   shownReplies: new WeakSet<object>(),
-  /** For each reply `"error"` in this turn of the event loop, whether it was a string and not an atom. */
+  /**
+   * One entry for each `"error"` reply in this turn of the event loop. The entry is true for a binary, and false for
+   * the atom.
+   */
   errorsAreStrings: [] as boolean[],
   /**
-   * The `Tuple` class of the first copy that was loaded. If a later copy has a different class, then `@isthmus/etf` is
-   * loaded twice. That sets `isMixed`, and origins must then be converted to our own classes before use.
+   * The `Tuple` class that the first loaded copy of this package uses. If a later copy uses a different class,
+   * `@isthmus/etf` has been loaded twice, and `isMixed` is set. A remembered term must then be converted to our own
+   * classes before use.
    */
   Tuple,
   isMixed: false,
@@ -66,8 +73,9 @@ export const { shownReplies, errorsAreStrings } = memory;
 const adopted = new WeakMap<object, Term>();
 
 /**
- * Returns the term that `value` was converted from, which tells whether a field such as `"open"` was an atom, a binary or a
- * charlist. Returns undefined for scalars and for plain objects that the application has created itself.
+ * Returns the term that `value` was converted from. That term shows, for example, whether the string `"open"` in a
+ * field was an atom, a binary or a charlist. Returns undefined for scalars and for plain objects that the application
+ * created.
  */
 export function originOf(value: unknown): Term | undefined {
   if (typeof value !== "object" || value === null) return undefined;
@@ -107,8 +115,8 @@ export function modelOf(value: object): object | undefined {
 }
 
 /**
- * Applies {@link like} to a schema's output and all its parts. Schemas return new objects, often without the fields that they do
- * not mention.
+ * Gives a schema's output, and every object nested in it, the Elixir types of the schema's input (see {@link like}).
+ * This is needed because schemas return new objects, often without the fields that the schema does not mention.
  * @returns `value`
  */
 export function likeAll(model: unknown, value: unknown): unknown {

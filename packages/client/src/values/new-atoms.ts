@@ -1,7 +1,10 @@
 import { type Atom, atom } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
 
-/** A BEAM never frees an atom, and crashes when it has about a million. */
+/**
+ * The maximum number of different atoms that we create from the application's data. A BEAM never frees an atom, and
+ * crashes when it has about a million atoms.
+ */
 const MAX_NEW_ATOMS = 10_000;
 const made = new Set<string>();
 
@@ -13,7 +16,7 @@ export function newAtom(text: string): Atom {
   if (made.size >= MAX_NEW_ATOMS && !made.has(text)) {
     throw clientError(
       "ATOM_LIMIT",
-      `This process has already sent ${MAX_NEW_ATOMS} different names as atoms, which a BEAM never frees. Wrap untrusted data in stringKeys(data), so that its keys are sent as strings.`,
+      `This process has already sent ${MAX_NEW_ATOMS} different names as atoms. That is the limit, because a BEAM never frees atoms. Wrap untrusted data in stringKeys(data), so that its keys are sent as strings.`,
     );
   }
   made.add(text);

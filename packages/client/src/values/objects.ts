@@ -1,4 +1,4 @@
-/** Helpers with which the conversion inspects the application's objects. */
+/** Helpers for inspecting the application's objects while they are converted to terms. */
 import { isMap } from "node:util/types";
 import { Atom, kindOf, type Term, TermMap } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
@@ -6,9 +6,9 @@ import { isKeyword, type Siblings } from "./siblings.ts";
 import { structName } from "./structs.ts";
 
 /**
- * Finds the type for a value that was added to a map under a new key. If all other values have the same type, the new value
- * gets that type. A map with atom keys may be a record of unrelated fields, so it is treated more carefully. There, a
- * string is refused instead of becoming an atom, and an object becomes a struct only if all its keys are fields of that
+ * Infers the type of a value that was added to a map under a new key. If all other values have the same type, the new
+ * value gets that type. The rule is stricter for a map with atom keys, whose fields may be unrelated. In such a map, a
+ * string is refused if it would become an atom, and an object becomes a struct only if all its keys are fields of that
  * struct.
  */
 export function newValueType(value: unknown, others: Siblings, isRecord: boolean): Siblings | undefined {
@@ -19,15 +19,15 @@ export function newValueType(value: unknown, others: Siblings, isRecord: boolean
     return Object.keys(value).every((name) => others.fields.has(name)) ? others : undefined;
   if (typeof value === "string" && others.terms[0] instanceof Atom) {
     throw invalid(
-      "All other values of this map are atoms. Write atom(text) for an atom, or Buffer.from(text) for a string.",
+      "This string could be meant as an atom, because all other values of this map are atoms. Write atom(text) for an atom, or Buffer.from(text) for a string.",
     );
   }
   return others;
 }
 
 /**
- * Finds a property that was mistakenly set on a keyword list or a `Map`, as if it were a plain object. It would not be
- * sent.
+ * Finds a property that was set on a keyword list or a `Map` by mistake, as in `map.count = 1`. The conversion would
+ * silently drop such a property.
  */
 export function misplacedProperty(value: object, here: Term | undefined): string | undefined {
   if (isMap(value)) return Object.keys(value)[0];
@@ -53,7 +53,7 @@ export function ownName(value: Plain, here: Term | undefined): string | undefine
 }
 
 /**
- * Returns an object's entries without those that are `undefined`, as JSON does. Sending them as `nil` could clear a
+ * Returns an object's entries, leaving out `undefined` values as JSON does. Sending such a value as `nil` could clear a
  * database column.
  */
 export function definedEntries(value: object): [string, unknown][] {
@@ -63,8 +63,8 @@ export function definedEntries(value: object): [string, unknown][] {
 export type Plain = Readonly<Record<string, unknown>>;
 
 /**
- * Whether a value is a plain object. This also works for objects from another realm, such as Jest's, which has its own
- * `Object`.
+ * Whether a value is a plain object. This also works for objects from another JavaScript realm, such as Jest's sandbox,
+ * which has its own `Object` class.
  */
 export function isPlainObject(value: object): value is Plain {
   const prototype = Object.getPrototypeOf(value);
@@ -72,8 +72,9 @@ export function isPlainObject(value: object): value is Plain {
 }
 
 /**
- * Whether a value takes its types from the term that it replaces or from its siblings, because it remembers none of its
- * own. That can include the result of `struct()`, which knows the struct's name but not the types of its fields.
+ * Whether a value has no type information of its own, and so must take its types from the term that it replaces or from
+ * its siblings. This can be true for the result of `struct()`, which knows the struct's name but not the types of its
+ * fields.
  */
 export function takesTypes(
   origin: Term | undefined,

@@ -3,7 +3,7 @@ import { type Atom, atom } from "@isthmus/etf";
 /** Which language's conventions the other node follows. See `ConnectOptions.profile`. */
 export type ProfileName = "elixir" | "erlang";
 
-/** What differs between Elixir and Erlang in the conversion of values. */
+/** The differences between converting values for Elixir and for Erlang. */
 export interface Profile {
   /** The atom for `null`. */
   readonly none: Atom;

@@ -4,7 +4,7 @@ import { type JsKind, structForm, structName } from "./structs.ts";
 
 const MAP = atom("map");
 
-/** Whether a term is a keyword list that is not empty. */
+/** Whether a term is a non-empty keyword list. */
 export function isKeyword(term: Term): boolean {
   const isPair = (pair: Term) => pair instanceof Tuple && pair.size === 2 && pair.elements[0] instanceof Atom;
   return Array.isArray(term) && term.length > 0 && term.every(isPair);
@@ -39,7 +39,7 @@ export function elementsOf(term: Term | undefined): readonly Term[] {
   return kindOf(elements) === "map" ? [...(elements as TermMap).keys()] : [];
 }
 
-/** A term's type as error messages name it: `atom`, `text`, `%Credit{}`. */
+/** Returns the name of a term's type for error messages, such as `atom`, `text` or `%Credit{}`. */
 function typeName(term: Term): string {
   const struct = structName(term);
   if (struct !== undefined) return `%${struct.text.replace("Elixir.", "")}{}`;
@@ -52,10 +52,10 @@ function typeName(term: Term): string {
 export type Field = readonly [key: Term, here: Term | undefined, beside?: Siblings];
 
 /**
- * A group of terms from which a newly added value infers its type. The group is the elements of one list or map, or the
- * values of one field across those elements. Only the type is inferred, never any data. For example, an object that is
- * pushed onto a list of `%Line{}` structs becomes a `%Line{}`, but gets no field values from the other lines. Results are
- * cached, so the terms are scanned only once.
+ * The terms that surround a newly added value, and from which its type is inferred. They are either the elements of a
+ * list or map, or the values that one field has in all those elements. For example, an object that is pushed onto a
+ * list of `%Line{}` structs becomes a `%Line{}`. It takes only types from the other lines, never field values. Results
+ * are cached, so the terms are scanned only once.
  */
 export class Siblings {
   readonly terms: readonly Term[];
@@ -65,7 +65,7 @@ export class Siblings {
   #tagged: ReadonlyMap<string, Siblings> | undefined;
   #fields: ReadonlyMap<string, Field> | undefined;
 
-  /** @param terms `undefined` and `none` have no type, so they are left out */
+  /** @param terms the group's terms. `undefined` and the atom for `null` (`none`) imply no type, so they are left out. */
   constructor(terms: readonly (Term | undefined)[], none: Atom) {
     this.terms = terms.filter((term) => term !== undefined && term !== none) as Term[];
     this.none = none;
@@ -77,22 +77,25 @@ export class Siblings {
     return this.#types;
   }
 
-  /** The terms whose type a JavaScript value of this kind can be converted to. */
+  /** Returns the terms in this group that have a type to which this kind of JavaScript value can be converted. */
   written(written: JsKind): Siblings {
     return this.#part(written, (term) => (jsKindsOf(term).includes(written) ? [term] : []));
   }
 
-  /** The structs with this name. */
+  /** Returns the structs in this group that have the given name. */
   structs(name: string): Siblings {
     return this.#part(`%${name}`, (term) => (structName(term)?.text === name ? [term] : []));
   }
 
-  /** The elements of all lists and sets. */
+  /** The elements of all the lists and sets in this group. */
   get elements(): Siblings {
     return this.#part("elements", elementsOf);
   }
 
-  /** The elements at one index of all tuples of this size. Tuples with the same tag are preferred. */
+  /**
+   * Returns the element at `index` from every tuple in this group that has `size` elements. If some tuples start with
+   * `tag`, only those tuples are used.
+   */
   at(index: number, size: number, tag: unknown): Siblings {
     const alike = index > 0 ? this.#withTag(`${tag}`) : undefined;
     return (alike ?? this).#part(`${index} of ${size}`, (term) => {
@@ -101,7 +104,7 @@ export class Siblings {
     });
   }
 
-  /** The tuples with this first element. */
+  /** Returns the tuples in this group whose first element is `tag`. */
   #withTag(tag: string): Siblings | undefined {
     if (this.#tagged === undefined) {
       const found = new Map<string, Term[]>();

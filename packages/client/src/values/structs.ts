@@ -1,4 +1,7 @@
-/** The Elixir structs that have a natural JavaScript form: dates and times, decimals, and sets. All others become plain objects. */
+/**
+ * Converts the Elixir structs that have a natural JavaScript form: dates, times, decimals and sets. All other structs
+ * become plain objects.
+ */
 import { isDate, isSet } from "node:util/types";
 import { Atom, atom, kindOf, type Term, TermMap, Tuple, tuple } from "@isthmus/etf";
 import { clientError } from "../errors.ts";
@@ -16,8 +19,8 @@ interface StructForm {
   /** The kinds of JavaScript value that can be converted to this struct. */
   readonly written: readonly JsKind[];
   /**
-   * Returns the struct's JavaScript form, or undefined if its fields are not as expected. The struct then becomes a plain
-   * object.
+   * Returns the struct's JavaScript form. Returns undefined if the struct has unexpected fields, in which case it
+   * becomes a plain object.
    */
   fromStruct(struct: Fields, convert: (part: Term) => unknown): unknown;
   /**
@@ -41,7 +44,7 @@ export function structName(term: Term | undefined): Atom | undefined {
   if (term instanceof TermMap) {
     const { flat } = term;
     let at = 0;
-    // Scan the keys, because a lookup would build an index for each map.
+    // Scan the keys instead of calling `get`, which would build an index for each large map.
     while (at < flat.length && flat[at] !== STRUCT) at += 2;
     return flat[at + 1] instanceof Atom ? (flat[at + 1] as Atom) : undefined;
   }
@@ -75,9 +78,9 @@ export function structOf(
 }
 
 const EXAMPLES: Readonly<Record<string, string>> = {
-  "Elixir.Date": '"2027-01-31", for example with date.toISOString().slice(0, 10)',
+  "Elixir.Date": '"2027-01-31", which you can get from date.toISOString().slice(0, 10)',
   "Elixir.Time": '"12:00:00"',
-  "Elixir.NaiveDateTime": '"2027-01-31T12:00:00", or pass a Date, which is read in UTC',
+  "Elixir.NaiveDateTime": '"2027-01-31T12:00:00", or pass a JavaScript Date, whose UTC time is used',
   "Elixir.DateTime": '"2027-01-31T12:00:00Z", or pass a Date',
   "Elixir.Decimal": '"12.50"',
   "Elixir.MapSet": "new Set([1, 2])",
@@ -115,8 +118,8 @@ function integers<Names extends string[]>(
 const digits = (value: number, length = 2): string => String(value).padStart(length, "0");
 
 /**
- * `Date`, `Time` and `NaiveDateTime` become ISO 8601 strings, because they have no time zone and a JavaScript
- * `Date` always does.
+ * `Date`, `Time` and `NaiveDateTime` become ISO 8601 strings, because they have no time zone, whereas a JavaScript
+ * `Date` is an exact moment in time.
  */
 function isoForm(hasDate: boolean, hasTime: boolean): StructForm {
   return {
@@ -180,10 +183,14 @@ function dateFields(moment: Date): FieldValues {
   return { year: moment.getUTCFullYear(), month: moment.getUTCMonth() + 1, day: moment.getUTCDate() };
 }
 
-/** @param text the time in ISO 8601, because a JavaScript `Date` has no microseconds */
+/**
+ * Builds the time fields of a struct.
+ * @param text the same time in ISO 8601. It supplies the microseconds, which a JavaScript `Date` lacks.
+ */
 function timeFields(moment: Date, text: string, old: Fields | undefined): FieldValues {
   const fraction = /\.(\d{1,6})/.exec(text)?.[1] ?? "";
-  // Keep the old precision, because Ecto accepts only the precision of the field's type.
+  // Keep the precision of the old value, because Ecto rejects a time whose precision differs from that of its schema
+  // field.
   const precision = (old && microsecond(old)?.[1]) ?? fraction.length;
   return {
     hour: moment.getUTCHours(),
@@ -285,7 +292,8 @@ const setForm: StructForm = {
     const elements = field(struct, "map");
     if (kindOf(elements) !== "map") return undefined;
     const made = new Set(Array.from((elements as Fields).keys(), convert));
-    // :a and "a" would collapse into one element in JavaScript, so such a set is not converted.
+    // Two different elements, such as :a and "a", may become the same JavaScript value. In that case, do not convert to
+    // a `Set`.
     return made.size === (elements as Fields).size ? made : undefined;
   },
   toFields(value, old, convert) {

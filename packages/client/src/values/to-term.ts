@@ -8,11 +8,12 @@
 // The conversion walks the value and its origin side by side, and takes each part's type from the first of these that applies:
 //
 // 1. The part is a term already, such as `atom("open")` or a pid, or it has an origin of its own.
-// 2. `here`, the term that was at the same place in the origin. An unchanged scalar gives back that very term, so nothing is lost
-//    to rounding. A changed one takes its type: "paid" in place of `:open` becomes `:paid`.
-// 3. `beside`, the other terms of the same list or map, for a part that has been added (`siblings.ts`). If they have several
-//    types that fit, the conversion fails instead of guessing.
-// 4. The defaults: a string is a binary, an array is a list, and an object is a map with atom keys.
+// 2. The origin has a term at the same place, which the code calls `here`. An unchanged scalar is sent as that same
+//    term, so nothing is lost to rounding. A changed scalar takes that term's type. For example, "paid" in place of
+//    `:open` becomes `:paid`.
+// 3. The part was added to a list or map, and takes the type of the other elements, called `beside` (`siblings.ts`). If
+//    several of their types fit, the conversion fails instead of guessing.
+// 4. By default, a string is a binary, an array is a list, and an object is a map with atom keys.
 //
 // Only types are taken from the origin, never values. The one exception is `like`, which fills in missing struct fields.
 //
@@ -49,8 +50,8 @@ import { type JsKind, STRUCT, structForm, structName, structOf } from "./structs
 type Fields = ReadonlyMap<Term, Term>;
 
 /**
- * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, also where it has been
- * changed. Everything else follows the table of values in the guide.
+ * Converts a JavaScript value to a term. An object or array that was received keeps its Elixir types, even if you have
+ * changed it. Everything else follows the table of values in the guide.
  * @param here the term that `value` replaces
  * @throws IsthmusError `VALUE_INVALID`, `ATOM_LIMIT`
  */
@@ -68,8 +69,8 @@ export function toTerm(value: unknown, profile: ProfileName = "elixir", here?: T
   }
 }
 
-// This hook lets `encode`, and so every function of @isthmus/core, send the result of `tuple(...)` as a tuple and not as a
-// list.
+// With this hook, `encode` sends the result of `tuple(...)` as a tuple instead of a list. So do all functions of
+// @isthmus/core, because they use `encode`.
 clientValues.toTerm = (value) => (originOf(value) === undefined ? undefined : toTerm(value));
 
 /** Converts one JavaScript value, including everything nested in it, to a term. */
@@ -124,9 +125,13 @@ class Conversion {
     return this.convert(value, here, beside, depth + 1);
   }
 
-  /** The terms that determine a new value's type: the one it replaces, or else its siblings. */
+  /**
+   * Returns the terms that determine a new value's type. That is the term being replaced if it fits, and otherwise the
+   * value's siblings.
+   */
   #types(written: JsKind, here: Term | undefined, beside: Siblings | undefined): Siblings {
-    // A date or a decimal always keeps its type, so a replacement that cannot be converted to it is refused later.
+    // A value that replaces a date or a decimal must keep that type. If the value cannot be converted, it is refused
+    // later.
     if (here !== undefined && (structForm(here) !== undefined || jsKindsOf(here).includes(written)))
       return new Siblings([here], this.#profile.none);
     const fitting = beside?.written(written) ?? this.#nothing;
@@ -187,7 +192,7 @@ class Conversion {
     if (stray !== undefined) {
       const advice = isMap(value)
         ? "Use map.set(key, value) to add an entry."
-        : `A keyword list is an array of pairs, so update or add ["${stray}", value].`;
+        : `A keyword list is an array of pairs, so set the key by adding or changing the pair ["${stray}", value].`;
       throw invalid(
         `The property "${stray}" of ${isMap(value) ? "a Map" : "an array"} cannot be sent. ${advice}`,
       );
@@ -197,7 +202,7 @@ class Conversion {
     if (!isPlainObject(value)) throw unsupported(`an object of the class ${value.constructor?.name}`);
     if (isBrokenCopy(value, here))
       throw invalid(
-        "This is a copy of a term such as a pid or an atom, and copying has removed its class. Use the original value instead.",
+        "This object is a copy of a term such as a pid or an atom, and a copy cannot be sent. Use the original value instead.",
       );
     // Restore a `Buffer` that has been through JSON.
     if (kindOf(here) === "binary" && value["type"] === "Buffer" && Array.isArray(value["data"]))
@@ -224,7 +229,7 @@ class Conversion {
         parts.map((part, index) => {
           if (own instanceof Tuple) return this.#part(index, part, own.elements[index], undefined, depth);
           const same = types.at(index, parts.length, parts[0]);
-          // The values of a keyword list are unrelated, like those of a map, so mixed types are not an error.
+          // The values in a keyword list are unrelated to each other, so it is not an error if their types differ.
           return this.#part(
             index,
             part,
@@ -243,8 +248,9 @@ class Conversion {
   }
 
   /**
-   * Converts the elements of a list or set. An element that was there before keeps its original term, even if it has moved.
-   * A new element takes the type of the element that it replaces, or else the type that all elements share.
+   * Converts the elements of a list or set. An element that was there before keeps its original term, even if it has
+   * moved. A new element takes the type of the element that it replaces. An added element takes the type that the other
+   * elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;
@@ -285,7 +291,7 @@ class Conversion {
     return known;
   }
 
-  /** Converts a plain object to a map or a struct, or to a keyword list if it replaces one. */
+  /** Converts a plain object to a map or a struct. An object that replaces a keyword list becomes a keyword list. */
   #plain(value: Plain, here: Term | undefined, beside: Siblings | undefined, depth: number): Term {
     const given = ownName(value, here);
     if (given !== undefined) {
@@ -293,7 +299,7 @@ class Conversion {
       const types = structName(here)?.text === name ? [here as Term] : beside?.structs(name).terms;
       if (types === undefined || types.length === 0) {
         throw invalid(
-          `A copy of a struct does not remember its types. Change the original, or send like(original, copy). For a new ${given} call struct("${given}", fields).`,
+          `A copy of a struct does not remember its types. Modify the original object instead, or send like(original, copy). To create a new ${given}, call struct("${given}", fields).`,
         );
       }
       return this.#struct(value, new Siblings(types, this.#profile.none), types[0] === here, depth);
@@ -301,7 +307,9 @@ class Conversion {
     if (Array.isArray(here) && (here.length === 0 || isKeyword(here)))
       return this.#keyword(value, here, depth);
     if (Array.isArray(here))
-      throw invalid("An object cannot replace a list. Write an array, or new Map([[key, value]]) for a map.");
+      throw invalid(
+        "An object cannot replace a list. Use an array instead. If you really want to send a map, write new Map([[key, value]]).",
+      );
     const types = this.#types("object", here, beside);
     const [type] = types.terms;
     if (structName(type) !== undefined) return this.#struct(value, types, type === here, depth);
@@ -317,8 +325,8 @@ class Conversion {
   }
 
   /**
-   * @param isHere whether `types` holds the struct that `value` came from or replaces, rather than its
-   *   siblings
+   * @param isHere true if `types` holds the struct that `value` came from or replaces, and false if `types` holds the
+   *   value's siblings
    */
   #struct(value: Plain, types: Siblings, isHere: boolean, depth: number): Term {
     this.#depth = depth;
@@ -328,7 +336,7 @@ class Conversion {
     const unknown = Object.keys(value).find((field) => !fields.has(field));
     if (unknown !== undefined) {
       const similar = nearest(unknown, names);
-      const advice = similar === undefined ? "Correct its name." : `Did you mean "${similar}"?`;
+      const advice = similar === undefined ? "Correct the field name." : `Did you mean "${similar}"?`;
       throw invalid(`The struct ${name} has no field "${unknown}". ${advice}`);
     }
     const model = modelOf(value);
@@ -431,14 +439,14 @@ const DATE_TIME = atom("Elixir.DateTime");
 const MAP_SET = atom("Elixir.MapSet");
 /** The fields that identify a struct's type. They are always copied from the original. */
 const FIXED: ReadonlySet<string> = new Set(["__struct__", "__exception__"]);
-/** How to write each kind of value so that its type is explicit. For error messages. */
+/** Advice for error messages on how to make the type of each kind of value explicit. */
 const EXPLICIT: Readonly<Record<JsKind, string>> = {
   text: 'atom("name") or Buffer.from("text")',
   number: 'struct("Decimal", "12.50") or float(12)',
-  array: "tuple(1, 2), or a list of the same kind",
+  array: "tuple(1, 2) for a tuple, or like(otherList, array) for a list",
   object: "struct(name, fields), or new Map([[key, value]])",
   date: 'struct("DateTime", text) or struct("NaiveDateTime", text)',
-  set: "a set of the same kind",
+  set: "like(otherSet, set) to give it the type of another set",
 };
 const noParts = (): Term[] => [];
 

@@ -8,8 +8,8 @@ import type { BitString, Float } from "../terms/scalars.ts";
 export type Numeric = number | bigint | Float;
 
 /**
- * Compares two numbers by value, without rounding. With `exact`, which is the order of map keys, every integer is less than
- * every float, and `-0.0` is less than `0.0`.
+ * Compares two numbers by value, without rounding. With `exact`, it uses the order of map keys, in which every integer
+ * is less than every float, and `-0.0` is less than `0.0`.
  */
 export function compareNumbers(a: Numeric, b: Numeric, exact: boolean): number {
   const x = typeof a === "object" ? a.value : a;
@@ -51,7 +51,7 @@ export function compareAtoms(a: Atom | boolean, b: Atom | boolean): number {
     : compareText(typeof a === "boolean" ? `${a}` : a.text, typeof b === "boolean" ? `${b}` : b.text);
 }
 
-/** Compares bit by bit. When one is a prefix of the other, the shorter one is less. */
+/** Compares two bit strings bit by bit. A bit string sorts before any longer bit string that starts with it. */
 export function compareBits(a: Uint8Array | BitString | string, b: Uint8Array | BitString | string): number {
   const x = bytesOf(a);
   const y = bytesOf(b);
@@ -85,7 +85,7 @@ function compareNodes(a: Pid | Port | Reference, b: Pid | Port | Reference): num
   return compareAtoms(a.node, b.node) || a.creation - b.creation;
 }
 
-/** Compares the numbers of two pids before their nodes, as a BEAM does. */
+/** Compares two pids by their numbers first and then by their nodes, as a BEAM does. */
 export function comparePids(a: Pid, b: Pid): number {
   return a.serial - b.serial || a.id - b.id || compareNodes(a, b);
 }
@@ -95,8 +95,8 @@ export function comparePorts(a: Port, b: Port): number {
 }
 
 /**
- * Compares references from the last word to the first. Missing words count as 0, which a BEAM also does for
- * `=:=`.
+ * Compares two references word by word, starting with the last word. A missing word counts as 0, as it does on a BEAM,
+ * even for `=:=`.
  */
 export function compareReferences(a: Reference, b: Reference): number {
   const nodes = compareNodes(a, b);

@@ -53,8 +53,8 @@ interface Rows {
 }
 
 /**
- * Erlang's term order (`<`, `==`): numbers are compared by value, so `1` and `1.0` are equal.
- * @returns below 0, 0 or above 0, as for `Array.prototype.sort`
+ * Compares two terms in Erlang's term order (`<`, `==`). Numbers are compared by value, so `1` and `1.0` are equal.
+ * @returns a negative number, zero or a positive number, as `Array.prototype.sort` expects
  * @throws IsthmusError `ETF_UNREPRESENTABLE` for a value that is not a term
  */
 export function compareTerms(a: Term, b: Term): number {
@@ -62,8 +62,8 @@ export function compareTerms(a: Term, b: Term): number {
 }
 
 /**
- * The order of map keys. It is like {@link compareTerms}, except that integers sort before floats, so only
- * terms that are `=:=` compare as equal. `-0.0` and `0.0` are different, as in OTP 27.
+ * Compares two terms in the order of map keys. This is like {@link compareTerms}, except that integers sort before
+ * floats, so only terms that are `=:=` compare as equal. `-0.0` and `0.0` are different, as in OTP 27.
  * @throws IsthmusError `ETF_UNREPRESENTABLE` for a value that is not a term
  */
 export function compareTermsExact(a: Term, b: Term): number {
@@ -97,7 +97,7 @@ function compareOne(a: Term, b: Term, exact: boolean, stack: Rows[]): number {
   if (kindA === undefined || kindB === undefined) {
     throw etfError(
       "ETF_UNREPRESENTABLE",
-      "A value to compare is not a term. Convert it with toTerm of @isthmus/client.",
+      "One of the compared values is not a term. Convert it with toTerm from @isthmus/client.",
     );
   }
   const rankA = kindA === "list" && (a as readonly Term[]).length === 0 ? NIL_RANK : RANK[kindA];
@@ -151,8 +151,9 @@ function listRows(
   const y = elementsOf(b);
   const restX = x.length > y.length ? LIST : tailOf(a);
   const restY = y.length > x.length ? LIST : tailOf(b);
-  // The stack is last in, first out, so the common elements are compared first and then what remains of each list. At most
-  // one list has elements left, so comparing the types of the two remainders is enough.
+  // The entry that is pushed last is compared first. So the lists are compared element by element, and then their
+  // remainders are compared. At most one list has elements left over, so it is enough to compare the types of the
+  // remainders.
   stack.push({ a: [restX], b: [restY], next: 0, length: 1, exact });
   stack.push({ a: x, b: y, next: 0, length: Math.min(x.length, y.length), exact });
   return 0;
@@ -169,7 +170,10 @@ function tailOf(list: readonly Term[] | ImproperList): Term {
   return "elements" in list ? list.tail : NIL;
 }
 
-/** Compares sizes, then sorted keys, then values. Keys are always compared exactly. */
+/**
+ * Compares two maps by size, then by their sorted keys, and then by their values. Keys are always compared exactly
+ * (`=:=`).
+ */
 function mapRows(
   a: ReadonlyMap<Term, Term>,
   b: ReadonlyMap<Term, Term>,

@@ -1,4 +1,5 @@
-// Buffer is imported because the global is a getter, and calling it costs as much as decoding an atom.
+// Import `Buffer` instead of using the global. The global is a getter, and each access costs as much as decoding an
+// atom.
 import { Buffer } from "node:buffer";
 import { isAnyArrayBuffer } from "node:util/types";
 import { errorAt, etfError } from "../errors.ts";
@@ -7,12 +8,9 @@ import type { Atom } from "../terms/atom.ts";
 import { LocalTerm } from "../terms/scalars.ts";
 import { TermReader, type TermReaderOptions } from "./term-reader.ts";
 
-/** The limits for decoding, and what special input to accept. */
+/** The limits for decoding, and options for input that is normally rejected. */
 export interface DecodeOptions extends TermReaderOptions {
-  /**
-   * Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default it is
-   * rejected, as it is by a BEAM.
-   */
+  /** Decodes LOCAL_EXT (`term_to_binary(T, [local])`) as an opaque {@link LocalTerm}. By default this tag is rejected. */
   readonly local?: boolean;
   /** The atoms that ATOM_CACHE_REF refers to. */
   readonly atomRefs?: readonly Atom[];
@@ -24,7 +22,8 @@ const LOCAL_EXT = 121;
 let shared = new TermReader();
 
 /**
- * Decodes one term in the format of `term_to_binary`: version byte 131 and the term, compressed or not.
+ * Decodes the output of `term_to_binary`, which is the version byte 131 followed by one term. The term may be
+ * compressed.
  * @throws IsthmusError `ETF_VERSION`, `ETF_TRAILING_BYTES`, and the codes of {@link TermReader.term}
  */
 export function decode(input: Uint8Array | ArrayBufferLike, options?: DecodeOptions): Term {
@@ -41,9 +40,9 @@ export function decode(input: Uint8Array | ArrayBufferLike, options?: DecodeOpti
 }
 
 /**
- * Decodes the term at the start of `bytes`, after version byte 131, and returns the number of bytes used
- * (`binary_to_term(Bytes, [used])`).
- * @throws IsthmusError as {@link decode}
+ * Decodes the term at the start of `bytes`, and also returns the number of bytes that it used, like
+ * `binary_to_term(Bytes, [used])`. The input must start with the version byte 131.
+ * @throws IsthmusError the same errors as {@link decode}
  */
 export function decodePrefix(
   input: Uint8Array | ArrayBufferLike,
@@ -54,7 +53,7 @@ export function decodePrefix(
   if (buffer[0] !== VERSION) {
     throw errorAt(
       "ETF_VERSION",
-      `The first byte is ${buffer[0]}, not ${VERSION}. Pass the output of term_to_binary.`,
+      `The first byte is ${buffer[0]}, but an encoded term starts with ${VERSION}. Pass the output of term_to_binary.`,
       0,
     );
   }

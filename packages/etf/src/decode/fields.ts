@@ -37,7 +37,10 @@ export function readU16(bytes: Buffer, at: number): number {
 export function readOldCreation(bytes: Buffer, at: number): number {
   const creation = bytes[at] as number;
   if (creation >= OLD_CREATIONS)
-    throw malformed("An old-format pid, port or reference has a creation that does not fit in 2 bits.", at);
+    throw malformed(
+      "The creation number of an old-format pid, port or reference does not fit in 2 bits.",
+      at,
+    );
   return creation;
 }
 

@@ -40,7 +40,7 @@ export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedB
   } catch (cause) {
     throw errorAt(
       "ETF_COMPRESSED_INVALID",
-      "A compressed term is corrupt, or expands to more bytes than its header declares. Check the sender.",
+      "A compressed term is corrupt, or expands to more bytes than its header declares. Check the program that encoded the term.",
       at,
       cause,
     );
@@ -48,7 +48,7 @@ export function inflateTerm(bytes: Buffer, at: number, end: number, maxInflatedB
   if (inflated.buffer.length !== size) {
     throw errorAt(
       "ETF_COMPRESSED_INVALID",
-      `A compressed term expands to ${inflated.buffer.length} bytes, but its header declares ${size}. Check the sender.`,
+      `A compressed term expands to ${inflated.buffer.length} bytes, but its header declares ${size}. Check the program that encoded the term.`,
       at,
     );
   }

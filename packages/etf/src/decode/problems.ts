@@ -34,7 +34,7 @@ export function duplicateKey(at: number): Error {
 export function tooDeep(limits: Pick<TermLimits, "maxDepth">, at: number): Error {
   return errorAt(
     "ETF_DEPTH_LIMIT",
-    `A term is nested deeper than ${limits.maxDepth}. Raise maxDepth if you expect such terms.`,
+    `A term is nested deeper than ${limits.maxDepth} levels. Raise maxDepth if you expect such terms.`,
     at,
   );
 }

@@ -33,13 +33,13 @@ import { atomFromBytes } from "./recent-atoms.ts";
 /** The limits for decoding, and whether binaries are copied. */
 export interface TermReaderOptions extends Partial<TermLimits> {
   /**
-   * Whether binaries are copied. By default they are views, which keep the whole input in memory and change when it is
-   * overwritten.
+   * Whether to copy binaries out of the input. By default a decoded binary is a view of the input, so it keeps the
+   * whole input in memory and changes if the input is overwritten.
    */
   readonly copy?: boolean;
   /**
-   * Whether a map with duplicate keys is an error. Comparing keys can be slow if a peer nests maps inside
-   * them, so set this to false if you do not use the term's maps.
+   * Whether to reject a map with duplicate keys. The check can be slow when the keys contain maps, so turn it off if
+   * you do not use the maps in the term.
    * @default true
    */
   readonly checkKeys?: boolean;
@@ -131,8 +131,8 @@ export class TermReader {
   }
 
   /**
-   * Sets the input, `bytes[start, end)`.
-   * @param atomRefs the atoms that ATOM_CACHE_REF refers to. If they are left out, that tag is an error.
+   * Makes the reader read from `bytes[start, end)`.
+   * @param atomRefs the atoms that ATOM_CACHE_REF refers to. Without this argument, that tag is an error.
    */
   reset(bytes: Buffer, start: number, end: number, atomRefs?: readonly Atom[]): void {
     this.bytes = bytes;
@@ -144,14 +144,14 @@ export class TermReader {
 
   /**
    * Skips the next term. Checks only what is necessary to find its end.
-   * @throws IsthmusError as `skipTerm`, with the limit `maxElements`
+   * @throws IsthmusError the same errors as `skipTerm`. The reader's `maxElements` applies.
    */
   skip(): void {
     this.offset = skipTerm(this.bytes, this.offset, this.end, this.limits.maxElements);
   }
 
   /**
-   * Decodes the next term, compressed (tag 80) or not, without a version byte.
+   * Decodes the next term, which may be compressed (tag 80). The term must not start with a version byte.
    * @throws IsthmusError `ETF_TRUNCATED`, `ETF_TAG_UNKNOWN`, `ETF_MALFORMED`, `ETF_ATOM_INVALID`, `ETF_DUPLICATE_KEY`,
    * `ETF_UNEXPECTED_TERM`, `ETF_COMPRESSED_INVALID`, `ETF_DEPTH_LIMIT`, `ETF_ELEMENTS_LIMIT`, `ETF_BIGNUM_LIMIT`,
    * `ETF_INFLATED_LIMIT`
@@ -166,10 +166,10 @@ export class TermReader {
   }
 
   /**
-   * Decodes the next term incrementally, at most `terms` subterms per call, so that other code can run while
-   * a huge term is decoded. Nothing else may use the reader until the term is complete.
+   * Decodes the next part of a term, at most `terms` subterms. Decoding a huge term in parts lets other code run in
+   * between. Nothing else may use the reader until the term is complete.
    * @returns the term, or undefined if it is not complete yet
-   * @throws IsthmusError as {@link TermReader.term}
+   * @throws IsthmusError the same errors as {@link TermReader.term}
    * @internal
    */
   part(terms: number): Term | undefined {
@@ -447,7 +447,7 @@ export class TermReader {
               budget -= more;
               size += more;
               if (more > 0) continue next;
-              // The tail was a list without elements, so go on to read that list's tail.
+              // The tail is an empty list header, which has a tail of its own. Read that tail next.
               filled--;
               value = target.pop() as Term;
               size = filled + 1;
@@ -498,7 +498,7 @@ export class TermReader {
     return this.atomAt(this.offset);
   }
 
-  /** Decodes a pid. @throws IsthmusError as {@link TermReader.atom} */
+  /** Decodes a pid. @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not a pid, and the errors of `term` */
   pid(): Pid {
     const at = this.offset;
     const tag = this.#tag(at);
@@ -506,7 +506,10 @@ export class TermReader {
     return this.#pidAt(at);
   }
 
-  /** Decodes a reference. @throws IsthmusError as {@link TermReader.atom} */
+  /**
+   * Decodes a reference.
+   * @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not a reference, and the errors of `term`
+   */
   reference(): Reference {
     const at = this.offset;
     const tag = this.#tag(at);
@@ -529,7 +532,10 @@ export class TermReader {
     return readU32(this.bytes, at + 1);
   }
 
-  /** Decodes an integer. @throws IsthmusError as {@link TermReader.atom} */
+  /**
+   * Decodes an integer.
+   * @throws IsthmusError `ETF_UNEXPECTED_TERM` if the next term is not an integer, and the errors of `term`
+   */
   integer(): number | bigint {
     const at = this.offset;
     const tag = this.#tag(at);
@@ -703,7 +709,8 @@ export class TermReader {
   #funHead(start: number): FunFields {
     const bytes = this.bytes;
     const at = start + 1;
-    // The layout is size:32, arity:8, uniq:16 bytes, index:32, free:32. We ignore the size, as a BEAM does.
+    // The fields are size (4 bytes), arity (1), uniq (16), index (4) and the number of captured values (4). We ignore
+    // the size, as a BEAM does.
     if (this.end - at < 29) throw truncatedAt(this.end);
     const free = readU32(bytes, at + 25);
     const module = this.atomAt(at + 29);

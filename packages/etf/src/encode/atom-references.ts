@@ -6,7 +6,8 @@ const MAX_ATOMS = 255;
 const SLOTS = 512;
 /**
  * The largest value of the message counter. A hash table slot holds an atom's index in its lowest eight bits, and the
- * counter in the other bits. A slot with an old counter is free, so the table need not be cleared for each message.
+ * counter in the other bits. A slot whose counter belongs to an earlier message counts as free, so the table need not
+ * be cleared between messages.
  */
 const MAX_COUNTER = 2 ** 23 - 1;
 
@@ -24,7 +25,7 @@ export class AtomReferences {
 
   /** Removes all atoms. The first `reserved` indexes are left for the caller to fill. */
   start(reserved = 0): void {
-    // Most messages have only a few atoms, and for those a loop is faster than `fill()`.
+    // Most messages have only a few atoms, and a short loop is faster than `fill()`.
     for (let i = 0; i < this.#end; i++) this.atoms[i] = undefined;
     this.#next = reserved;
     this.#end = reserved;
@@ -39,8 +40,8 @@ export class AtomReferences {
   }
 
   /**
-   * Returns the index of `a`, and assigns one on first use. Returns -1 if the header is full, in which case
-   * the atom must be written out in full.
+   * Returns the index of the atom `a`, assigning an index if the atom has none yet. Returns -1 if the header is full,
+   * in which case the atom must be written out in full.
    */
   refer(a: Atom): number {
     const slots = this.#slots;

@@ -4,7 +4,7 @@ import type { Term } from "../term.ts";
 import { LocalTerm } from "../terms/scalars.ts";
 import { TermWriter, type TermWriterOptions } from "./term-writer.ts";
 
-/** Compression, and which OTP release's format to write. */
+/** Options for compression, the nesting limit, and which OTP release's format to write. */
 export interface EncodeOptions {
   /**
    * Compresses the term with zlib if that makes it smaller. Pass true for level 6, or a level from 1 to 9.
@@ -12,9 +12,8 @@ export interface EncodeOptions {
    */
   readonly compressed?: boolean | number;
   /**
-   * Produces the format that `term_to_binary/1` has in this OTP release. Up to OTP 25, that means Latin-1
-   * atoms and short ports where possible. Every release can read both formats. The default is the newest
-   * format.
+   * Writes the same format as `term_to_binary/1` in the given OTP release. OTP 25 and older use Latin-1 atoms and the
+   * short port format where possible. Every release can read the old and the new format. The default is the new format.
    */
   readonly otpRelease?: number;
   /** The maximum nesting depth. A deeper term fails with `ETF_DEPTH_LIMIT`. The default is 1,000,000. */
@@ -34,7 +33,7 @@ const LAST_OLD_RELEASE = 25;
 let shared: TermWriter | undefined;
 
 /**
- * Encodes a term in the format of `term_to_binary`: version byte 131 and the term.
+ * Encodes a term as `term_to_binary` does. The result starts with the version byte 131.
  * @throws IsthmusError the codes of {@link TermWriter.term}
  */
 export function encode(term: Term, options?: EncodeOptions): Buffer {
@@ -42,7 +41,7 @@ export function encode(term: Term, options?: EncodeOptions): Buffer {
   if (options?.otpRelease !== undefined || options?.maxDepth !== undefined) {
     return finish(new TermWriter(writerOptions(options)), term, options);
   }
-  // Take the shared writer while we use it, because a getter in the term could call `encode` again.
+  // Remove the shared writer from its variable while we use it, because a getter in the term could call `encode` again.
   const writer = shared ?? new TermWriter({ slabBytes: SHARED_BYTES });
   shared = undefined;
   const bytes = finish(writer, term, options);

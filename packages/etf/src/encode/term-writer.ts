@@ -1,7 +1,7 @@
 // The encoder for the external term format, and the buffer that it writes to.
 //
-// This file is long because both are one class. A function call for each byte would cost more than writing
-// the byte.
+// This file is long because the encoder and the buffer are a single class. Splitting them would need a function call
+// for each byte, which costs more than writing the byte.
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
 import type { Term } from "../term.ts";
@@ -17,7 +17,7 @@ import type { AtomReferences } from "./atom-references.ts";
 
 /** How a {@link TermWriter} uses memory, and which format it writes. */
 export interface TermWriterOptions {
-  /** Size of a memory slab in bytes. Default 64 KiB. */
+  /** The size in bytes of each output buffer (slab) that the writer allocates. The default is 64 KiB. */
   readonly slabBytes?: number;
   /**
    * The maximum nesting depth (`ETF_DEPTH_LIMIT`). The default is 1,000,000, which in practice only a cyclic
@@ -30,13 +30,13 @@ export interface TermWriterOptions {
    */
   readonly latin1Atoms?: boolean;
   /**
-   * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. Nodes without V4_NC cannot
-   * read any other ports.
+   * Writes ports with an ID below 2^28 as NEW_PORT_EXT, as OTP 25 and older do. A node without the V4_NC flag cannot
+   * read ports in the newer format.
    */
   readonly shortPorts?: boolean;
   /**
-   * Binaries and byte ranges of this size or more are attached instead of copied. The output refers to them,
-   * and {@link TermWriter.takeParts} returns them, so do not change them until the output has been sent. By
+   * Binaries and byte ranges of this size or more are attached to the output by reference instead of being copied.
+   * {@link TermWriter.takeParts} returns the original bytes, so do not change them until the output has been sent. By
    * default everything is copied.
    */
   readonly attachBytes?: number;
@@ -51,13 +51,13 @@ export interface TermWriterOptions {
 
 /** A part of the output that refers to the caller's bytes instead of being copied into the slab. */
 interface Attachment {
-  /** Where the bytes belong in the output. See {@link TermWriter.mark}. */
+  /** The output position at which the bytes belong, as returned by {@link TermWriter.mark}. */
   at: number;
   readonly bytes: Buffer;
 }
 
 const DEFAULT_SLAB_BYTES = 64 * 1024;
-/** Larger slabs are not reused, so that connections do not keep them after a burst. */
+/** A slab larger than this is not reused, so that a connection does not hold on to a lot of memory after a burst. */
 const MAX_REUSED_BYTES = 256 * 1024;
 /**
  * The smallest binary for which {@link TermWriterOptions.onLargeCopy} is called. Freeing a smaller copy early costs more
@@ -67,18 +67,21 @@ const LARGE_COPY_BYTES = 128 * 1024;
 const DEFAULT_MAX_DEPTH = 1_000_000;
 const MAX_U32 = 0xffff_ffff;
 const TWO_32 = 2 ** 32;
-/** SMALL_BIG_EXT has up to 255 bytes. */
+/** The smallest magnitude that does not fit in the 255 bytes of a SMALL_BIG_EXT. */
 const SMALL_BIG_LIMIT = 1n << 2040n;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const MIN_SAFE = -MAX_SAFE;
 /**
- * Ranges up to this length are copied in a loop, because `TypedArray.set` needs a view, and creating one
- * costs as much as copying 130 bytes.
+ * Byte ranges up to this length are copied in a loop. `TypedArray.set` would need a view of the range, and creating a
+ * view costs as much as copying 130 bytes.
  */
 const LOOP_COPY_BYTES = 128;
 /** From this length on, it is faster to copy 32-bit words than single bytes. */
 const WORD_COPY_BYTES = 16;
-/** Larger sources are not copied word by word, because the writer keeps the last source alive. */
+/**
+ * A source buffer larger than this is not copied word by word. For that kind of copy the writer keeps a reference to
+ * the source, which would keep a large buffer in memory.
+ */
 const MAX_VIEWED_BYTES = 64 * 1024;
 /** Binaries up to this length are copied in a loop, which is as fast as `TypedArray.set` for so few bytes. */
 const LOOP_BINARY_BYTES = 10;
@@ -130,9 +133,12 @@ class Container {
  * ```
  */
 export class TermWriter {
-  /** The current slab. On hot paths, call {@link TermWriter.ensure}, write to it, then advance `position`. */
+  /**
+   * The current output buffer. To write to it directly, call {@link TermWriter.ensure}, write the bytes, and then
+   * advance `position`.
+   */
   bytes: Buffer;
-  /** Index in `bytes` of the next byte. */
+  /** The index in `bytes` at which the next byte is written. */
   position: number;
   /** The `ArrayBuffer` behind the current slab. */
   #memory: ArrayBufferLike;
@@ -227,7 +233,7 @@ export class TermWriter {
     this.#slab.setUint32(this.indexOf(at), value);
   }
 
-  /** The current position, counted from the first byte that was not taken. */
+  /** Returns the current output position, called a mark. It counts from the first byte that has not been taken yet. */
   mark(): number {
     return this.position - this.#start + this.#attachedBytes;
   }
@@ -255,7 +261,7 @@ export class TermWriter {
     this.#shift(at, n);
   }
 
-  /** Removes `n` bytes at a mark. They must not end within an attached range. */
+  /** Removes `n` bytes, starting at the mark `at`. The removed range must not end in the middle of attached bytes. */
   remove(at: number, n: number): void {
     const from = this.indexOf(at);
     const to = this.indexOf(at + n);
@@ -303,8 +309,8 @@ export class TermWriter {
   }
 
   /**
-   * Whether `source` can be copied word by word. This needs a DataView, which pays off only if the same
-   * source is copied from more than once.
+   * Whether to copy from `source` four bytes at a time. That needs a DataView, which is worth creating only when we
+   * copy from the same source more than once.
    */
   #hasWords(source: Uint8Array): boolean {
     if (source !== this.#source) {
@@ -324,7 +330,10 @@ export class TermWriter {
     this.#attachedBytes += end - start;
   }
 
-  /** Returns all new output as a view, or as a copy when bytes are attached. */
+  /**
+   * Returns the output that was written since the last call. The result is a view of the slab, unless the output has
+   * attached bytes, in which case it is a copy.
+   */
   take(): Buffer {
     if (this.#attachedBytes > 0) {
       const parts: Buffer[] = [];
@@ -343,7 +352,10 @@ export class TermWriter {
     this.position = 0;
   }
 
-  /** Appends all new output to `parts`: views of the slab and attached bytes, in order. */
+  /**
+   * Like {@link TermWriter.take}, but never copies. It appends the output to `parts` in order, as views of the slab and
+   * attached buffers.
+   */
   takeParts(parts: Buffer[]): void {
     let from = this.#start;
     let before = 0;
@@ -379,7 +391,7 @@ export class TermWriter {
     const size = a.size === 0 ? atomWire(a).length : a.size;
     at = this.#reserve(size + 8, at);
     const slab = this.#slab;
-    // The last word may extend past the end of the atom, but later output overwrites those bytes.
+    // These writes may run past the end of the atom. That is harmless, because later output overwrites the extra bytes.
     slab.setFloat64(at, a.head, true);
     if (size > 8) {
       const words = a.words as DataView;
@@ -521,7 +533,7 @@ export class TermWriter {
           this.#patches.length = patches;
           throw etfError(
             "ETF_DEPTH_LIMIT",
-            `The term is nested deeper than ${this.#maxDepth}. Raise maxDepth, unless the term has a circular reference.`,
+            `The term is nested deeper than ${this.#maxDepth} levels. Check it for a circular reference, or raise maxDepth.`,
           );
         }
         outer.items = items;
@@ -532,8 +544,8 @@ export class TermWriter {
         depth++;
         items = opened;
         length = opened.length;
-        // Arrays of numbers get their own loop. V8 gives them a different hidden class, which would slow down
-        // every element access here.
+        // Write arrays of numbers in a separate loop. V8 gives such arrays a different hidden class, and mixing the two
+        // classes would slow down every element access in this loop.
         index = typeof opened[0] === "number" ? this.#numbers(opened, length) : 0;
         tail = openedTail;
         continue;
@@ -605,7 +617,7 @@ export class TermWriter {
     return index;
   }
 
-  /** The caller must have reserved 11 bytes. */
+  /** Writes a number at index `at`. The caller must have reserved 11 bytes. */
   #number(n: number, at: number): number {
     const slab = this.#slab;
     const integer = n | 0;
@@ -672,7 +684,7 @@ export class TermWriter {
     this.position = end;
   }
 
-  /** The caller must have reserved 9 bytes. */
+  /** Writes a float at index `at`. The caller must have reserved 9 bytes. */
   #float(value: number, at: number): number {
     if (!Number.isFinite(value)) {
       throw etfError(
@@ -745,7 +757,7 @@ export class TermWriter {
   }
 
   /**
-   * Writes a list of up to 65535 bytes as STRING_EXT, as a BEAM does.
+   * Writes a list of up to 65535 integers from 0 to 255 as STRING_EXT, as a BEAM does.
    * @returns the new position, or -1 if it is any other kind of list
    */
   #byteList(list: readonly Term[], at: number): number {
@@ -844,7 +856,7 @@ export class TermWriter {
     }
   }
 
-  /** Moves the attached bytes at or after `from` by `n`. */
+  /** Adds `n` to the position of every attachment that is at or after the mark `from`. */
   #shift(from: number, n: number): void {
     for (let i = this.#attached.length - 1; i >= 0; i--) {
       const one = this.#attached[i] as Attachment;
@@ -868,15 +880,15 @@ export class TermWriter {
 }
 
 /**
- * If `value` came from `@isthmus/client`, returns its term as a one-item list for the encoder's loop. Returns
- * undefined for any other object.
+ * If `value` came from `@isthmus/client`, converts it to a term. The term is wrapped in an array, which is what the
+ * encoder's loop expects. Returns undefined for any other object.
  */
 function ofClient(value: object): Term[] | undefined {
   const term = clientValues.toTerm?.(value);
   return term === undefined ? undefined : [term];
 }
 
-/** Like {@link ofClient}, but also for a term from another copy of this package. */
+/** Like {@link ofClient}, but also converts a term from another copy of this package. */
 function converted(value: Term): Term[] | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   const own = adoptTerm(value);

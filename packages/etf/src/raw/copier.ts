@@ -58,19 +58,19 @@ const FUN = 2;
 const LIST = 3;
 /** A list that may turn out to contain only bytes, in which case it is written as STRING_EXT. */
 const BYTE_LIST = 4;
-/** A list whose tail was another list. */
+/** A list whose tail is another list. The two lists are written as a single list. */
 const JOINED_LIST = 5;
 
 /** Outside of map keys, binaries of this size or more are attached to the output instead of copied. */
 const ATTACH_BYTES = 32 * 1024;
 /**
- * Binaries nested deeper than this are always copied, because looking up a mark takes one step for each
- * attachment that follows it.
+ * Binaries nested deeper than this are copied instead of attached. Each enclosing container may have to look up its
+ * position in the output, and every attachment makes that lookup slower.
  */
 const ATTACH_DEPTH = 32;
-/** The largest integer that OTP 27 and later accept (2^16 - 1 words). */
+/** The size of the largest integer that OTP 27 and later accept, which is 2^16 - 1 words. */
 const MAX_BIGNUM_BYTES = (2 ** 16 - 1) * 8;
-/** The size limit for a term, because the stack stores positions as 32-bit integers. */
+/** The maximum size of a term. The limit exists because the copier's stack stores positions as 32-bit integers. */
 const MAX_BYTES = 2 ** 30;
 const MAX_TUPLE = 2 ** 24 - 1;
 const MAX_CAPTURED = 255;
@@ -78,7 +78,10 @@ const MAX_REFERENCE_WORDS = 5;
 /** Our limit on the fields of a native record. A BEAM has no limit, but real records have few fields. */
 const MAX_FIELDS = 2 ** 16 - 1;
 const SHORT_RUN = 32;
-/** A BEAM has no limit on nesting, but each level costs us some memory on the stack. */
+/**
+ * The default nesting limit. A BEAM has no such limit, but we need one because each level takes memory on the copier's
+ * stack.
+ */
 const DEFAULT_MAX_DEPTH = 1_000_000;
 /** A stack that has grown deeper than this is released after the copy. */
 const KEPT_DEPTH = 1024;
@@ -89,21 +92,25 @@ const FRAME = 4;
 const ALL = 2 ** 30;
 /** The cost of rewriting a term, in units of one copied byte. */
 const REWRITE_UNITS = 16;
-/** How many times more than a rewrite the slowest cases cost: non-ASCII atoms, floats in text form, and new node names. */
+/**
+ * The slowest operations cost this many times as much as an ordinary rewrite. They are the handling of non-ASCII atoms,
+ * floats in text form, and new node names.
+ */
 const SLOW = 8;
-/** Keys of this size or more are hashed in several steps. */
+/** Map keys of this size or more are hashed in several steps. */
 const LARGE_KEY_BYTES = 64 * 1024;
 
 /**
- * A copy may grow by `GROWTH_BYTES`, plus `GROWTH_FACTOR` bytes for each byte of input. It grows when the receiver has no
- * atom cache, because a two-byte cache reference then expands to an atom of up to a thousand bytes. The fixed part allows
- * for a distribution header full of atoms, and the factor allows for a long list of atoms.
+ * The output may be larger than the input by `GROWTH_BYTES`, plus `GROWTH_FACTOR` bytes for each byte of input. The
+ * output grows when the receiver has no atom cache, because each two-byte cache reference is then replaced by an atom
+ * of up to a thousand bytes. `GROWTH_BYTES` covers a distribution header full of atoms, and `GROWTH_FACTOR` covers a
+ * long list of atoms.
  */
 const GROWTH_BYTES = 16 * 1024;
 const GROWTH_FACTOR = 16;
-/** The most that a copy may grow, however large its input is. */
+/** The most bytes by which the output may exceed the input, however large the input is. */
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
-/** Once a copy has grown by this much, we reserve space for the maximum growth. */
+/** Once the output exceeds the input by this many bytes, we reserve space for the largest output that is allowed. */
 const RESERVE_AFTER_GROWTH_BYTES = 1024 * 1024;
 /** The maximum number of new node names in one term. Each of them allocates an `Atom`. */
 const MAX_NEW_NODES = 10_000;
@@ -123,12 +130,12 @@ const NO_OUTPUT = /* @__PURE__ */ new TermWriter({ slabBytes: 0 });
  * one.
  */
 export class TermCopier {
-  /** What the last copy found in the term, as bits of {@link FOUND}. */
+  /** The special kinds of term that the last copy contained, as bits of {@link FOUND}. */
   found = 0;
   /**
-   * The position of one nested term in the last copy, which lets a reader skip a function call's large arguments without
-   * scanning them. The term is the last tuple or list at the third nesting level that is followed by other terms, such as
-   * `X` in `{_, {X, _}}`. `start` is -1 if there is no such term.
+   * The position of one nested term in the last copy. A reader uses it to skip the large arguments of a function call
+   * without scanning them. The recorded term is a tuple or list at the third nesting level that is followed by another
+   * term, such as `X` in `{_, {X, _}}`. If several terms qualify, the last is recorded. If none does, `start` is -1.
    */
   readonly inner: { start: number; end: number } = { start: -1, end: -1 };
   readonly #translator: IdentifierTranslator;
@@ -143,16 +150,19 @@ export class TermCopier {
   #out: TermWriter = NO_OUTPUT;
   #target: TermTarget | undefined;
   #names: KnownNames | undefined;
-  /** The mark at which the copy starts in the output. */
+  /** The output position at which the copy starts. */
   #mark = 0;
   #newNodes = 0;
   /** The input position of the first byte that has been scanned but not copied yet. */
   #start = 0;
-  /** Add this to the input position of a pending byte to get its mark in the output. */
+  /**
+   * The distance between output and input positions. A byte that has been scanned but not copied yet will end up at its
+   * input position plus `#shift`.
+   */
   #shift = 0;
   #maxShift = 0;
   #reserveShift = 0;
-  /** The current step ends at this input position, or when `#shift` exceeds `#shiftLimit`. */
+  /** The copy pauses when it reaches this input position, or when `#shift` exceeds `#shiftLimit`. */
   #limit = 0;
   #shiftLimit = 0;
   /** The cost of one rewrite. It is `REWRITE_UNITS`, or 0 if the copy runs without a work limit. */
@@ -172,11 +182,11 @@ export class TermCopier {
   #stoppedLeft = 0;
   #kind = PLAIN;
   #keyDepth = -1;
-  /** The mark of the last key that was hashed from the output. */
+  /** The output position of the map key that is being hashed, or was hashed last. */
   #keyMark = 0;
   /** Whether a check for duplicate keys must be finished before the copy can continue. */
   #inKeys = false;
-  /** The last node name. If it is repeated, we recognize it by comparing bytes and skip the lookup. */
+  /** The node name of the last pid, port or reference. If the next name has the same bytes, we skip the atom lookup. */
   #node: Atom = ERL_EVAL;
 
   /** @param limits `maxDepth` is the maximum nesting depth, 1,000,000 by default */
@@ -568,8 +578,8 @@ export class TermCopier {
           const arity = this.#atom(this.#atom(at));
           at = this.#integer(arity);
           if (bytes[arity] === 98 && readU32(bytes, arity + 1) > 255) {
-            // Most releases accept such an arity, but it crashes OTP 27.
-            throw this.#undecodable("a fun with an arity beyond 255", start);
+            // Most OTP releases accept an arity above 255, but it crashes OTP 27.
+            throw this.#undecodable("a fun with an arity above 255", start);
           }
           this.#function(mark, at);
           break;
@@ -614,8 +624,8 @@ export class TermCopier {
         continue;
       }
       if (kind === MAP && (left & 1) === 0) {
-        // A key that was not rewritten can be hashed straight from the input. Floats and records are the
-        // exception, because comparing their bytes is not enough.
+        // A key that was not rewritten can be hashed straight from the input. Floats and records cannot, because two
+        // equal floats or records may have different bytes.
         if (tag === 82) this.#keys.addAtom(this.#atomRefs[bytes[start + 1] as number] as Atom);
         else if (this.#start <= start && tag !== 70 && tag !== 67 && at - start < LARGE_KEY_BYTES)
           this.#keys.add(bytes, start, at);
@@ -624,14 +634,14 @@ export class TermCopier {
     }
   }
 
-  /** Copies the pending bytes up to `to`. */
+  /** Copies the input that has been scanned but not copied yet, up to position `to`. */
   #flush(to: number): void {
     const from = this.#start;
     if (to > from) this.#out.copy(this.#bytes, from, to);
     this.#start = to;
   }
 
-  /** Starts a new run of pending bytes at input position `at`. Call it after writing the replacement for a rewritten term. */
+  /** Continues scanning at input position `at`. Call this after writing the replacement for a rewritten term. */
   #startRun(at: number): void {
     this.#start = at;
     this.#limit -= this.#rewriteCost;
@@ -640,8 +650,8 @@ export class TermCopier {
   }
 
   /**
-   * Called when the output has grown beyond a limit. Exceeding the step's limit ends the step, and exceeding the overall
-   * limit is an error.
+   * Called when the output has grown by more than `#shiftLimit`. It throws if the growth exceeds the overall maximum,
+   * and otherwise pauses the copy.
    */
   #grown(): void {
     if (this.#shift > this.#maxShift) throw copyTooLarge();
@@ -670,8 +680,8 @@ export class TermCopier {
   }
 
   /**
-   * Copies an atom, converting it to UTF-8. It does not create an `Atom` object, because a peer could exhaust
-   * our memory with them.
+   * Copies an atom, converting it to UTF-8. It does not create an `Atom` object, because a peer could otherwise exhaust
+   * our memory by sending many different atoms.
    */
   #atom(start: number): number {
     const bytes = this.#bytes;
@@ -746,7 +756,7 @@ export class TermCopier {
     return stop;
   }
 
-  /** The atom at `start`, which must be complete. */
+  /** Decodes the atom at `start`. The caller must have checked that the input contains the whole atom. */
   #atomAt(start: number): Atom {
     const bytes = this.#bytes;
     switch (bytes[start]) {
@@ -796,7 +806,7 @@ export class TermCopier {
     if (internedAtomCount() > known && ++this.#newNodes > MAX_NEW_NODES) {
       throw etfError(
         "ETF_SIZE_LIMIT",
-        `A term has more than ${MAX_NEW_NODES} unknown node names. Send it in parts.`,
+        `The pids, ports and references in a term have more than ${MAX_NEW_NODES} unknown node names. Send the term in parts.`,
       );
     }
     return stop;
@@ -904,8 +914,8 @@ export class TermCopier {
   }
 
   /**
-   * If the fun at `mark` is new to the receiver, counts it against the sender's limit on new names. The fun has been read
-   * up to `at`.
+   * Counts a fun against the sender's limit on new names, unless the receiver already knows the fun. The fun starts at
+   * `mark` in the output, and has been read up to `at` in the input.
    */
   #function(mark: number, at: number): void {
     if (this.#names === undefined) return;
@@ -925,7 +935,7 @@ export class TermCopier {
     );
   }
 
-  /** Writes the size of the fun at `mark`, which ends at `at`. */
+  /** Fills in the size field of a fun. The fun starts at `mark` in the output and ends at `at` in the input. */
   #funSize(mark: number, at: number): void {
     this.#flush(at);
     this.#out.patchU32(mark + 1, this.#out.mark() - mark - 1);
@@ -972,7 +982,7 @@ export class TermCopier {
   }
 
   /**
-   * Adds a key to the keys of its map. The key starts at `mark` in the output and ends at `at` in the input.
+   * Hashes a map key for the duplicate check. The key starts at `mark` in the output and ends at `at` in the input.
    * @returns false if hashing has to continue in the next step
    */
   #key(mark: number, at: number): boolean {
@@ -983,7 +993,7 @@ export class TermCopier {
     return this.#keysDone(this.#keys.addTerm(this.#out.bytes, this.#out.indexOf(mark)), at);
   }
 
-  /** Continues an unfinished check of a key or a map. */
+  /** Continues a paused check for duplicate map keys. */
   #resumeKeys(at: number): boolean {
     const out = this.#out;
     return this.#keysDone(this.#keys.resume(out.bytes, out.indexOf(this.#keyMark)), at);
@@ -1021,7 +1031,7 @@ export class TermCopier {
     const stop = at + length;
     if (stop > this.#end) throw truncatedAt(this.#end);
     if (length > 2 * MAX_BIGNUM_BYTES) throw this.#integerTooLarge(start);
-    // The digits are little-endian, so trailing zeros are insignificant.
+    // The digits are little-endian, so zero bytes at the end do not change the value.
     let digits = length;
     while (digits > 0 && bytes[at + digits - 1] === 0) digits--;
     if (digits > MAX_BIGNUM_BYTES) throw this.#integerTooLarge(start);
@@ -1066,8 +1076,8 @@ export class TermCopier {
     const stop = start + 6 + length;
     if (stop > end) throw truncatedAt(end);
     if (length === 0 ? bits === 0 : bits === 8) {
-      // A whole number of bytes is written as a binary. Some releases cannot decode an empty bit string, and
-      // OTP 28.5 crashes on one.
+      // A bit string that consists of whole bytes is written as a binary. This includes the empty bit string, which
+      // some OTP releases cannot decode and which crashes OTP 28.5.
       this.#flush(start);
       this.#out.u8(109);
       this.#out.u32(length);
@@ -1102,7 +1112,8 @@ export class TermCopier {
   }
 
   /**
-   * Handles a list at `mark` whose tail is a STRING_EXT, by appending the string's bytes as list elements.
+   * Handles a list whose tail is a STRING_EXT, by appending the string's bytes as elements of the list. The list starts
+   * at `mark` in the output.
    */
   #stringTail(mark: number, start: number): number {
     const bytes = this.#bytes;
@@ -1123,9 +1134,7 @@ export class TermCopier {
     return stop;
   }
 
-  /**
-   * Rewrites the completed list at `mark` as STRING_EXT if it contains only bytes, and at most 65535 of them.
-   */
+  /** Rewrites the completed list at `mark` as STRING_EXT if it has at most 65535 elements and every element is a byte. */
   #byteList(mark: number, at: number): void {
     // A list of bytes takes two bytes per element, plus five for the header and one for the tail. Checking
     // the size rules out most other lists immediately.
@@ -1158,11 +1167,11 @@ export class TermCopier {
 function copyTooLarge(): Error {
   return etfError(
     "ETF_SIZE_LIMIT",
-    "The receiver needs the atoms in this term written out in full, and that makes the term too large. Use shorter atoms, or use binaries instead.",
+    "This term is too large to forward, because its atoms must be written out in full for the receiver. Use shorter atoms, or use binaries instead.",
   );
 }
 
-/** Whether the term at `at` may be written as SMALL_INTEGER_EXT. */
+/** Whether the term at `at` could turn out to be an integer from 0 to 255. */
 function mayBeByte(bytes: Buffer, at: number): boolean {
   switch (bytes[at]) {
     case 97:

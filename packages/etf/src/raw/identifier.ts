@@ -17,33 +17,36 @@ export class RawIdentifier {
   /** One of {@link IDENTIFIER}. */
   kind: number = IDENTIFIER.PID;
   node: Atom = NO_NODE;
-  /** An unsigned 32-bit integer, like the ID fields below. */
+  /** The node's creation. This field and the number fields below are unsigned 32-bit integers. */
   creation = 0;
   /** A pid's ID, the upper half of a port's number, or the second word of a reference. */
   high = 0;
   /** A pid's serial, the lower half of a port's number, or the third word of a reference. */
   low = 0;
-  /** First word of a reference, otherwise 0. */
+  /** The first word of a reference. It is 0 for a pid or a port. */
   first = 0;
-  /** Fourth word of a reference, otherwise 0. */
+  /** The fourth word of a reference. It is 0 for a pid or a port. */
   fourth = 0;
-  /** Fifth word of a reference, otherwise 0. */
+  /** The fifth word of a reference. It is 0 for a pid or a port. */
   fifth = 0;
   /**
-   * The number of words: 3 to 5 for a reference, and otherwise 0. Shorter references are padded with zeros,
-   * which a BEAM treats as the same reference.
+   * The number of words in a reference, from 3 to 5. It is 0 for a pid or a port. A shorter reference is padded with
+   * zeros, which does not change its identity on a BEAM.
    */
   words = 0;
   /**
-   * Whether a reference arrived with fewer than three words and was padded. AtomVM expects to get its references back with
-   * two words, so a translator sets `words` to 2 when it sends one back.
+   * Whether a reference arrived with fewer than three words and was padded. AtomVM's references have two words, so a
+   * translator sets `words` back to 2 when it returns such a reference to its node.
    */
   isPadded = false;
-  /** Set by a translator that had to record a new node. An incremental copy counts this as expensive work. */
+  /**
+   * The translator sets this when it sees the identifier's node for the first time. The copier then counts the
+   * translation as expensive work.
+   */
   isNew = false;
 }
 
-/** Translates the identifiers in a copy. */
+/** Translates the pids, ports and references in a term while the term is copied. */
 export interface IdentifierTranslator {
   /** Modifies `identifier` in place if it needs translating. If this method throws, the copy fails. */
   translate(identifier: RawIdentifier): void;
@@ -66,13 +69,13 @@ export interface TermTarget {
    */
   readonly records: boolean;
   /**
-   * DIST_HDR_ATOM_CACHE: the receiver has an atom cache, so a copy may refer to atoms by their index in the
-   * output's `atomReferences`.
+   * Whether the receiver has an atom cache (the DIST_HDR_ATOM_CACHE flag). If so, the copy may refer to atoms by their
+   * index in the output's `atomReferences`.
    */
   readonly atomCache?: boolean;
   /**
-   * The atoms and functions that the receiver already knows. New ones count against the sender's limit. Node names are not
-   * counted here, because the translator handles them.
+   * The atoms and functions that the receiver already knows. Any other atom or function counts against the sender's
+   * limit on new names. Node names are not counted here, because the translator handles them.
    */
   readonly names?: KnownNames | undefined;
 }

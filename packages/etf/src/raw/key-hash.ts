@@ -4,8 +4,7 @@ import type { Atom } from "../terms/atom.ts";
 import { HASH, hashAtom, hashAtomAt } from "./name-hash.ts";
 import { partCount, tokenEnd } from "./skip.ts";
 
-// A key's hash consists of two 32-bit hashes. Their seeds are random, so that a sender cannot compute
-// collisions.
+// A map key's hash consists of two 32-bit hashes. The seeds are random so that a sender cannot compute collisions.
 const START = /* @__PURE__ */ randomBytes(8);
 const START_A = START.readInt32LE(0);
 const START_B = START.readInt32LE(4);
@@ -17,20 +16,20 @@ const PAIRWISE_LIMIT = 32;
 /** The maximum number of probes for one key. The table is at least half empty, so random keys never reach this limit. */
 const MAX_PROBES = 256;
 const FIRST_KEYS = 256;
-/** Arrays for more keys than this are released after each term. */
+/** An array that has grown to hold more than this many keys is released after each term. */
 const KEPT_KEYS = 1 << 16;
-/** An array that outgrows this is given its maximum size at once, to avoid copying it repeatedly. */
+/** An array that outgrows this many words is enlarged to its maximum size at once, to avoid copying it repeatedly. */
 const COPIED_WORDS = 1 << 18;
 /**
- * The size of the largest table, as a power of two. A larger table would be slow, so more keys than that are
- * checked in several rounds.
+ * The hash table has at most 2 to the power of this many slots. A larger table would be slow, so a map with too many
+ * keys for the table is checked in several rounds.
  */
 const MAX_TABLE_BITS = 22;
-/** Work for one lookup in the table, in units of one hashed byte. */
+/** The cost of one lookup in the hash table. One unit is the cost of hashing one byte. */
 const LOOKUP_UNITS = 16;
 /**
- * Closing nested containers takes time but consumes no input, so we charge `CHAIN_UNITS` of work for every
- * `CHAIN` levels that are closed.
+ * Reaching the end of many nested containers at once takes time, although no input is read. To account for that time,
+ * every `CHAIN` levels cost `CHAIN_UNITS` of the work budget.
  */
 export const CHAIN = 1024;
 export const CHAIN_UNITS = 16 * CHAIN;
@@ -44,9 +43,9 @@ export const REPEATED = 1;
 export const UNFINISHED = 2;
 
 /**
- * Finds duplicate keys in maps, because a BEAM closes the connection if it receives such a map. Keys are
- * compared by a 64-bit hash. Different keys with the same hash are also rejected, but that takes about 2^32
- * keys or a deliberate collision.
+ * Finds duplicate keys in maps. This matters because a BEAM closes the connection if it receives a map with duplicate
+ * keys. Keys are compared by a 64-bit hash, so two different keys with the same hash also count as duplicates. That is
+ * unlikely unless a map has about 2^32 keys or the collision is deliberate.
  *
  * Keys must be canonical terms. The keys of all unfinished maps share one stack.
  */
@@ -117,7 +116,7 @@ export class KeyHashes {
     return this.#walk(bytes, at, at, 1, 0, 0, 0, 0);
   }
 
-  /** Removes the keys from index `from` on, and checks whether two of them are equal. */
+  /** Checks the keys from index `from` onwards for duplicates, and removes them from the stack. */
   check(from: number): number {
     const length = this.length;
     this.length = from;
@@ -132,7 +131,10 @@ export class KeyHashes {
     return UNIQUE;
   }
 
-  /** Continues after `UNFINISHED`. @param start the key's current position in `bytes`, which may have moved */
+  /**
+   * Continues a check that returned `UNFINISHED`.
+   * @param start where the key now starts in `bytes`. The key may have moved since the last step.
+   */
   resume(bytes: Buffer, start: number): number {
     if (this.#next < this.#to) {
       const outcome = this.#checkTable();
@@ -140,7 +142,7 @@ export class KeyHashes {
     }
     if (!this.#inKey) return UNIQUE;
     if (this.#rest > 0) {
-      // Hash a multiple of four bytes, so that the result does not depend on where the steps end.
+      // Hash a multiple of four bytes in each step. Otherwise the hash would depend on where the steps end.
       const part = Math.min(this.#rest, Math.max(this.units & ~3, 4));
       this.#mix(bytes, start + this.#offset, start + this.#offset + part);
       this.units -= part;
@@ -198,7 +200,7 @@ export class KeyHashes {
         entries--;
         left = 1;
         if ((entries & 1) === 1) {
-          // The key is done. Its value is hashed on top of the key's hash.
+          // The key is complete. Its value is hashed next, starting from the key's hash.
           this.#push();
           break;
         }
@@ -343,7 +345,10 @@ export class KeyHashes {
     this.#keys[at + 1] = this.#b;
   }
 
-  /** Adds the token `bytes[at, end)` to the hash. Terms that a BEAM treats as equal have equal hashes. */
+  /**
+   * Adds `bytes[at, end)`, a scalar term or the header of a container, to the hash. Terms that a BEAM treats as equal
+   * have equal hashes.
+   */
   #token(bytes: Buffer, at: number, end: number): void {
     switch (bytes[at]) {
       case 70: // NEW_FLOAT_EXT. Before OTP 27, 0.0 and -0.0 are the same map key.

@@ -7,16 +7,16 @@ type NameKind = (typeof NAME)[keyof typeof NAME];
 
 const FIRST_SLOTS = 256;
 /**
- * Scratch space for the bytes that identify a function. It holds hashes of the module and function names, because the names
- * may be long, or may be atom cache references.
+ * A scratch buffer for the key that identifies a function. The key contains hashes of the module name and the function
+ * name, because the names themselves may be long or may be atom cache references.
  */
 const KEY = new Int32Array(8);
 const KEY_BYTES = Buffer.from(KEY.buffer);
 
 /**
- * Tracks the atoms and functions that a node has received. A BEAM never frees them, so each new one is reported to a
- * callback, which charges it against the sender's limit. Names are stored as 64-bit hashes, because with shorter hashes
- * some new names would be mistaken for known ones.
+ * Tracks the atoms and functions that a node has received. A BEAM never frees these names, so each new name is reported
+ * to a callback that counts it against the sender's limit. Names are stored as 64-bit hashes, because shorter hashes
+ * would collide and hide some new names.
  */
 export class KnownNames {
   /** The atoms, hashed by their UTF-8 text. */
@@ -29,14 +29,15 @@ export class KnownNames {
     this.functions = new NameSet(() => charge(NAME.FUNCTION));
   }
 
-  /** Records an atom, and charges the sender if it is new. */
+  /** Records an atom. A new atom counts against the sender's limit. */
   atom(a: Atom): void {
     hashAtom(a);
     this.atoms.seeHash();
   }
 
   /**
-   * Records the function at `bytes[at]`, a canonical EXPORT_EXT or NEW_FUN_EXT, and charges the sender if it is new.
+   * Records the function at `bytes[at]`, which must be a canonical EXPORT_EXT or NEW_FUN_EXT. A new function counts
+   * against the sender's limit.
    * @param atoms the atoms that ATOM_CACHE_REF refers to
    */
   function(bytes: Buffer, at: number, atoms: readonly (Atom | undefined)[]): void {
@@ -65,7 +66,7 @@ class NameSet {
   }
 
   /**
-   * Records the name `bytes[start, end)`, and charges the sender if it is new.
+   * Records the name `bytes[start, end)`. A new name counts against the sender's limit.
    * @param ascii whether to ignore names that are not ASCII
    * @returns false for an ignored name
    */
@@ -76,7 +77,7 @@ class NameSet {
     return true;
   }
 
-  /** Records the name whose hash is in `HASH`, and charges the sender if it is new. */
+  /** Records the name whose hash is in `HASH`. A new name counts against the sender's limit. */
   seeHash(): void {
     const a = HASH[0] as number;
     const b = HASH[1] as number;

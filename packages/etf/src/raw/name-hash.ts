@@ -6,8 +6,9 @@ import { readU16 } from "../decode/fields.ts";
 import { type Atom, atomWire } from "../terms/atom.ts";
 
 /**
- * Two random factors for each pair of bytes. The hash is the sum of the products, so a sender cannot engineer
- * collisions. There are enough factors for the longest possible atom, which has 1020 bytes.
+ * Random multipliers, two for each pair of input bytes. The hash multiplies each pair by its multipliers and sums the
+ * products. A sender does not know the multipliers, so it cannot construct collisions. The array is long enough for the
+ * longest atom, which has 1020 bytes.
  */
 const FACTORS = /* @__PURE__ */ randomFillSync(/* @__PURE__ */ new Int32Array(1024));
 
@@ -19,7 +20,7 @@ export const HASH = /* @__PURE__ */ new Int32Array(2);
  * @returns the bitwise OR of all byte pairs, which shows whether the text is ASCII
  */
 export function hashName(bytes: Buffer, start: number, end: number): number {
-  // Include the length, or trailing zero bytes would not affect the hash.
+  // Include the length, because trailing zero bytes would otherwise not affect the hash.
   let a = Math.imul(end - start, FACTORS[0] as number);
   let b = Math.imul(end - start, FACTORS[1] as number);
   let factor = 2;

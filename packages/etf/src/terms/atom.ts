@@ -5,12 +5,15 @@ import { defineTerms } from "./define-terms.ts";
 /** An atom has at most 255 characters, not bytes (erts `MAX_ATOM_CHARACTERS`). */
 const MAX_CHARACTERS = 255;
 
-/** Only this file can create atoms, so that there is one object per text. */
+/**
+ * This key is private to this file, so no other code can construct an `Atom`. That guarantees a single object for each
+ * text.
+ */
 const KEY = Symbol("atom");
 let atoms = 0;
 
 /**
- * An Erlang atom. Create one with {@link atom}. Atoms are interned, so you can compare them with `===`.
+ * An Erlang atom. Create atoms with {@link atom}. Atoms are interned, so you can compare them with `===`.
  *
  * `true` and `false` decode to JavaScript booleans. `atom("true")` exists as well, and means the same term as
  * `true`.
@@ -23,18 +26,24 @@ export class Atom {
   /** The bytes of `wire`, padded so that they can be copied four at a time, which is faster. @internal */
   words: DataView | undefined;
   /**
-   * The first eight bytes of `wire` as one float, which is the fastest to copy. It is never NaN, because the
-   * exponent bits of a NaN would not be valid UTF-8.
+   * The first eight bytes of `wire`, read as a 64-bit float, because a float is the fastest way to copy eight bytes.
+   * The value is never NaN, which copying could alter, because the bytes of a NaN are not valid UTF-8.
    * @internal
    */
   head: number;
   /** The length of `wire`, or 0 until `wire` has been created. @internal */
   size: number;
-  /** The number of the last map in which this atom was a key. It is used to find duplicate keys. @internal */
+  /**
+   * Identifies the last map in which this atom was seen as a key. Seeing the atom again in the same map reveals a
+   * duplicate key. @internal
+   */
   stamp: number;
   /** A number for use in hash tables. It is almost always unique. @internal */
   readonly id: number;
-  /** With `hashB`, the 64-bit hash of the text. Both are 0 until `raw/name-hash.ts` computes them. @internal */
+  /**
+   * `hashA` and `hashB` together are the 64-bit hash of the text. They are 0 until `raw/name-hash.ts` computes them.
+   * @internal
+   */
   hashA: number;
   /** @internal */
   hashB: number;
@@ -55,7 +64,7 @@ export class Atom {
     this.hashB = 0;
   }
 
-  /** For the atom table only. @internal */
+  /** Creates an atom object. Only the atom table may call this. @internal */
   static make(text: string): Atom {
     return new Atom(text, KEY);
   }
@@ -69,8 +78,8 @@ export class Atom {
 defineTerms({ atom: Atom });
 
 /**
- * The atom table. Atoms that the program creates stay forever, as on a BEAM. Atoms from a peer are held
- * weakly, so that the peer cannot exhaust our memory with made-up names.
+ * The atom table. Atoms that our own code creates stay forever, as on a BEAM. Atoms from a peer are held through a
+ * `WeakRef`, so a peer cannot exhaust our memory with made-up names.
  */
 const table = new Map<string, Atom | WeakRef<Atom>>();
 const forgotten = new FinalizationRegistry<string>((text) => {
@@ -93,8 +102,8 @@ export function atom(text: string): Atom {
 }
 
 /**
- * Returns the atom for a name that a peer sent. The text must already be valid. The atom is held weakly,
- * unless the program has also created it.
+ * Returns the atom for a name that a peer sent. The text must already be valid. The atom can be garbage collected,
+ * unless {@link atom} has also been called with this text.
  */
 export function internWeakly(text: string): Atom {
   const entry = table.get(text);
@@ -158,7 +167,10 @@ export function atomText(bytes: Buffer, start: number, end: number, latin1: bool
   return text.length > MAX_CHARACTERS && countCharacters(text) > MAX_CHARACTERS ? undefined : text;
 }
 
-/** Returns the weakly held atom with this UTF-8 text, or undefined if the text is not a valid atom. */
+/**
+ * Returns the atom with this UTF-8 text, or undefined if the text is not a valid atom. Like {@link internWeakly}, this
+ * does not keep the atom in memory.
+ */
 export function atomFromUtf8(bytes: Buffer, start: number, end: number): Atom | undefined {
   const text = atomText(bytes, start, end, false);
   return text === undefined ? undefined : internWeakly(text);

@@ -32,7 +32,7 @@ export class ImproperList {
   declare readonly kind: "improper";
   /** The elements before the tail. There is at least one. */
   readonly elements: readonly Term[];
-  /** The tail, which must not be a list, because the result would just be a longer list. */
+  /** The tail. It must not be a list, because `[a | [b]]` is just the proper list `[a, b]`. */
   readonly tail: Term;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` */
@@ -41,7 +41,7 @@ export class ImproperList {
       throw etfError(
         "ETF_UNREPRESENTABLE",
         elements.length === 0
-          ? "An improper list needs at least one element before its tail. Without elements, use the tail value on its own."
+          ? "An improper list needs at least one element before its tail. If there are no elements, use the tail itself instead of an ImproperList."
           : "The tail of an improper list must not be a list. Concatenate the two lists instead.",
       );
     }

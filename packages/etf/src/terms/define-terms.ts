@@ -5,8 +5,9 @@ import { TERM, type TermKind } from "./kind.ts";
 const MAX_LENGTH = 10_000;
 
 /**
- * Marks classes as term classes and gives them a text form. `util.inspect`, template strings and object keys
- * show a term in Erlang syntax. So does JSON, except that an atom becomes its text and a float its number.
+ * Marks classes as term classes, and defines how their instances are printed. `util.inspect`, template strings and
+ * object keys show a term in Erlang syntax. JSON also uses Erlang syntax, except that an atom becomes a plain string
+ * and a float becomes a number.
  *
  * There is no common base class, because that would slow down every `instanceof`. `kind` is on the prototype
  * rather than on each object, because a field would slow down decoding.

@@ -8,7 +8,7 @@ import { checkU32, type Pid } from "./identifiers.ts";
 export interface FunFields {
   /** The number of arguments, from 0 to 255. */
   readonly arity: number;
-  /** MD5 of the module's significant code, 16 bytes. */
+  /** The 16-byte MD5 hash of the module's code. */
   readonly uniq: Buffer;
   /** The fun's index within its module, an unsigned 32-bit integer. */
   readonly index: number;
@@ -48,7 +48,7 @@ export class Fun implements FunFields {
     ) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        "A fun needs an arity from 0 to 255, a uniq of 16 bytes, and a 32-bit oldIndex and oldUniq. Check the fields that you passed to new Fun().",
+        "A field passed to new Fun() is invalid. arity must be from 0 to 255, uniq must be 16 bytes long, and oldIndex and oldUniq must be 32-bit integers.",
       );
     }
     this.arity = fields.arity;

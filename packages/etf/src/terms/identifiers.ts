@@ -20,7 +20,9 @@ export class Pid {
   readonly node: Atom;
   readonly id: number;
   readonly serial: number;
-  /** Distinguishes incarnations of the node, because it changes each time the node starts. 0 means unknown. */
+  /**
+   * Tells apart different runs of a node with the same name. It changes each time the node starts, and is 0 if unknown.
+   */
   readonly creation: number;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */
@@ -43,7 +45,7 @@ export class Port {
   readonly node: Atom;
   /** An unsigned 64-bit integer. Before OTP 24, it had only 28 bits. */
   readonly id: bigint;
-  /** The incarnation of the node, as in {@link Pid.creation}. */
+  /** Identifies one run of the node. See {@link Pid.creation}. */
   readonly creation: number;
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */
@@ -58,16 +60,16 @@ export class Port {
   }
 }
 
-/** A reference has one to five 32-bit words. Zero words are not allowed, because a BEAM misreads such a reference. */
+/** A reference has one to five 32-bit words. An empty reference is not allowed, because a BEAM misreads it. */
 export const MAX_REFERENCE_WORDS = 5;
 
-/** A reference, such as `make_ref/0` returns. Monitors and process aliases are also identified by references. */
+/** A reference, such as the result of `make_ref/0`. Monitors and process aliases are also identified by references. */
 export class Reference {
   declare readonly kind: "reference";
   readonly node: Atom;
-  /** The incarnation of the node, as in {@link Pid.creation}. */
+  /** Identifies one run of the node. See {@link Pid.creation}. */
   readonly creation: number;
-  /** One to five unsigned 32-bit words, in encoding order; `ref_to_list/1` prints them in reverse. */
+  /** One to five unsigned 32-bit words, in the order in which they are encoded. `ref_to_list/1` prints them in reverse. */
   readonly words: readonly number[];
 
   /** @throws IsthmusError `ETF_UNREPRESENTABLE` for a number out of range */

@@ -44,8 +44,8 @@ export type TermObject =
   | Tuple;
 
 /**
- * Returns the Erlang type of `value`, or undefined if it is not a term, such as `null`, a function, a plain object or
- * `NaN`. Nested values are not checked.
+ * Returns the Erlang type of `value`. Returns undefined for a value that is not a term, such as `null`, a function, a
+ * plain object or `NaN`. Nested values are not checked.
  */
 export function kindOf(value: unknown): TermKind | undefined {
   switch (typeof value) {

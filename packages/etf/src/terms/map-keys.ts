@@ -9,16 +9,15 @@ import type { TermMap } from "./term-map.ts";
 const PAIRWISE_LIMIT = 8;
 
 /**
- * Counts the maps that have been checked. An atom with the current stamp has already been seen as a key of
- * the current map.
+ * The number of the map that is being checked. Each atom key is stamped with this number, so an atom that already has
+ * the stamp is a duplicate.
  */
 let stamp = 0;
 
 /**
  * Whether a flat array of alternating keys and values contains duplicate keys (`=:=`). Numbers and containers
  * are sorted rather than hashed, so that a peer cannot slow down the check by its choice of keys.
- * @param map the map that holds these entries. The sorted order of its keys is cached on it, so that they
- *   need not be sorted again.
+ * @param map the map that holds these entries. The sorted order of the keys is cached on this map for later use.
  */
 export function hasDuplicateKeys(flat: readonly Term[], map: TermMap | undefined): boolean {
   const length = flat.length;

@@ -42,7 +42,7 @@ export class BitString {
     if (!Number.isInteger(bits) || bits < 1 || bits > 7 || bytes.length === 0) {
       throw etfError(
         "ETF_UNREPRESENTABLE",
-        `A BitString needs at least one byte, with 1 to 7 bits in the last byte, but got ${bytes.length} bytes and ${bits} bits. Use a Buffer for whole bytes.`,
+        `A BitString needs at least one byte, and must use 1 to 7 bits of its last byte. You passed ${bytes.length} bytes and ${bits} bits. Use a Buffer for whole bytes.`,
       );
     }
     const last = bytes[bytes.length - 1] as number;

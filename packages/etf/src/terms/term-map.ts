@@ -10,7 +10,7 @@ const SCAN_LIMIT = 8;
 
 /**
  * An Erlang map. It is a `ReadonlyMap`, but compares keys as terms (`=:=`), so `map.get(tuple(a, 1))` works. Entries
- * keep their order. Larger maps get an index at the first lookup.
+ * keep their order. A large map builds an index on its first lookup.
  */
 export class TermMap implements ReadonlyMap<Term, Term> {
   declare readonly kind: "map";
@@ -137,7 +137,10 @@ function isAtomKey(key: Term): key is Atom | boolean {
   return typeof key === "boolean" || (typeof key === "object" && "kind" in key && key.kind === "atom");
 }
 
-/** `true` and the atom with that text are the same key, and so are atoms from different copies of this package. */
+/**
+ * Returns the index key for an atom, which is its text. That makes `true` and `atom("true")` the same key, and also
+ * matches atoms from different copies of this package.
+ */
 function atomKey(key: Atom | boolean): string {
   return typeof key === "boolean" ? `${key}` : key.text;
 }

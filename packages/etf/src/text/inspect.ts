@@ -20,13 +20,13 @@ import {
   type TermSyntax,
 } from "./names.ts";
 
-/** The syntax and length in which a term is printed. */
+/** Options that control how a term is printed. */
 export interface InspectOptions {
-  /** Default `"erlang"`. */
+  /** The language whose syntax is printed. The default is `"erlang"`. */
   readonly syntax?: TermSyntax;
   /** The maximum length. Longer text is truncated and ends with `...`. By default there is no limit. */
   readonly maxLength?: number;
-  /** Leaves out the spaces after commas and around bars, as `io:format` does. The default is false. */
+  /** Leaves out the spaces after commas and around `|`, as `io:format` does. The default is false. */
   readonly compact?: boolean;
   /** Always prints lists and binaries as numbers, as `~w` does. The default is false. */
   readonly numeric?: boolean;
@@ -55,7 +55,10 @@ interface Frame {
   readonly close: string;
   /** Returns the text to print before the element at `index`, such as a comma. */
   readonly before: (index: number) => string;
-  /** Whether `before` has printed this element already, as for keys written as `a:`. */
+  /**
+   * Whether to skip the element at `index` because `before` has already printed it. This is the case for keys such as
+   * `a:`.
+   */
   readonly skip?: (index: number) => boolean;
 }
 
@@ -150,8 +153,8 @@ function show(term: Term, style: Style, remaining: number): Shown {
 }
 
 /**
- * An integer that is too large to print in full is written in base 16, because converting a million bytes to
- * decimal takes seconds.
+ * Formats an integer. An integer that is too large to print in full is written in base 16, because converting a million
+ * bytes to decimal takes seconds.
  */
 function integerSource(value: number | bigint, syntax: TermSyntax, remaining: number): string {
   if (typeof value === "number" || remaining === Number.POSITIVE_INFINITY) return String(value);

@@ -103,7 +103,10 @@ function isPrintableUnicode(code: number): boolean {
   );
 }
 
-/** Whether a string has no control characters, other than those with an escape sequence. */
+/**
+ * Whether a string can be printed as text. The only control characters allowed are those with an escape sequence, such
+ * as `\n`.
+ */
 export function isPrintableText(text: string): boolean {
   for (let i = 0; i < text.length; i++) {
     if (!isPrintable(text.charCodeAt(i))) return false;

@@ -10,7 +10,7 @@ import { TextScanner } from "./scanner.ts";
 
 /** Which language's syntax to parse. */
 export interface ParseOptions {
-  /** Default `"erlang"`. */
+  /** The language that the text is written in. The default is `"erlang"`. */
   readonly syntax?: TermSyntax;
 }
 
@@ -48,7 +48,7 @@ abstract class TermParser {
   abstract term(depth: number): Term;
 
   protected deeper(depth: number): number {
-    if (depth >= MAX_DEPTH) throw this.scanner.error(`it is nested deeper than ${MAX_DEPTH}`);
+    if (depth >= MAX_DEPTH) throw this.scanner.error(`it is nested deeper than ${MAX_DEPTH} levels`);
     return depth + 1;
   }
 

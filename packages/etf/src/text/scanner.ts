@@ -48,7 +48,7 @@ export class TextScanner {
     return true;
   }
 
-  /** Skips spaces, then `expected` if it is next. */
+  /** Like `take`, but first skips any spaces and comments. */
   takeNext(expected: string): boolean {
     this.skipSpaces();
     return this.take(expected);
@@ -69,7 +69,7 @@ export class TextScanner {
     return found;
   }
 
-  /** Reads the text up to `quote`, and replaces escapes. */
+  /** Reads the text up to the closing `quote`, and decodes its escape sequences. */
   quoted(quote: string): string {
     let out = "";
     for (;;) {
@@ -86,7 +86,7 @@ export class TextScanner {
     }
   }
 
-  /** Reads an escape after its backslash. */
+  /** Reads an escape sequence whose backslash has already been read. */
   escape(): string {
     const hex =
       this.match(/x\{[0-9a-fA-F]{1,6}\}/y)?.slice(2, -1) ??
@@ -103,7 +103,7 @@ export class TextScanner {
     return simple === undefined ? character : String.fromCharCode(simple);
   }
 
-  /** Reads one character; an unpaired surrogate is an error. */
+  /** Reads one character. Throws if it is an unpaired surrogate. */
   character(): string {
     const code = this.text.codePointAt(this.at);
     if (code === undefined) throw this.error("expected more text");
