@@ -36,23 +36,26 @@ export interface AcceptedPeer {
   /** The full node name, or only the host part if `dynamic` is true. */
   readonly name: string;
   /**
-   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. The old name message carries only the low 32 bits.
+   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. The old-format name message (tag `n`) carries only the low 32
+   * bits.
    */
   readonly flags: bigint;
-  /** The peer's creation. It is 0 if not known yet, which is the case after an old name message or if `dynamic` is true. */
+  /**
+   * The peer's creation. It is 0 if `dynamic` is true, or if the peer used the old handshake format and has not sent it yet.
+   */
   readonly creation: number;
   /**
-   * Whether the peer asks to be assigned a node name (`NAME_ME`). If so, answer `{ named, creation }` or
+   * Whether the peer asks to be assigned a node name (`NAME_ME`). If so, `decide` must return `{ named, creation }` or
    * `"not_allowed"`.
    */
   readonly dynamic: boolean;
 }
 
 /**
- * The status that the acceptor sends. If we are connecting to the same node at the same time, use
- * `simultaneousDecision` to choose between `ok_simultaneous` and `nok`. `alive` says that we already have a
- * connection to the node, and `close` closes the connection without sending a status. An object assigns a
- * name and creation to a node that asked for them.
+ * How the acceptor answers a connecting node. If we are connecting to the same node at the same time, use
+ * `simultaneousDecision` to choose between `ok_simultaneous` and `nok`. `alive` says that we already have a connection to
+ * the node, and `close` closes the connection without sending a status. An object assigns a name and creation to a node that
+ * asked for them with `NAME_ME`.
  */
 export type AcceptDecision =
   | "ok"
@@ -84,7 +87,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     super({ kind: "idle" });
     checkLocalSide(options.local);
     if ((options.local.flags & FLAG.NAME_ME) !== 0n) {
-      throw optionsInvalid("a node that asks for a name cannot accept connections");
+      throw optionsInvalid("a node with the NAME_ME flag has no fixed name, so it cannot accept connections");
     }
     this.#options = options;
   }
@@ -107,8 +110,8 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     const peer = "name" in state ? state.name.peer : undefined;
     const why =
       state.kind === "awaiting_reply" || state.kind === "awaiting_complement"
-        ? `Check that it means to connect to ${local.name}, and that this node announces the flags that it requires`
-        : "Check that it is an Erlang node";
+        ? `The peer may have expected a node other than ${local.name}, or may require distribution flags that this node lacks. Check the peer's log`
+        : "Check that the peer is an Erlang node";
     return this.fail(
       handshakeError(
         "HANDSHAKE_CLOSED",
@@ -142,7 +145,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
       throw malformed(`the name ${JSON.stringify(message.name)}`);
     }
     const peerFlags = expandFlags(message.flags);
-    // An old name message has only the low 32 flags. The rest arrive in the complement message.
+    // An old-format name message has only the low 32 flags. The other flags arrive later, in the complement message.
     const lowOnly = message.old && (peerFlags & FLAG.HANDSHAKE_23) !== 0n;
     const required = lowOnly ? this.#required & 0xffffffffn : this.#required;
     const problem = flagsProblem(message.name, peerFlags, required, lowOnly);
@@ -167,9 +170,12 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
       case "ok_simultaneous":
       case "alive":
         if (dynamic) {
-          throw optionsInvalid(`decide returned ${decision} for a node that asks for a name`, {
-            host: message.name,
-          });
+          throw optionsInvalid(
+            `decide returned ${decision} for a peer that asks to be assigned a node name`,
+            {
+              host: message.name,
+            },
+          );
         }
         if (decision !== "alive") return this.#challenge(name, encodeStatus(decision));
         this.current = { kind: "awaiting_answer", name };
@@ -178,7 +184,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
         return this.fail(
           handshakeError(
             "HANDSHAKE_NOK",
-            `${name.peer} and this node are connecting to each other at the same time, and our attempt has priority. Wait for that connection.`,
+            `${name.peer} and this node are connecting to each other at the same time, and our attempt has priority. Wait for our outgoing connection.`,
             { context: { peer: name.peer } },
           ),
           [encodeStatus("nok")],
@@ -196,7 +202,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
         return this.fail(
           handshakeError(
             "HANDSHAKE_ALREADY_CONNECTED",
-            `${name.peer} has connected twice, so this connection was closed. Use the other connection.`,
+            `${name.peer} has opened two connections, so this connection was closed. Use the other connection.`,
             { context: { peer: name.peer } },
           ),
         );
@@ -213,8 +219,8 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     if (!dynamic || !fits || !Number.isInteger(creation) || creation !== creation >>> 0) {
       throw optionsInvalid(
         dynamic
-          ? "decide must return a name on the peer's host and a 32-bit creation"
-          : "decide returned a name for a node that did not ask for one",
+          ? "decide must return a 32-bit creation and a node name that has the peer's host after the @"
+          : "decide returned a node name, but the peer did not ask to be assigned a name",
         { peer: name.peer, assigned: peer },
       );
     }
@@ -227,7 +233,7 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
     return this.fail(
       handshakeError(
         "HANDSHAKE_ALREADY_CONNECTED",
-        `${name.peer} is already connected to this node, and keeps that connection. Use the existing connection, or close it first.`,
+        `${name.peer} is already connected to this node and declined to replace that connection. Use the existing connection, or close it first.`,
         { context: { peer: name.peer } },
       ),
     );
@@ -251,7 +257,8 @@ export class AcceptorHandshake extends HandshakeMachine<AcceptorState, Initiator
 
   #onComplement(message: ComplementMessage): HandshakeStep {
     const { name, challenge } = this.current as Extract<AcceptorState, { kind: "awaiting_complement" }>;
-    if ((message.flags & FLAG.NAME_ME) !== 0n) throw malformed("NAME_ME after an old name message");
+    if ((message.flags & FLAG.NAME_ME) !== 0n)
+      throw malformed("the NAME_ME flag after an old-format name message");
     const peerFlags = name.peerFlags | message.flags;
     const problem = flagsProblem(name.peer, peerFlags, this.#required);
     if (problem !== undefined) return this.fail(problem);

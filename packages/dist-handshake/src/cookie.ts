@@ -17,8 +17,7 @@ export interface CookieFileOptions {
 }
 
 /**
- * The secret that two nodes share. The value never appears in output, because strings, JSON and `util.inspect` all show
- * `[cookie]`.
+ * The secret that two nodes share. To keep it out of logs, `toString`, JSON and `util.inspect` all show `[cookie]` instead.
  */
 export class Cookie {
   readonly #bytes: Buffer;
@@ -33,7 +32,7 @@ export class Cookie {
     if (text === undefined)
       throw handshakeError(
         "COOKIE_INVALID",
-        "The cookie is undefined. Check the variable that it comes from.",
+        "The cookie is undefined. If it comes from an environment variable, check that the variable is set.",
       );
     const problem =
       text.length === 0
@@ -69,12 +68,14 @@ export class Cookie {
     return Cookie.of(match[1]!);
   }
 
-  /** Adds the cookie to a hash. The text is not accessible in any other way. */
+  /** Adds the cookie to a hash. This is the only way to use the cookie's text. */
   addTo(hash: Hash): void {
     hash.update(this.#bytes);
   }
 
-  /** Replaces the secret in `text` with `[cookie]`, whether it appears plain, as a quoted literal or as a list of byte values. */
+  /**
+   * Replaces the secret in `text` with `[cookie]`. It also finds the secret as a quoted literal or as a list of byte values.
+   */
   redact(text: string): string {
     const characters = [...this.#bytes.toString("latin1")].map((c) => `\\\\?${c.replace(/\W/g, "\\$&")}`);
     const literal = new RegExp(`${characters.join("")}|\\b${[...this.#bytes].join(", ?")}\\b`, "g");
@@ -97,8 +98,8 @@ export class Cookie {
 }
 
 /**
- * Returns the files in which OTP looks for the cookie, in order. The first is `.erlang.cookie` in the home directory. Since
- * OTP 25, the second is in the user's configuration directory, `filename:basedir(user_config, "erlang")`.
+ * Returns the files in which OTP looks for the cookie, in order. OTP first tries `.erlang.cookie` in the home directory.
+ * Since OTP 25, it then tries the user's configuration directory, `filename:basedir(user_config, "erlang")`.
  */
 export function cookieFiles(home: string = homedir(), env: NodeJS.ProcessEnv = process.env): string[] {
   const config = env["XDG_CONFIG_HOME"];
@@ -138,8 +139,8 @@ function readCookieFile(path: string, checkPermissions: boolean): string {
 }
 
 /**
- * Whether other users can access a file with this mode. Always false on Windows, where the mode does not tell
- * us.
+ * Whether other users can access a file with this mode. Always false on Windows, where the file mode does not reflect
+ * permissions.
  *
  * Group read permission is allowed for systemd credentials. systemd gives the service's user access through
  * an ACL, which shows up as group read permission even though only that user can enter the directory.
@@ -154,7 +155,7 @@ export function othersCanAccess(path: string, mode: number): boolean {
 function unreadable(path: string, why: string, cause?: unknown): Error {
   return handshakeError(
     "COOKIE_FILE_UNREADABLE",
-    `The cookie file ${path} cannot be used: ${why}. Create it, or set the cookie in another way.`,
+    `The cookie file ${path} cannot be used: ${why}. Create or correct the file, or set the cookie in another way.`,
     { cause, context: { path } },
   );
 }
@@ -163,7 +164,7 @@ function unreadable(path: string, why: string, cause?: unknown): Error {
 export const DIGEST_BYTES = 16;
 
 /**
- * The MD5 digest of the cookie and the challenge as decimal text (`dist_util:gen_digest`).
+ * Returns the MD5 digest of the cookie followed by the challenge in decimal digits (`dist_util:gen_digest`).
  * @param challenge 0 to 2^32 - 1
  * @throws IsthmusError `HANDSHAKE_MD5_UNAVAILABLE`
  */
@@ -183,7 +184,8 @@ export function digest(challenge: number, cookie: Cookie): Buffer {
 }
 
 /**
- * Returns the cookie whose digest equals `received`, or undefined if there is none. Digests are compared in constant time.
+ * Returns the cookie whose digest equals `received`, or undefined if no cookie matches. Digests are compared in constant
+ * time.
  */
 export function matchingCookie(
   challenge: number,

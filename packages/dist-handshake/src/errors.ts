@@ -13,7 +13,7 @@ export const HANDSHAKE_ERRORS = {
   },
   HANDSHAKE_NO_COOKIE: {
     meaning: "No cookie is configured for this peer.",
-    cure: "Configure the cookie of that node.",
+    cure: "Configure a cookie for the peer.",
   },
   HANDSHAKE_NOT_ALLOWED: {
     meaning: "One of the nodes does not allow connections from the other.",
@@ -33,15 +33,15 @@ export const HANDSHAKE_ERRORS = {
   },
   HANDSHAKE_ALREADY_CONNECTED: {
     meaning: "The two nodes are already connected.",
-    cure: "Use that connection, or close it first.",
+    cure: "Use the existing connection, or close it first.",
   },
   HANDSHAKE_NAME_MISMATCH: {
-    meaning: "The node that answered has a different name.",
+    meaning: "The node that answered is not the node that was dialed.",
     cure: "Check the name, host and port.",
   },
   HANDSHAKE_CLOSED: {
     meaning: "The peer closed the connection during the handshake.",
-    cure: "Check that it is an Erlang node, and whether it requires TLS. Its log may give the reason.",
+    cure: "Check that the peer is an Erlang node. If it requires TLS, connect with TLS. The peer's log may give the reason.",
   },
   HANDSHAKE_MALFORMED: {
     meaning: "The peer sent an invalid message.",
@@ -49,7 +49,7 @@ export const HANDSHAKE_ERRORS = {
   },
   HANDSHAKE_TOO_LARGE: {
     meaning: "The peer sent a message larger than `maxFrameBytes`.",
-    cure: "Check that the port belongs to an Erlang node, and that both sides use TLS or neither.",
+    cure: "Check that the port belongs to an Erlang node. If one side uses TLS, the other side must use TLS too.",
   },
   HANDSHAKE_PEER_SPEAKS_TLS: {
     meaning: "The peer uses TLS, and this side does not.",
@@ -85,10 +85,11 @@ export const HANDSHAKE_ERRORS = {
   },
   TLS_CERT_UNTRUSTED: {
     meaning: "The peer's certificate is not signed by a trusted certificate authority (CA).",
-    cure: "Set `ca` to the CA certificate that signed it.",
+    cure: "Set `ca` to the certificate of the CA that signed the peer's certificate.",
   },
   TLS_CERT_EXPIRED: {
-    meaning: "The peer's certificate or our own has expired or is not valid yet. The message says which.",
+    meaning:
+      "A certificate has expired or is not valid yet. The message says whether it is the peer's or this node's.",
     cure: "Renew the certificate, and check the clocks of both hosts.",
   },
   TLS_CERT_REJECTED: {
@@ -101,15 +102,15 @@ export const HANDSHAKE_ERRORS = {
   },
   TLS_NAME_MISMATCH: {
     meaning: "The certificate is not valid for the host in the node's name.",
-    cure: "Issue a certificate that has this host as a subjectAltName.",
+    cure: "Issue a certificate that lists the node's host as a subjectAltName.",
   },
   TLS_PEER_NOT_TLS: {
     meaning: "The peer does not use TLS on this port.",
-    cure: "Start it with `-proto_dist inet_tls`, or connect without TLS.",
+    cure: "Start the peer with `-proto_dist inet_tls`, or connect without TLS.",
   },
   TLS_NEGOTIATION_FAILED: {
     meaning: "The two sides have no TLS version or cipher in common.",
-    cure: "Set the same `minVersion`, `maxVersion` and `ciphers` on both.",
+    cure: "Set the same `minVersion`, `maxVersion` and `ciphers` on both sides.",
   },
   TLS_CLOSED: {
     meaning: "The peer closed the connection during the TLS handshake.",
@@ -121,7 +122,7 @@ export const HANDSHAKE_ERRORS = {
   },
   TLS_OPTIONS_UNSUPPORTED: {
     meaning: "A TLS option file sets an option that Node.js does not support.",
-    cure: "Remove the option, after checking that the node is secure without it.",
+    cure: "Check that the node is secure without the option, and then remove the option.",
   },
   TLS_OPTFILE_INVALID: {
     meaning: "The TLS option file is missing or invalid.",

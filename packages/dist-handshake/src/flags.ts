@@ -11,7 +11,7 @@ export const FLAG = {
   /** Process monitors (control messages 19, 20, 21 and 28). */
   DIST_MONITOR: 0x8n,
   FUN_TAGS: 0x10n,
-  /** Monitors by registered name. A BEAM requires it together with `DIST_MONITOR`. */
+  /** Monitors by registered name. A BEAM uses monitors only if `DIST_MONITOR` is set too. */
   DIST_MONITOR_NAME: 0x20n,
   /** Obsolete; never set it. */
   HIDDEN_ATOM_CACHE: 0x40n,
@@ -34,7 +34,7 @@ export const FLAG = {
   EXIT_PAYLOAD: 0x400000n,
   /** Large messages can be split into fragments. This also turns on distribution headers. */
   FRAGMENTS: 0x800000n,
-  /** The new name and challenge messages (tag `N`). */
+  /** The handshake format that OTP 23 introduced, in which the name and challenge messages have the tag `N`. */
   HANDSHAKE_23: 0x1000000n,
   /** The unlink protocol with acknowledgements (control messages 35 and 36). */
   UNLINK_ID: 0x2000000n,
@@ -53,8 +53,8 @@ export const FLAG = {
   /** Native records (term tag 67, since OTP 29). */
   NATIVE_RECORDS: 0x40n << 32n,
   /**
-   * Specific to Isthmus. The node is a bridge, so pids with many different creations carry its node name. A BEAM ignores this
-   * flag. We use bit 61, because Ergo (a Go implementation) uses bits 62 and 63.
+   * Marks the node as an Isthmus bridge. A bridge's pids share one node name but have many different creations. A BEAM
+   * ignores this flag. We use bit 61, because Ergo (a Go implementation) uses bits 62 and 63.
    */
   BRIDGE: 1n << 61n,
 } as const;
@@ -77,8 +77,8 @@ export const MANDATORY_25: bigint =
 export const MANDATORY_26: bigint = MANDATORY_25 | FLAG.V4_NC | FLAG.UNLINK_ID;
 
 /**
- * The flags that we require of a peer by default. Nodes written in C, Java, Go and Python have them, but OTP 22 and older do
- * not.
+ * The flags that we require of a peer by default. Nodes written in C, Java, Go and Python have these flags, but OTP 22 and
+ * older do not.
  */
 export const REQUIRED_DEFAULT: bigint = MANDATORY_25;
 
@@ -127,8 +127,8 @@ export function missingMandatory(flags: bigint): string[] {
 }
 
 /**
- * Whether a node with these flags runs OTP 23 or older, which has an atom cache but lacks V4_NC. Non-BEAM nodes may lack
- * V4_NC too, but they have no atom cache.
+ * Whether a node with these flags runs OTP 23 or older. Those releases have an atom cache but lack V4_NC. The atom cache
+ * distinguishes them from non-BEAM nodes, which may also lack V4_NC.
  */
 export function isOldRelease(flags: bigint): boolean {
   return (flags & (FLAG.DIST_HDR_ATOM_CACHE | FLAG.V4_NC)) === FLAG.DIST_HDR_ATOM_CACHE;

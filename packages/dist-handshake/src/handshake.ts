@@ -8,7 +8,10 @@ import { expandFlags, FLAG, flagNames, isOldRelease } from "./flags.ts";
 /** The timeout for each step, like OTP's `net_setuptime`. */
 export const DEFAULT_HANDSHAKE_TIMEOUT_MS = 7000;
 
-/** The size limit for handshake messages. The largest valid one, `named:` with a long name, has about 1000 bytes. */
+/**
+ * The size limit for handshake messages. The largest valid message is a `named:` status with a long name, which has about
+ * 1000 bytes.
+ */
 export const DEFAULT_MAX_HANDSHAKE_FRAME_BYTES = 4096;
 
 /** Our side of a handshake, in either role. */
@@ -25,8 +28,8 @@ export interface LocalSide {
   /** The flags that we announce, usually `HIDDEN_PASS_THROUGH` or `HIDDEN_FULL`. */
   readonly flags: bigint;
   /**
-   * The first cookie is used to connect, and all of them are accepted. This lets you rotate the cookie one
-   * node at a time.
+   * Outgoing connections use the first cookie, and incoming connections may use any cookie in the list. This lets you rotate
+   * the cookie one node at a time.
    */
   readonly cookies: readonly Cookie[] | ((peer: string) => readonly Cookie[]);
 }
@@ -35,7 +38,7 @@ export interface LocalSide {
 export interface HandshakeOutcome {
   /** The peer's full node name. */
   readonly peer: string;
-  /** The peer's creation. It is 0 if the peer did not send one, which happens only with `version` 5. */
+  /** The peer's creation. It is 0 if the peer sent no creation, which happens only with `version` 5. */
   readonly peerCreation: number;
   /** The flags that both sides announced, with `MANDATORY_25_DIGEST` expanded. */
   readonly flags: bigint;
@@ -49,8 +52,8 @@ export interface HandshakeOutcome {
   /** The handshake version, which is 6 if both sides announce `HANDSHAKE_23`, and 5 otherwise. */
   readonly version: 5 | 6;
   /**
-   * Whether this connection replaces an older one between the same nodes (the acceptor sent `alive`, and the initiator
-   * answered `true`).
+   * Whether this connection replaces an older connection between the same nodes (the acceptor sent `alive`, and the
+   * initiator answered `true`).
    */
   readonly replacesOld: boolean;
 }
@@ -65,7 +68,7 @@ export interface HandshakeStep {
   readonly error?: IsthmusError;
 }
 
-/** Validates our own name, creation and flags up front, so that they cannot make the handshake fail later. */
+/** Validates our own name, creation and flags before the handshake starts. */
 export function checkLocalSide(local: LocalSide): void {
   const dynamic = (local.flags & FLAG.NAME_ME) !== 0n;
   const problem =
@@ -73,7 +76,7 @@ export function checkLocalSide(local: LocalSide): void {
       ? "the flags do not fit in 64 bits"
       : dynamic
         ? !isHostName(local.name)
-          ? "with NAME_ME the name must be the host part only"
+          ? "with the NAME_ME flag, the name must be a host name without an @"
           : undefined
         : !isNodeName(local.name)
           ? "the node name must have the form name@host"
@@ -96,7 +99,7 @@ export function cookiesFor(local: LocalSide, peer: string): readonly Cookie[] {
   if (cookies.length === 0) {
     throw handshakeError(
       "HANDSHAKE_NO_COOKIE",
-      `No cookie is configured for ${peer}. Configure the cookie of that node.`,
+      `No cookie is configured for ${peer}. Configure a cookie for that node.`,
       { context: { peer } },
     );
   }
@@ -105,7 +108,7 @@ export function cookiesFor(local: LocalSide, peer: string): readonly Cookie[] {
 
 /**
  * Returns an error if the peer's flags are insufficient, and undefined otherwise.
- * @param lowOnly whether only the low 32 flags are known so far, as after an old name message
+ * @param lowOnly whether only the low 32 flags are known so far, which is the case in the old handshake format
  */
 export function flagsProblem(
   peer: string,
@@ -124,12 +127,12 @@ export function flagsProblem(
   if (missing.length === 0) return undefined;
   return handshakeError(
     "HANDSHAKE_FLAGS_REJECTED",
-    `${peer} lacks required flags: ${missing.join(", ")}. Upgrade that node, or require fewer flags.`,
+    `${peer} lacks required distribution flags: ${missing.join(", ")}. Upgrade that node, or require fewer flags.`,
     { context: { peer, missing } },
   );
 }
 
-/** Completes an outcome with the fields that follow from both sides' flags. */
+/** Completes a handshake outcome with the fields that are derived from the two nodes' flags. */
 export function makeOutcome(
   known: Pick<
     HandshakeOutcome,
@@ -170,7 +173,7 @@ export function cookieRejected(peer: string, who: string, cause?: unknown): Isth
   );
 }
 
-/** Describes how the peer's connection ended, as `closed the connection` or `lost the connection (ECONNRESET)`. */
+/** Returns the phrase `closed the connection` or `lost the connection (ECONNRESET)`, for use in an error message. */
 export function howClosed(cause: unknown): string {
   const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : undefined;
   return code === undefined ? "closed the connection" : `lost the connection (${code})`;

@@ -1,6 +1,6 @@
 /**
- * The Erlang distribution handshake, for both the connecting and the accepting side. The package has the flags, cookies, two
- * state machines without I/O, and functions that run them on a stream.
+ * The Erlang distribution handshake, for both the connecting and the accepting side. The package provides the distribution
+ * flags, cookie handling, an I/O-free state machine for each side, and functions that run a handshake on a stream.
  * @module @isthmus/dist-handshake
  */
 export {

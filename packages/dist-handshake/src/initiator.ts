@@ -37,8 +37,8 @@ export interface InitiatorOptions {
   /** Returns an unpredictable 32-bit number. */
   readonly random: () => number;
   /**
-   * The peer's `highVersion` in epmd. If it is 5 or less, we send the old name message, which some non-BEAM nodes require but
-   * OTP 25.0 to 25.2 do not understand. Default 6.
+   * The peer's `highVersion` in epmd. If it is 5 or less, we use the old handshake format. Some non-BEAM nodes require that
+   * format, but OTP 25.0 to 25.2 do not understand it. Default 6.
    */
   readonly epmdHighVersion?: number;
   /** Flags that the peer must have. Default {@link REQUIRED_DEFAULT}. */
@@ -92,9 +92,9 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     const why =
       this.current.kind === "awaiting_status"
         ? this.#old
-          ? "OTP 25.0 to 25.2 do not understand the old name message. Set epmdHighVersion to 6"
-          : "Check that it is an Erlang node, and whether it requires TLS"
-        : `It may have kept another connection from ${local.name} instead. Try again`;
+          ? "OTP 25.0 to 25.2 do not understand the old handshake format that this node used. Set epmdHighVersion to 6"
+          : "Check that the peer is an Erlang node. If it requires TLS, connect with TLS"
+        : `The peer may already have another connection from ${local.name}. Try again`;
     return this.fail(
       handshakeError("HANDSHAKE_CLOSED", `${peer} ${howClosed(cause)} during the handshake. ${why}.`, {
         cause,
@@ -125,7 +125,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
       return this.fail(
         handshakeError(
           "HANDSHAKE_NOK",
-          `${peer} and this node are connecting to each other at the same time, and its attempt has priority. Wait for its connection.`,
+          `${peer} and this node are connecting to each other at the same time, and the peer's attempt has priority. Wait for the incoming connection.`,
           { context: { peer } },
         ),
       );
@@ -133,7 +133,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     if (status === "alive" && this.#options.onAlive?.() === false) {
       const error = handshakeError(
         "HANDSHAKE_ALREADY_CONNECTED",
-        `${peer} is already connected to ${local.name}, and keeps that connection. Use the existing connection, or close it first.`,
+        `${peer} is already connected to ${local.name}, and this node declined to replace that connection. Use the existing connection, or close it first.`,
         { context: { peer } },
       );
       return this.fail(error, [encodeStatus("false")]);
@@ -148,9 +148,9 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
   }
 
   #onAssignedName({ name, creation }: NamedMessage): HandshakeStep {
-    if (!this.#dynamic) throw malformed("a name that we did not ask for");
+    if (!this.#dynamic) throw malformed("an assigned node name that this node did not ask for");
     if (!isNodeName(name) || parseNodeName(name).host !== this.#options.local.name) {
-      throw malformed("an assigned node name that is not on our host");
+      throw malformed("an assigned node name whose host part is not this node's host");
     }
     this.current = {
       kind: "awaiting_challenge",
@@ -174,7 +174,7 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
       );
     }
     if (message.old && (!this.#old || (message.flags & local.flags & FLAG.HANDSHAKE_23) !== 0n)) {
-      throw malformed("an old challenge although it announces HANDSHAKE_23");
+      throw malformed("a challenge in the old handshake format");
     }
     const peerFlags = expandFlags(message.flags);
     const lowOnly = message.old && (peerFlags & FLAG.HANDSHAKE_23) !== 0n;
@@ -210,8 +210,8 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
   }
 
   /**
-   * A peer sends `not_allowed` either for missing flags or because of its allow list. Our own flags show which is more
-   * likely.
+   * Builds the error for the status `not_allowed`. A peer sends it if we lack required flags or are not on its allow list,
+   * so we check our own flags to guess the cause.
    */
   #notAllowed(): IsthmusError {
     const { peer, local } = this.#options;
@@ -219,13 +219,13 @@ export class InitiatorHandshake extends HandshakeMachine<InitiatorState, Accepto
     if (missing.length > 0) {
       return handshakeError(
         "HANDSHAKE_FLAGS_REJECTED",
-        `${peer} refused the connection, probably because we do not announce ${missing.join(", ")}. Announce these flags.`,
+        `${peer} refused the connection, probably because this node does not announce the distribution flags ${missing.join(", ")}. Add them to this node's flags.`,
         { context: { peer, missing } },
       );
     }
-    // A node that asks to be assigned a name sends only its host, so that is what a BEAM checks against its allow list.
+    // A node with a dynamic name sends only its host, so a BEAM looks for that host in its allow list.
     const message = this.#dynamic
-      ? `${peer} has an allow list, and this node has no name until the peer assigns one. Allow all nodes from this host by running this on the peer: net_kernel:allow(['${local.name}']).`
+      ? `${peer} has an allow list, which cannot contain this node's name because the name is assigned dynamically. To allow all nodes from this host, run on the peer: net_kernel:allow(['${local.name}']).`
       : `${peer} does not allow connections from ${local.name}. Allow this name on that node with net_kernel:allow/1.`;
     return handshakeError("HANDSHAKE_NOT_ALLOWED", message, { context: { peer, node: local.name } });
   }

@@ -3,14 +3,15 @@ import { handshakeError } from "./errors.ts";
 
 /*
  * Encodes and decodes the handshake messages, without their length prefix ("Distribution Handshake" in OTP's
- * `erl_dist_protocol`). Each direction has its own decoder, because the tags `N`, `n` and `s` mean different things in each.
+ * `erl_dist_protocol`). Each direction has its own decoder, because the tags `N`, `n` and `s` have a different meaning in
+ * each direction.
  */
 
 const TAG = { NAME: 0x4e, OLD_NAME: 0x6e, STATUS: 0x73, COMPLEMENT: 0x63, REPLY: 0x72, ACK: 0x61 } as const;
 /** The version field of old messages (tag `n`), which is always 5. */
 const OLD_VERSION = 5;
 const NAMED = Buffer.from("named:");
-/** An atom holds up to 255 characters, which are single bytes in Latin-1. */
+/** The longest node name. A name is an atom of up to 255 characters, and each Latin-1 character takes one byte. */
 const MAX_NAME_BYTES = 255;
 
 /** The first message, in which the initiator introduces itself. */
@@ -46,15 +47,15 @@ export interface ChallengeMessage {
   readonly name: string;
 }
 
-/** The fields that an old name message lacks. */
+/** The message that follows an old-format name message and supplies the fields missing from that format. */
 export interface ComplementMessage {
   readonly kind: "complement";
-  /** The high 32 flags. The low 32 bits are 0. */
+  /** The peer's high 32 flags. The low 32 bits of this value are always 0. */
   readonly flags: bigint;
   readonly creation: number;
 }
 
-/** The initiator's answer to the acceptor's challenge, and its own challenge. */
+/** The initiator's answer to the acceptor's challenge, together with a new challenge for the acceptor. */
 export interface ReplyMessage {
   readonly kind: "reply";
   readonly challenge: number;
@@ -93,7 +94,7 @@ export function encodeStatus(status: StatusMessage["status"]): Buffer {
   return Buffer.from(`s${status}`, "latin1");
 }
 
-/** Encodes the `named:` status. Unlike all other messages, it has the name in UTF-8. */
+/** Encodes the `named:` status. This is the only handshake message that encodes the node name in UTF-8. */
 export function encodeNamed(name: string, creation: number): Buffer {
   const text = Buffer.from(name);
   const frame = Buffer.allocUnsafe(13 + text.length);

@@ -98,8 +98,8 @@ function run(stream: Duplex, makeMachine: () => Machine, options: RunOptions): P
   return new Promise((resolve, reject) => {
     let timer: Timer | undefined;
     /**
-     * `received` counts the bytes before the current chunk, and `consumed` counts the bytes used by frames.
-     * Their difference is the offset in the chunk at which `rest` starts.
+     * `received` counts the bytes that arrived before the current chunk, and `consumed` counts the bytes of the frames read
+     * so far. `consumed - received` is the offset of `rest` in the current chunk.
      */
     let received = 0;
     let consumed = 0;
@@ -158,7 +158,7 @@ function run(stream: Duplex, makeMachine: () => Machine, options: RunOptions): P
         fail(
           handshakeError(
             "HANDSHAKE_TIMEOUT",
-            `The peer sent no complete message within ${timeoutMs} ms. Check that the peer is running and reachable. If you started it in the background with &, the shell may have suspended it (jobs shows it as Stopped). In that case, start it with < /dev/null.`,
+            `The peer sent no complete message within ${timeoutMs} ms. Check that the peer is running and reachable. A peer that was started in the background with & may have been suspended by the shell. If \`jobs\` shows it as Stopped, restart it with \`< /dev/null\`.`,
             { context: { timeoutMs } },
           ),
         ),
@@ -222,7 +222,10 @@ function prefixed(frame: Buffer, lengthBytes: 2 | 4): Buffer {
   return bytes;
 }
 
-/** The first bytes of a TLS record (alert or handshake, version 3.x) look like the length of a very large frame. */
+/**
+ * Builds the error for an oversized frame. The cause may be a peer that uses TLS, because the first bytes of a TLS record
+ * look like a very large length prefix.
+ */
 function tooLarge(error: IsthmusError, lengthBytes: 2 | 4): IsthmusError {
   const length = Number(error.context["length"]);
   const first = lengthBytes === 2 ? length : Math.floor(length / 0x10000);
@@ -234,7 +237,7 @@ function tooLarge(error: IsthmusError, lengthBytes: 2 | 4): IsthmusError {
   }
   return handshakeError(
     "HANDSHAKE_TOO_LARGE",
-    `The peer announced a handshake message of ${length} bytes, but the limit is ${error.context["limit"]}. Check that the port belongs to an Erlang node, and that both sides use TLS or neither.`,
+    `The peer announced a handshake message of ${length} bytes, but the limit is ${error.context["limit"]}. Check that the port belongs to an Erlang node. If one side uses TLS, the other side must use TLS too.`,
     { cause: error, context: error.context },
   );
 }

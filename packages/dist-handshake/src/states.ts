@@ -48,8 +48,8 @@ export interface AcceptedName {
   readonly peer: string;
   readonly peerCreation: number;
   /**
-   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. After an old name message, only the low 32 are
-   * known until the complement message arrives.
+   * The peer's flags, with `MANDATORY_25_DIGEST` expanded. In the old handshake format, only the low 32 flags are known
+   * until the complement message arrives.
    */
   readonly peerFlags: bigint;
   readonly old: boolean;

@@ -59,13 +59,12 @@ export async function connectTls(
   });
 }
 
-/** The TLS server for each set of options. It is cached, because creating a TLS context takes longer than a handshake. */
+/** Caches a TLS server for each set of options, because creating a TLS context takes longer than a handshake. */
 const servers = new WeakMap<TlsSide, Server>();
 
 /**
- * Runs the TLS handshake as server on an accepted TCP socket. Then call `runAcceptor` with `lengthBytes: 4`.
- * On failure the socket is destroyed. The certificate is read once per `side` object, so pass a new object to
- * renew it.
+ * Runs the TLS handshake as server on an accepted TCP socket. Then call `runAcceptor` with `lengthBytes: 4`. On failure the
+ * socket is destroyed. The certificate is read once per `side` object, so pass a new object to load a renewed certificate.
  * @throws IsthmusError rejects with `TLS_*`, `HANDSHAKE_TIMEOUT`, `HANDSHAKE_ABORTED`
  */
 export async function acceptTls(
@@ -83,8 +82,8 @@ export async function acceptTls(
   );
 
   function accept(done: (secure: TLSSocket) => void, failed: (error: unknown) => void): void {
-    // Only a tls.Server can verify clients, and it does not say which raw socket a TLS socket belongs to. So we create a server for
-    // each socket, which inherits the shared context.
+    // Only a tls.Server can verify clients, and it does not say which raw socket a TLS socket belongs to. So each socket
+    // gets its own server object, which inherits from the shared server.
     const server = Object.create(shared) as Server;
     EventEmitter.call(server);
     server.once("tlsClientError", (error, secure) => {
@@ -135,7 +134,7 @@ function runTls(
           cause: signal?.reason,
         }),
       );
-    // Wait one turn, because the TLS socket closes a little later and may report the reason.
+    // Wait for the next event loop turn, because the TLS socket closes after the raw socket and may report the reason.
     const closed = () => setImmediate(() => failed(undefined));
     function finish(): void {
       settled = true;

@@ -9,17 +9,17 @@ export const UNTRUSTED =
 const EXPIRED =
   "The peer's certificate is expired or not valid yet. Renew it, and compare the clocks of both hosts.";
 const REJECTED =
-  "The peer does not accept our certificate. Add the CA that signed it to the peer's ca, or use another certificate.";
+  "The peer does not accept our certificate. Add our certificate's CA to the peer's ca option, or use another certificate.";
 const PEER_REQUIRES_CERT =
   "The peer requires a certificate, and we sent none. Set cert and key in this node's TLS options.";
 const PEER_SENT_NO_CERT =
-  "The peer sent no certificate that a trusted CA signed. Configure a certificate on the peer.";
+  "The peer did not send a certificate signed by a trusted CA. Configure a certificate on the peer.";
 const NOT_TLS =
-  "The peer does not speak TLS on this port. Start it with -proto_dist inet_tls, or connect without TLS.";
+  "The peer does not speak TLS on this port. Start the peer with -proto_dist inet_tls, or connect without TLS.";
 const NEGOTIATION =
-  "The two sides have no TLS version or cipher in common. Set the same minVersion, maxVersion and ciphers on both.";
+  "The two sides have no TLS version or cipher in common. Set the same minVersion, maxVersion and ciphers on both sides.";
 const INVALID =
-  "The certificate or key cannot be used. Check that both are PEM and belong together, and check the passphrase.";
+  "The certificate or key cannot be used. Check that they are in PEM format, that the key matches the certificate, and that the passphrase is correct.";
 const MISMATCH =
   "The key does not belong to the certificate. Use the private key that the certificate was issued for.";
 const CLOSED =
@@ -149,12 +149,12 @@ export function tlsMissing(cause: unknown): IsthmusError {
 }
 
 /**
- * Creates the error for a TLS handshake that timed out. A node without TLS keeps waiting for more bytes, so it looks like a
- * node that hangs.
+ * Creates the error for a TLS handshake that timed out. A node without TLS keeps waiting for more bytes, so we cannot tell
+ * it from a node that hangs.
  */
 export function tlsTimeout(timeoutMs: number, isSilent: boolean): IsthmusError {
   const message = isSilent
-    ? `The peer sent nothing within ${timeoutMs} ms. Either it does not speak TLS on this port, or it hangs. Start it with -proto_dist inet_tls, or connect without TLS.`
+    ? `The peer sent nothing within ${timeoutMs} ms. Either it does not speak TLS on this port, or it is not responding. Start the peer with -proto_dist inet_tls, or connect without TLS.`
     : `The TLS handshake did not finish within ${timeoutMs} ms. Check the peer and the network.`;
   return handshakeError("HANDSHAKE_TIMEOUT", message, { context: { timeoutMs } });
 }
@@ -168,7 +168,10 @@ const REFUSALS: readonly string[] = [
   "HANDSHAKE_CLOSED",
 ];
 
-/** The certificate we used on each TLS socket, kept because a peer may reject it after the TLS handshake. */
+/**
+ * The certificate that we presented on each TLS socket. It is needed to explain a rejection that comes after the TLS
+ * handshake.
+ */
 export const ownCertificates = new WeakMap<object, Pem>();
 
 /**
@@ -183,7 +186,7 @@ export function explainRefusal(error: unknown, certificate: Pem | undefined): un
   const problem = `${at > 0 ? "has a CA certificate in its chain that " : ""}${problems[at]}`;
   return handshakeError(
     "TLS_CERT_EXPIRED",
-    `The peer ended the connection, and our own certificate ${problem}. Renew it, and check the clock of this host.`,
+    `The peer ended the connection, and our own certificate ${problem}. Renew that certificate, and check the clock of this host.`,
     { cause: error },
   );
 }

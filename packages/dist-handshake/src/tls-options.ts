@@ -21,7 +21,8 @@ export type { Pem };
  */
 export interface TlsSide {
   /**
-   * Our certificate and its chain. It is required for incoming connections, and for outgoing ones if the peer asks for it.
+   * Our certificate and its chain. Incoming connections always need it. Outgoing connections need it if the peer asks for a
+   * client certificate.
    */
   readonly cert?: Pem;
   /** The private key. Default: the key in `cert`. */
@@ -30,13 +31,16 @@ export interface TlsSide {
   readonly passphrase?: string;
   /** The certificate authorities (CAs) that may sign the peer's certificate. This is required unless `verify` is false. */
   readonly ca?: Pem | readonly Pem[];
-  /** Verify the peer's certificate (`verify_peer`). Default true. For outgoing connections this includes its name. */
+  /**
+   * Whether to verify the peer's certificate (`verify_peer`). Outgoing connections also check its host name. Default true.
+   */
   readonly verify?: boolean;
   /** Whether to refuse an incoming connection that has no certificate. It applies only with `verify`. Default true. */
   readonly failIfNoPeerCert?: boolean;
   /**
    * For outgoing connections, the name to send as SNI and to require in the peer's certificate. The default is the host part
-   * of the node name. An IP address is checked but not sent. With `false`, no name is sent or checked.
+   * of the node name. An IP address is checked against the certificate, but is not sent as SNI. With `false`, no name is
+   * sent or checked.
    */
   readonly serverName?: string | false;
   readonly minVersion?: SecureVersion;
@@ -65,8 +69,8 @@ export function tlsClientOptions(side: TlsSide, peer: string): ConnectionOptions
 }
 
 /**
- * Options for `tls.createServer`. With `verify` and `failIfNoPeerCert: false`, check each connection with
- * {@link tlsPeerProblem}, because Node.js then accepts every certificate.
+ * Options for `tls.createServer`. If `verify` is on and `failIfNoPeerCert` is false, Node.js accepts every certificate, so
+ * you must check each connection with {@link tlsPeerProblem}.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`
  */
 export function tlsServerOptions(side: TlsSide): TlsOptions {
@@ -95,9 +99,8 @@ export function tlsPeerProblem(socket: TLSSocket, side: TlsSide): IsthmusError |
 }
 
 /**
- * Returns an error if a connected peer's certificate does not match the host part of `node`, the name that
- * the peer sent in the handshake. Call it from `decide`. `inet_tls_dist` makes the same check when it has an
- * allow list.
+ * Returns an error if a connected peer's certificate does not match the host in `node`. Pass the node name that the peer
+ * sent in the handshake. Call this function from `decide`. `inet_tls_dist` makes the same check when it has an allow list.
  * @throws IsthmusError `NODE_NAME_INVALID`
  */
 export function tlsNodeProblem(socket: TLSSocket, node: string): IsthmusError | undefined {
@@ -145,7 +148,7 @@ function contextOptions(side: TlsSide): SecureContextOptions {
     ...(side.cert === undefined ? {} : { cert: side.cert }),
     ...(key === undefined ? {} : { key }),
     ...(side.passphrase === undefined ? {} : { passphrase: side.passphrase }),
-    // Without an empty list, Node.js would trust all of the system's CAs.
+    // Always pass a list, even an empty list. Otherwise Node.js would trust all of the system's CAs.
     ca: authorities(side),
     ...(side.minVersion === undefined ? {} : { minVersion: side.minVersion }),
     ...(side.maxVersion === undefined ? {} : { maxVersion: side.maxVersion }),

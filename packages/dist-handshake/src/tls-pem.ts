@@ -18,7 +18,7 @@ const BLOCK = /^-----BEGIN ([^\n-]+)-----[ \t]*\r?\n[\s\S]*?^-----END \1-----[ \
 /**
  * Checks that PEM content has a usable certificate, key or parameters. OpenSSL silently skips blocks that it cannot read, and would
  * then trust fewer CAs than the file seems to contain.
- * @returns the problem, worded to follow the file's name in a sentence, or undefined
+ * @returns the problem as a phrase such as "is empty", or undefined if there is no problem
  */
 export function pemProblem(pem: Pem, kind: PemKind): string | undefined {
   const text = Buffer.from(pem).toString("latin1");
@@ -31,11 +31,11 @@ export function pemProblem(pem: Pem, kind: PemKind): string | undefined {
   if (/-----\\n/.test(text)) return 'contains the two characters "\\n" instead of real line breaks';
   const blocks = [...text.matchAll(BLOCK)];
   if (blocks.length < text.split("-----BEGIN ").length - 1)
-    return "is damaged: each -----BEGIN and each -----END must have a line of its own";
+    return "is damaged: each -----BEGIN and each -----END marker must be on its own line";
   const fitting = blocks.filter(([, label]) => LABELS[kind].test(label!));
   if (fitting.length === 0) return `has no ${kind}. It contains a ${blocks[0]![1]!.toLowerCase()}`;
   const damaged = kind === "certificate" ? fitting.findIndex(([block]) => !isCertificate(block)) : -1;
-  return damaged < 0 ? undefined : `is damaged: its certificate number ${damaged + 1} cannot be read`;
+  return damaged < 0 ? undefined : `is damaged: certificate number ${damaged + 1} cannot be read`;
 }
 
 function isCertificate(block: string): boolean {
@@ -53,7 +53,7 @@ export interface Validity {
   readonly to: Date;
 }
 
-/** The validity period of each certificate in valid PEM content. The first one is the leaf certificate. */
+/** Returns the validity period of each certificate in `pem`, starting with the leaf certificate. */
 export function validitiesIn(pem: Pem): Validity[] {
   const blocks = [...Buffer.from(pem).toString("latin1").matchAll(BLOCK)];
   return blocks

@@ -201,7 +201,7 @@ describe("an acceptor", () => {
       code: "HANDSHAKE_CLOSED",
       context: { peer: "a@h", state: "awaiting_reply" },
     });
-    expect(error?.message).toContain("connect to b@h");
+    expect(error?.message).toContain("a node other than b@h");
   });
 
   it("refuses NAME_ME in its own flags", () => {

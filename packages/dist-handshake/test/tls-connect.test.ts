@@ -168,7 +168,7 @@ describe("TLS between two of our nodes", () => {
     const clock = new FakeClock();
     const connecting = connectTls(await dial(() => undefined), good, "b@localhost", { clock });
     clock.advance(7000);
-    await expect(connecting).rejects.toThrowError(/does not speak TLS on this port, or it hangs/);
+    await expect(connecting).rejects.toThrowError(/does not speak TLS on this port, or it is not responding/);
   });
 
   it("leaves no listeners", async () => {

@@ -32,15 +32,15 @@ export interface EpmdRequestOptions extends EpmdAddress {
 
 export const DEFAULT_TIMEOUT_MS = 5000;
 
-/** A reply, and its connection, which is still open and has no listeners. */
+/** epmd's reply, and the socket that it arrived on. The socket is still open and has no listeners. */
 export interface Exchanged<T> {
   readonly reply: T;
   readonly socket: Socket;
 }
 
 /**
- * Connects, sends one request and waits for the reply. On success the caller must close the returned socket. On failure it is
- * already closed.
+ * Connects, sends one request and waits for the reply. On success the caller must close the returned socket. On failure the
+ * socket is already closed.
  * @throws IsthmusError `EPMD_UNREACHABLE`, `EPMD_TIMEOUT`, `EPMD_ABORTED`, `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`,
  * `EPMD_REPLY_TOO_LARGE`, `EPMD_OPTIONS_INVALID`
  */

@@ -18,13 +18,13 @@ function withoutFinalDot(name: string): string {
 /** The search list of `resolv.conf`. */
 export interface SearchList {
   readonly search: readonly string[];
-  /** A name with at least this many dots is tried unchanged first. */
+  /** A name with at least this many dots is first looked up as it is, before the search domains are appended. */
   readonly ndots: number;
 }
 
 /**
- * The absolute names to try in order until one resolves, as described in resolv.conf(5). The search list is
- * not applied to a name that ends with a dot.
+ * Returns the absolute names to look up for `name`, in the order that resolv.conf(5) describes. The search list is not
+ * applied to a name that ends with a dot.
  */
 export function searchNames(name: string, { search, ndots }: SearchList): readonly string[] {
   if (name.endsWith(".")) return [withoutFinalDot(name)];

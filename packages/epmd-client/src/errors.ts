@@ -2,8 +2,8 @@ import { type ErrorOf, newError } from "@isthmus/wire";
 import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
 
 /**
- * The codes that this package throws. `EPMD_REQUEST_MALFORMED` and the codes after it are only logged, as
- * `epmd request refused`.
+ * The codes that this package throws. `EPMD_REQUEST_MALFORMED` and the codes after it are never thrown. They appear in the
+ * log message `epmd request refused`.
  */
 export const EPMD_ERRORS = {
   HOST_LOOKUP_FAILED: {
@@ -12,7 +12,7 @@ export const EPMD_ERRORS = {
   },
   EPMD_UNREACHABLE: {
     meaning: "epmd could not be reached.",
-    cure: "Check the host and the port. To start epmd there, start a named node or run `epmd -daemon`. For nodes that run without epmd, give their port instead (`discovery.port` or `--port`).",
+    cure: "Check the host and the port. To start epmd there, start a named node or run `epmd -daemon`. For nodes that run without epmd, set the nodes' distribution port instead (`discovery.port` or `--port`).",
   },
   EPMD_TIMEOUT: {
     meaning: "epmd did not answer in time.",
@@ -35,7 +35,8 @@ export const EPMD_ERRORS = {
     cure: "Raise `maxReplyBytes` if epmd really has that many nodes registered.",
   },
   EPMD_NAME_INVALID: {
-    meaning: "epmd does not accept a name that is empty, too long, or contains `@` or NUL.",
+    meaning:
+      "The name is not valid for epmd. It is empty or too long, or it contains `@` or a NUL character.",
     cure: "Use the part of the node name before `@`.",
   },
   EPMD_NAME_TAKEN: {
@@ -63,7 +64,7 @@ export const EPMD_ERRORS = {
     cure: "If that program is epmd, call `ensureEpmdServer` to use it. Otherwise choose another port.",
   },
   EPMD_LISTEN_FAILED: {
-    meaning: "The embedded server cannot listen on the address.",
+    meaning: "The embedded epmd server cannot listen on the address.",
     cure: "Choose an address of this host and a port that this user is allowed to bind.",
   },
   EPMD_REQUEST_MALFORMED: {
@@ -76,7 +77,7 @@ export const EPMD_ERRORS = {
   },
   EPMD_REQUEST_FORBIDDEN: {
     meaning:
-      "The embedded epmd server refused a registration from another host, or `epmd -kill` or `epmd -stop` while nodes are registered.",
+      "The embedded epmd server refused a request. It refuses registrations from other hosts. It also refuses `epmd -kill` and `epmd -stop` while nodes are registered.",
     cure: "Register each node with the epmd on its own host. To allow `epmd -kill` and `epmd -stop`, set `ERL_EPMD_RELAXED_COMMAND_CHECK`.",
   },
   EPMD_REQUEST_TIMEOUT: {
@@ -84,7 +85,8 @@ export const EPMD_ERRORS = {
     cure: "Raise `packetTimeoutMs` if the network is slow.",
   },
   EPMD_TOO_MANY_CONNECTIONS: {
-    meaning: "The embedded epmd server has more than `maxConnections` connections without a registration.",
+    meaning:
+      "The embedded epmd server has more than `maxConnections` open connections that have not registered a node.",
     cure: "Raise `maxConnections`, or find out which program is opening the connections.",
   },
   EPMD_TOO_MANY_NAMES: {

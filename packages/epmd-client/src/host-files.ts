@@ -10,8 +10,8 @@ export interface HostFiles {
   readonly hostsFile: string;
   readonly resolvConf: string;
   /**
-   * The file that lists the system's sources of host names. If it is not given, we assume that there are sources other than
-   * the hosts file and DNS.
+   * The path of nsswitch.conf, which lists where the system looks up host names. Without this path, we assume that the
+   * system has more sources than the hosts file and DNS.
    */
   readonly nsswitchConf?: string;
 }
@@ -36,7 +36,7 @@ export interface LookupPlan {
 
 /** Works out how to look up `host`, from the configuration files, `LOCALDOMAIN` and `RES_OPTIONS`. */
 export function lookupPlan(host: string, files: HostFiles, env: NodeJS.ProcessEnv = process.env): LookupPlan {
-  // Later lines win, so the default comes first and the environment variables last.
+  // Later lines override earlier lines, so put the default first and the environment variables last.
   const conf = [
     `search ${ownDomain()}`,
     read(files.resolvConf),
@@ -71,7 +71,7 @@ export function hostsEntries(host: string, files: HostFiles): string[] {
 /**
  * Returns the host that a BEAM on this machine would append to `--name foo` (see OTP's `inet_config`). The domain comes from
  * `domain` in resolv.conf, from the host name, or from the host's canonical name.
- * @returns undefined if the configuration files have no domain for it
+ * @returns undefined if the configuration files have no domain for this machine
  */
 export function ownLongHost(files: HostFiles = MACHINE_FILES): string | undefined {
   const short = hostname().split(".")[0]!;
@@ -85,7 +85,7 @@ function ownDomain(): string {
   return hostname().split(".").slice(1).join(".");
 }
 
-/** The lines that list `host`, each as its address followed by its names. */
+/** Returns the lines of the hosts file that list `host`. Each line is split into an address followed by host names. */
 function hostsLines(host: string, { hostsFile }: HostFiles): string[][] {
   const wanted = host.toLowerCase();
   return read(hostsFile)

@@ -1,6 +1,6 @@
-// Our own host name lookup. `dns.lookup` takes a thread for each call and Node.js runs only two at once, so two names that
-// get no answer would hold up all other lookups, even of names in the hosts file. The process also cannot exit while such a
-// call runs.
+// A replacement for `dns.lookup`. Each `dns.lookup` call occupies a thread, and Node.js runs only two calls at once. Two
+// unanswered lookups would therefore block all other lookups, even for names in the hosts file. A running call also keeps
+// the process from exiting.
 //
 // So we read the hosts file and ask the name servers ourselves, following the system's configuration. The system resolver is
 // used only if it has other sources for the name, such as mDNS or LDAP.
@@ -13,11 +13,14 @@ import { type HostFiles, hostsEntries, type LookupPlan, lookupPlan, MACHINE_FILE
 import { askNameServers, delay } from "./name-servers.ts";
 
 /**
- * The timeout for a lookup. It is slightly shorter than the timeout for an epmd request, so that the error
- * names the real cause.
+ * The timeout for a lookup. It is slightly shorter than the timeout for an epmd request, so that a DNS failure is not
+ * reported as an epmd timeout.
  */
 const TIMEOUT_MS = 4750;
-/** How long to wait for the name servers before also asking the system resolver, which may have other sources. */
+/**
+ * How long to wait for the name servers before also asking the system resolver, which may find the host through mDNS or
+ * LDAP.
+ */
 const SILENCE_MS = 1500;
 /** A lookup that takes longer than this is cached, because connecting to a node looks up its host twice. */
 const SLOW_MS = 400;
@@ -49,7 +52,10 @@ class HostFinder {
   readonly #sources: HostSources;
   readonly #running = new Map<string, Shared>();
   readonly #cache = new Map<string, Addresses>();
-  /** Calls to the system resolver cannot be cancelled, so they outlive the lookups that started them. */
+  /**
+   * The running calls to the system resolver, by host. They cannot be cancelled, so they may outlive the lookups that
+   * started them.
+   */
   readonly #systemCalls = new Map<string, Promise<Addresses>>();
   #systemQueue: Promise<unknown> = Promise.resolve();
 
@@ -108,8 +114,8 @@ class HostFinder {
   }
 
   async #search(host: string, preferred: 4 | 6, signal: AbortSignal): Promise<Addresses> {
-    // Use the system resolver outside Linux, where some name servers (a VPN's, for example) are not listed in any file. Also
-    // use it in Bun and Deno, which have their own resolvers.
+    // Outside Linux, use the system resolver, because some name servers (a VPN's, for example) are not listed in any file.
+    // Use it in Bun and Deno too, because those runtimes implement DNS differently.
     if (process.platform !== "linux" || !isNodeJs()) return await this.#askSystem(host);
     const plan = lookupPlan(host, this.#sources);
     const inFile = inOrder(hostsEntries(host, this.#sources));
@@ -147,8 +153,8 @@ class HostFinder {
   }
 
   /**
-   * Queues a call to the system resolver. When the name servers do not answer, these calls are slow too, so they run one at a
-   * time and leave Node.js's second lookup thread free.
+   * Queues a call to the system resolver. These calls can be slow, so they run one at a time, which leaves Node.js's second
+   * lookup thread free.
    */
   #askSystemInTurn(host: string, signal: AbortSignal): Promise<Addresses> {
     const answer = this.#systemQueue.then(() => (signal.aborted ? [] : this.#askSystem(host)));
@@ -157,7 +163,10 @@ class HostFinder {
   }
 }
 
-/** Makes a function for the `lookup` option of `net.connect` and `http.request`. Its options may include a `signal`. */
+/**
+ * Creates a function for the `lookup` option of `net.connect` and `http.request`. That function also accepts a `signal`
+ * option.
+ */
 export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
   const finder = new HostFinder(sources);
   return (host, { all, family = 0, signal }: LookupOptions & { signal?: AbortSignal }, callback) => {
@@ -178,12 +187,15 @@ export function hostLookup(sources: HostSources = MACHINE): LookupFunction {
 /** The lookup that all connections of this process share. */
 export const lookupHost: LookupFunction = hostLookup();
 
-/** Like {@link lookupHost}, but gives up when `signal` is aborted, so that it does not delay the process's exit. */
+/**
+ * Like {@link lookupHost}, but gives up when `signal` is aborted, so that a pending lookup does not delay the process's
+ * exit.
+ */
 export function lookupUntil(signal: AbortSignal | undefined): LookupFunction {
   return (host, options, callback) => lookupHost(host, { ...options, signal } as LookupOptions, callback);
 }
 
-/** `net.connect` with our lookup, which is cancelled when the socket closes. */
+/** Calls `net.connect` with our own host lookup. The lookup is cancelled when the socket closes. */
 export function connectToHost(options: TcpNetConnectOpts): Socket {
   const closed = new AbortController();
   const socket = connect({ ...options, lookup: lookupUntil(closed.signal) });
@@ -192,8 +204,8 @@ export function connectToHost(options: TcpNetConnectOpts): Socket {
 }
 
 /**
- * Like a BEAM, we resolve the machine's own name to loopback if no other source knows it. RFC 6761 recommends the same for
- * `localhost`.
+ * Returns the loopback addresses if `host` is this machine's own name or `localhost`. This fallback matches a BEAM and RFC
+ * 6761.
  */
 function ownAddresses(host: string): Addresses {
   const own = hostname().toLowerCase();

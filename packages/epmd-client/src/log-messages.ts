@@ -7,7 +7,8 @@ export const EPMD_LOG = {
     cure: "Check that epmd is running.",
   },
   "epmd registration lost": {
-    meaning: "The connection to epmd was lost. Other nodes cannot find this one until it is restored.",
+    meaning:
+      "The connection to epmd was lost. Other nodes cannot find this node until it has registered again.",
     cure: "Check that epmd is running.",
   },
   "epmd registration restored": {
@@ -17,7 +18,7 @@ export const EPMD_LOG = {
     meaning: "The embedded epmd refused a request that is malformed or not allowed.",
   },
   "epmd server started": {
-    meaning: "The embedded epmd is listening on `addresses`.",
+    meaning: "The embedded epmd is listening on the addresses in the `addresses` field.",
   },
   "epmd server stopped": {
     meaning: "The embedded epmd has stopped.",

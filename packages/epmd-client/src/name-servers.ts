@@ -1,22 +1,24 @@
-// Looks up a host in DNS without using a thread. The system resolver sends its queries one after another, so
-// a dead server or a slow search domain delays it by seconds. Here, a slow query stays open while the next
-// one starts, and the order only decides which answer is used.
+// Looks up a host in DNS without using a thread. The system resolver sends its queries one after another, so a dead server
+// or a slow search domain delays it by seconds. This module starts the next query while a slow query is still open, and then
+// picks the answer that comes first in the search order.
 import { promises } from "node:dns";
 
 /** How long to wait for a query before also asking the next server, or trying the rest of the search list. */
 const STAGGER_MS = 500;
 /**
- * After the preferred address family has been answered, how long to wait for the other. Some servers and firewalls drop AAAA
- * queries (RFC 4074).
+ * How long to wait for the second address family (IPv4 or IPv6) once the query for the preferred family has been answered.
+ * Some servers and firewalls drop AAAA queries (RFC 4074).
  */
 const SECOND_FAMILY_MS = 500;
-/** After the other address family has returned addresses, how long to keep waiting for the preferred one. */
+/** How long to keep waiting for the preferred address family once the query for the second family has returned addresses. */
 const PREFERRED_FAMILY_MS = 3000;
 /** Each server is asked twice, because a packet may be lost. */
 const ROUNDS = 2;
 const QUERY = { timeout: 5000, tries: 1 };
 
-/** The addresses of a name. The list is empty if the name has none, and undefined if no server answered. */
+/**
+ * The addresses of a name. An empty list means that the name has no addresses, and undefined means that no server answered.
+ */
 export type Answer = readonly string[] | undefined;
 
 /** The parameters of {@link askNameServers}. */
@@ -27,17 +29,20 @@ export interface DnsLookup {
   readonly families: readonly (4 | 6)[];
   /** @default the machine's current name servers */
   readonly servers?: readonly string[] | undefined;
-  /** Cancels all queries. Abort it even after a successful lookup, or the remaining queries keep the process alive. */
+  /**
+   * Cancels all queries. Abort this signal even after a successful lookup, because the remaining queries would keep the
+   * process alive.
+   */
   readonly signal: AbortSignal;
 }
 
-/** Returns the addresses of the first name that has any. */
+/** Tries the names in order, and returns the addresses of the first name that resolves. */
 export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   const { names, families, servers = new promises.Resolver().getServers(), signal } = lookup;
   const resolvers = servers.map((server, i) => {
     const resolver = new promises.Resolver(QUERY);
-    // A new resolver already uses the machine's first server, and knows its interface if the address is
-    // link-local.
+    // Do not call `setServers` for the machine's first name server. A new resolver uses that server by default, and
+    // `setServers` would lose the interface of a link-local address.
     if (i > 0 || lookup.servers !== undefined) resolver.setServers([server]);
     return resolver;
   });
@@ -63,7 +68,7 @@ export async function askNameServers(lookup: DnsLookup): Promise<Answer> {
   return (await Promise.race([late, delay(SECOND_FAMILY_MS)]))?.find((answer) => answer?.length) ?? [];
 }
 
-/** Combines the IPv4 and IPv6 answers for one name. If one of them is slow, the other is returned alone. */
+/** Combines the IPv4 and IPv6 answers for one name. If one query is too slow, only the other query's answer is returned. */
 async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer> {
   const answers: Answer[] = [];
   await new Promise((enough) => {
@@ -78,7 +83,7 @@ async function bothFamilies(queries: readonly Promise<Answer>[]): Promise<Answer
   return answers.some((answer) => answer !== undefined) ? answers.flatMap((one) => one ?? []) : undefined;
 }
 
-/** Asks the servers one after another, without waiting for a slow one, and returns the first answer. */
+/** Asks the servers in turn, and returns the first answer. If a server is slow, the next server is asked in parallel. */
 function query(
   resolvers: readonly promises.Resolver[],
   name: string,
@@ -88,8 +93,8 @@ function query(
   return new Promise((resolve) => {
     let isAnswered = false;
     /**
-     * Becomes `[]` if a server reports a failure such as SERVFAIL. Like the system resolver, we then move on to the next
-     * name.
+     * The result to return if no server gives an answer. A failure such as SERVFAIL sets it to `[]`, which makes the lookup
+     * move on to the next name, as the system resolver does.
      */
     let failure: Answer;
     const ask = async (resolver: promises.Resolver): Promise<void> => {

@@ -1,7 +1,10 @@
 import { isUtf8 } from "node:buffer";
 import { epmdError } from "./errors.ts";
 
-/** "normal" is encoded as 77 and "hidden" as 72. epmd stores the number without interpreting it. */
+/**
+ * The node type that a node registers with epmd. "normal" is encoded as 77 and "hidden" as 72. epmd does not interpret the
+ * number.
+ */
 export type EpmdNodeType = "normal" | "hidden" | number;
 
 /** What epmd stores about a node. */
@@ -10,7 +13,7 @@ export interface EpmdNodeInfo {
   readonly name: string;
   /** The port on which the node accepts distribution connections. */
   readonly port: number;
-  /** A BEAM registers "normal" even when it is hidden; erl_interface registers "hidden". */
+  /** A BEAM node always registers as "normal", even a hidden node. A C node (erl_interface) registers as "hidden". */
   readonly nodeType: EpmdNodeType;
   /** The transport protocol. 0 means TCP, over either IPv4 or IPv6. */
   readonly protocol: number;
@@ -46,7 +49,7 @@ export function checkInteger(what: string, value: number, least: number, most: n
 export const MAX_NAME_CHARACTERS = 255;
 export const MAX_NAME_BYTES = 1020;
 
-/** Whether epmd accepts this name for registration. It accepts an empty name, too. */
+/** Whether epmd accepts this name for registration. Even an empty name is accepted. */
 export function isRegistrableName(name: Buffer): boolean {
   return name.length <= MAX_NAME_BYTES && isUtf8(name) && countCharacters(name) <= MAX_NAME_CHARACTERS;
 }

@@ -27,17 +27,20 @@ export interface RegisterOptions extends Alive2Fields {
   readonly keep?: boolean;
   /** Delays between attempts to register again. Default 250 ms at first, 4 s at most. */
   readonly retry?: BackoffOptions;
-  /** Called for each change after the first registration. */
+  /**
+   * Called whenever the registration changes, for example when it is lost or restored. It is not called for the first
+   * registration.
+   */
   readonly onChange?: (change: RegistrationChange) => void;
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** Random number in [0, 1) for the delays. Default `Math.random`. */
+  /** Returns a random number in [0, 1), which adds jitter to the delays. Default `Math.random`. */
   readonly random?: () => number;
 }
 
 /** What can happen to a registration after it has first succeeded. */
 export type RegistrationChange =
-  /** The connection to epmd was lost, so other nodes cannot find this one. */
+  /** The connection to epmd was lost, so other nodes cannot find this node. */
   | { readonly type: "lost"; readonly error: IsthmusError }
   /** An attempt to register again failed. `EPMD_NAME_TAKEN` means that another node has the name now. */
   | { readonly type: "retry-failed"; readonly error: IsthmusError; readonly attempt: number }
@@ -83,8 +86,8 @@ interface Announced {
 const announcing = new Set<{ readonly name: string; readonly port: number }>();
 
 /**
- * Whether this process is registering that node right now. The embedded epmd uses this to tell our own nodes from other
- * programs' nodes.
+ * Whether this process is currently registering a node with this name and port. The embedded epmd uses this function to
+ * distinguish our own nodes from other programs' nodes.
  */
 export function isAnnouncing(name: string, port: number): boolean {
   return [...announcing].some((node) => node.name === name && node.port === port);
@@ -160,7 +163,7 @@ class KeptRegistration implements Registration {
     await this.close();
   }
 
-  /** Closes our side of the connection and waits for epmd to close its side, which it does after removing the name. */
+  /** Closes our side of the connection, and waits for epmd to remove the name and close the other side. */
   async #deregister(socket: Socket): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = this.#clock.after(this.#options.timeoutMs ?? DEFAULT_TIMEOUT_MS, () => socket.destroy());
@@ -186,8 +189,8 @@ class KeptRegistration implements Registration {
     socket.on("error", (cause) => lose(`the connection to epmd failed (${cause.message})`, cause));
     socket.on("end", () => lose("epmd closed the connection"));
     socket.on("data", () => {
-      // epmd never sends data after its reply. Registering again is safe, and closing the socket keeps a
-      // misbehaving server from flooding us.
+      // epmd never sends data after its reply, so this server is misbehaving. Close the socket to keep the server from
+      // flooding us. It is safe to register again.
       lose("epmd sent unexpected bytes");
       socket.destroy();
     });

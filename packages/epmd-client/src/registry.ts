@@ -14,8 +14,8 @@ export interface RegistryLimits {
   /** The maximum number of registered names. Default 1000. */
   readonly maxNames?: number;
   /**
-   * For how many unregistered names the creation counter is remembered. The oldest is forgotten first. Default 1000, as in
-   * epmd.
+   * How many unregistered names keep their creation counter. Beyond this limit, the oldest counter is dropped. Default 1000,
+   * as in epmd.
    */
   readonly maxUnusedNames?: number;
 }
@@ -26,8 +26,8 @@ export type RegisterResult =
   | { readonly ok: false; readonly reason: "taken" | "invalid" | "limit" };
 
 /**
- * epmd's table of registered names and their connections. Each name also has a creation counter, which
- * continues when the name is registered again. This class does no I/O, and compares names as bytes.
+ * epmd's table of registered names and their connections. Each name also has a creation counter, which keeps its value and
+ * is incremented when the name is registered again. This class does no I/O, and compares names as bytes.
  */
 export class NodeRegistry {
   readonly #maxNames: number;
@@ -50,7 +50,7 @@ export class NodeRegistry {
   }
 
   /**
-   * Registers `node` for the connection `owner`, which must not have a name yet.
+   * Registers `node` for the connection `owner`, which must not have registered a node yet.
    * @param seconds the current Unix time, which is used as the first creation of a new name
    */
   register(owner: number, node: ReplyNode, seconds: number): RegisterResult {
@@ -69,7 +69,7 @@ export class NodeRegistry {
     return { ok: true, creation };
   }
 
-  /** Removes the name that this connection registered. Returns false if it has none. */
+  /** Removes the name that this connection registered. Returns false if the connection has not registered a name. */
   unregister(owner: number): boolean {
     const key = this.#byOwner.get(owner);
     if (key === undefined) return false;
@@ -101,7 +101,7 @@ export class NodeRegistry {
   }
 }
 
-/** Truncates a counter to 32 bits and skips 0 to 3, which have a special meaning for old nodes. */
+/** Truncates a counter to 32 bits and skips 0 to 3, which are reserved for older OTP releases. */
 function legalCreation(counter: number): number {
   return Math.max(counter >>> 0, 4);
 }

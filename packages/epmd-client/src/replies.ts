@@ -93,7 +93,10 @@ export function encodeNamesReply(
 
 type DumpedNode = Pick<ReplyNode, "name" | "port"> & { readonly owner: number };
 
-/** Encodes the reply to DUMP. Where epmd prints a file descriptor, we print the connection ID in `owner`. */
+/**
+ * Encodes the reply to DUMP. The real epmd prints each node's file descriptor, and we print the connection ID (`owner`)
+ * instead.
+ */
 export function encodeDumpReply(
   epmdPort: number,
   active: readonly DumpedNode[],

@@ -14,8 +14,8 @@ const DEFAULT_MAX_REPLY_BYTES = 1024 * 1024;
 /** Describes how to find the end of one kind of reply and decode it. epmd's replies have no length prefix. */
 export interface ReplyFormat<T> {
   /**
-   * Returns how many bytes the reply needs, judging by its first bytes. `Infinity` means that it ends when epmd closes the
-   * connection.
+   * Returns how many bytes the reply needs, judging by its first bytes. `Infinity` means that the reply ends when epmd
+   * closes the connection.
    */
   need(start: Buffer): number;
   /** Called once, with the whole reply. */
@@ -28,7 +28,10 @@ export const alive2Format: ReplyFormat<Alive2Reply> = {
   decode: decodeAlive2Reply,
 };
 
-/** The reply to PORT2 has 2 bytes if the name is unknown. Otherwise its length follows from the name and extra fields. */
+/**
+ * The reply to PORT2 has 2 bytes if the name is unknown. Otherwise the reply's length depends on the lengths of its name and
+ * `extra` fields.
+ */
 export const port2Format: ReplyFormat<EpmdNodeInfo | undefined> = {
   need(start) {
     if (start[0] !== 119) return 1;
@@ -67,7 +70,7 @@ export class ReplyReader<T> {
   }
 
   /**
-   * Adds a chunk. Returns the reply, in an object, when it is complete.
+   * Adds a chunk. Returns `{ reply }` once the reply is complete, and undefined until then.
    * @throws IsthmusError `EPMD_REPLY_MALFORMED`, `EPMD_REPLY_TOO_LARGE`
    */
   push(chunk: Buffer): { readonly reply: T } | undefined {
@@ -94,7 +97,7 @@ export class ReplyReader<T> {
   }
 
   /**
-   * Call this when epmd has closed the connection, which is how some replies end.
+   * Call this when epmd has closed the connection. For some requests, that marks the end of the reply.
    * @throws IsthmusError `EPMD_NO_REPLY`, `EPMD_REPLY_MALFORMED`
    */
   end(): { readonly reply: T } {

@@ -22,9 +22,9 @@ const ALIVE2_NAME = 11;
 export interface Alive2Fields {
   readonly name: string;
   readonly port: number;
-  /** Default "hidden". */
+  /** The node type to register. Default "hidden". */
   readonly nodeType?: EpmdNodeType;
-  /** Default 0, TCP. */
+  /** The transport protocol. Default 0, which means TCP. */
   readonly protocol?: number;
   /** The highest supported distribution version. Default 6. With a lower version, epmd assigns a creation from 1 to 3. */
   readonly highVersion?: number;
@@ -34,9 +34,9 @@ export interface Alive2Fields {
   readonly extra?: Uint8Array;
 }
 
-/** A decoded request. Its buffers are views into the received bytes, so copy any that you keep. */
+/** A decoded request. Its buffers are views into the received bytes, so copy a buffer if you need to keep it. */
 export type EpmdRequest =
-  /** Registers a node. The name is known to contain no NUL, and the registry does the remaining checks. */
+  /** Registers a node. The decoder has checked only that the name contains no NUL. The registry validates the rest. */
   | ({ readonly type: "alive2" } & ReplyNode)
   | { readonly type: "port2"; readonly name: Buffer }
   | { readonly type: "names" }
@@ -103,7 +103,7 @@ export function decodeRequest(body: Buffer): EpmdRequest {
   }
 }
 
-/** Reads the name that makes up the rest of a request. It may end with a NUL. */
+/** Reads the name that fills the rest of a request. The name may end with a NUL. */
 function onlyName(body: Buffer, request: string): Buffer {
   const end = body[body.length - 1] === 0 ? body.length - 1 : body.length;
   const name = body.subarray(1, end);

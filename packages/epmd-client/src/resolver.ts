@@ -8,7 +8,10 @@ import { checkInteger } from "./names.ts";
 export interface NodeEndpoint {
   readonly host: string;
   readonly port: number;
-  /** The distribution versions that the node registered with epmd. Resolvers that do not use epmd report 6 and 5. */
+  /**
+   * The distribution versions that the node registered with epmd. Resolvers that do not use epmd report 6 as the highest
+   * version and 5 as the lowest.
+   */
   readonly highVersion: number;
   readonly lowVersion: number;
 }
@@ -39,7 +42,8 @@ export interface EpmdResolverOptions {
 /**
  * Asks the epmd on the node's own host, as a BEAM does.
  *
- * The resolver throws `NODE_NOT_REGISTERED` when epmd does not know the name, and the errors of {@link lookupPort}.
+ * The resolver throws `NODE_NOT_REGISTERED` if epmd does not know the name. It also passes on the errors of
+ * {@link lookupPort}.
  */
 export function epmdResolver(options: EpmdResolverOptions = {}): NodeResolver {
   return async (node, resolveOptions) => {
@@ -75,7 +79,8 @@ export interface StaticEndpoint {
 /**
  * Looks nodes up in a table, for clusters without epmd.
  * @param table the addresses by full node name (`name@host`)
- * @param fallback the resolver for nodes that are not in the table. Without it, they fail with `NODE_NOT_REGISTERED`.
+ * @param fallback the resolver for nodes that are not in the table. Without a fallback, such nodes fail with
+ * `NODE_NOT_REGISTERED`.
  */
 export function staticResolver(
   table: Readonly<Record<string, StaticEndpoint>>,

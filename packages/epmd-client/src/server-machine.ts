@@ -23,16 +23,16 @@ export interface ServerConnectionOptions {
 export interface ServerAction {
   readonly reply?: Buffer;
   /**
-   * "wait" means wait for more bytes, subject to the timeout. "hold" keeps a registered node's connection
-   * open with no timeout, and "refused" does the same for a node whose registration was refused. "close"
-   * closes the connection.
+   * What to do with the connection. "wait" waits for more bytes until the timeout. "hold" keeps a registered node's
+   * connection open with no timeout, and "refused" does the same for a node whose registration was refused. "close" closes
+   * the connection.
    */
   readonly next: "wait" | "hold" | "refused" | "close";
   /** Why the connection is closed or the registration is refused, for the log. */
   readonly problem?: { readonly code: EpmdErrorCode; readonly message: string };
   /**
-   * What else to close: the whole server after `epmd -kill`, or the connection with this ID after
-   * `epmd -stop`.
+   * Tells the caller to close something else too. After `epmd -kill` the value is "server", and after `epmd -stop` it is the
+   * ID of the stopped node's connection.
    */
   readonly closes?: "server" | number;
 }
@@ -48,8 +48,8 @@ export class ServerConnection {
   readonly #splitter: FrameSplitter;
   #body: Buffer | undefined;
   /**
-   * Whether the length prefix arrived in an earlier chunk. In that case, epmd does not read past the end of
-   * the request.
+   * Whether the length prefix arrived in an earlier chunk. In that case the real epmd does not notice extra bytes after the
+   * request, and we imitate that.
    */
   #lengthKnown = false;
   #received = 0;
@@ -77,7 +77,7 @@ export class ServerConnection {
       // Any further byte ends the registration, as in epmd.
       return this.#close(
         "EPMD_REQUEST_MALFORMED",
-        "The peer sent bytes after its registration. The registration is removed.",
+        "The peer sent unexpected bytes after registering a node, so the node was unregistered.",
       );
     }
     const lengthKnown = this.#lengthKnown;
@@ -90,7 +90,10 @@ export class ServerConnection {
       const trailing = this.#received - 2 - body.length;
       if (body.length === 0) return this.#close("EPMD_REQUEST_MALFORMED", "The peer sent an empty request.");
       if (trailing > 0 && !lengthKnown) {
-        return this.#close("EPMD_REQUEST_MALFORMED", `The peer sent ${trailing} bytes after its request.`);
+        return this.#close(
+          "EPMD_REQUEST_MALFORMED",
+          `The peer sent ${trailing} unexpected bytes after its request.`,
+        );
       }
       const action = this.#answer(decodeRequest(body), seconds);
       if (action.next === "close") this.closed();
@@ -98,7 +101,7 @@ export class ServerConnection {
       if (trailing > 0 && this.#state === "answered") {
         const { problem } = this.#close(
           "EPMD_REQUEST_MALFORMED",
-          "The peer sent bytes after its registration.",
+          "The peer sent unexpected bytes after registering a node.",
         );
         return { ...action, next: "close", problem: problem! };
       }
@@ -120,7 +123,9 @@ export class ServerConnection {
   #answer(request: EpmdRequest, seconds: number): ServerAction {
     const { registry, local, epmdPort, id, relaxedCommandCheck = false } = this.#options;
     if (!local && request.type !== "port2" && request.type !== "names")
-      return forbidden(`A peer on another host sent ${request.type.toUpperCase()}.`);
+      return forbidden(
+        `A peer on another host sent the request ${request.type.toUpperCase()}, which only local peers may send.`,
+      );
     switch (request.type) {
       case "alive2": {
         const result = registry.register(id, request, seconds);
@@ -133,7 +138,8 @@ export class ServerConnection {
         };
       }
       case "port2":
-        // epmd counts the terminating NUL here, so a name of 255 characters can be registered but not looked up.
+        // epmd includes the terminating NUL in this length check, so a name of 255 characters can be registered but not
+        // looked up.
         if (!isUtf8(request.name) || countCharacters(request.name) + 1 > MAX_NAME_CHARACTERS) {
           throw epmdError(
             "EPMD_REQUEST_MALFORMED",
@@ -157,7 +163,7 @@ export class ServerConnection {
         if (!relaxedCommandCheck)
           return forbidden("epmd -stop is refused without ERL_EPMD_RELAXED_COMMAND_CHECK.");
         const node = registry.find(request.name);
-        // The real epmd also sends both words for an unknown name.
+        // For an unknown name, the real epmd also sends NOEXIST directly followed by STOPPED.
         if (node === undefined) return { reply: Buffer.from("NOEXISTSTOPPED"), next: "close" };
         return { reply: Buffer.from("STOPPED"), next: "close", closes: node.owner };
       }
@@ -175,8 +181,8 @@ function forbidden(message: string): ServerAction {
 }
 
 /**
- * Whether epmd treats a peer as local, which it does if the peer has a loopback address or the same address
- * as the server. `remote` and `local` are IP addresses as Node.js reports them.
+ * Whether epmd treats a peer as local. A local peer has a loopback address or the same address as the server. `remote` and
+ * `local` are IP addresses as Node.js reports them.
  */
 export function isLocalPeer(remote: string | undefined, local: string | undefined): boolean {
   if (remote === undefined) return false;

@@ -21,7 +21,7 @@ import { isLocalPeer, type ServerAction, ServerConnection } from "./server-machi
 export interface EpmdServerOptions extends RegistryLimits {
   /**
    * The IP addresses to listen on, in addition to 127.0.0.1 and ::1. Use `["0.0.0.0", "::"]` for all addresses. Default
-   * `ERL_EPMD_ADDRESS`. If that is not set either, the server listens only on loopback, unlike the real epmd.
+   * `ERL_EPMD_ADDRESS`. If that variable is not set either, the server listens only on loopback, unlike the real epmd.
    */
   readonly addresses?: readonly string[];
   /** The port to listen on, where 0 means any free port. Default `ERL_EPMD_PORT`, or 4369. */
@@ -33,9 +33,15 @@ export interface EpmdServerOptions extends RegistryLimits {
   readonly relaxedCommandCheck?: boolean;
   /** How long a client may take to send its request and read the reply, in milliseconds. Default 60000. */
   readonly packetTimeoutMs?: number;
-  /** The maximum number of connections without a registration. Beyond it, the oldest is closed. Default 256. */
+  /**
+   * The maximum number of connections that have not registered a node. Beyond this limit, the oldest such connection is
+   * closed. Default 256.
+   */
   readonly maxConnections?: number;
-  /** Called when a node from another OS process registers. Other nodes cannot find such a node while this server is down. */
+  /**
+   * Called when a node from another OS process registers. That node then depends on this server, because other nodes cannot
+   * find it while the server is down.
+   */
   readonly onForeignNode?: (name: string) => void;
   readonly logger?: Logger;
   readonly clock?: Clock;
@@ -75,7 +81,7 @@ class EmbeddedEpmd implements EpmdServer {
   readonly #registry: NodeRegistry;
   readonly #seconds: () => number;
   readonly #connections = new Map<number, Connection>();
-  /** Connections without a registration. */
+  /** The connections that have not registered a node. */
   readonly #unregistered: Strangers<Connection>;
   /** The listening sockets, by address. */
   readonly #listeners = new Map<string, Server>();
@@ -92,7 +98,7 @@ class EmbeddedEpmd implements EpmdServer {
       this.#logRefusal(
         oldest,
         "EPMD_TOO_MANY_CONNECTIONS",
-        "Too many connections. The oldest one is closed.",
+        "There are too many connections, so the oldest connection without a registered node was closed.",
       );
       oldest.socket.destroy();
     };
@@ -114,7 +120,9 @@ class EmbeddedEpmd implements EpmdServer {
       .map(({ name, port, creation }) => ({ name: name.toString("utf8"), port, creation }));
   }
 
-  /** Listens on the same port on every address. If that fails for one address, it closes the others too. */
+  /**
+   * Listens on the same port on every address. If one address fails, the listeners on the other addresses are closed too.
+   */
   async listen(wanted: readonly string[], port: number): Promise<void> {
     this.#port = port;
     try {
@@ -153,7 +161,8 @@ class EmbeddedEpmd implements EpmdServer {
         this.#listeners.set(address, listener);
         this.#port = (listener.address() as AddressInfo).port;
       } else if (wanted.includes(address) && !(address === "::" && wanted.includes("0.0.0.0"))) {
-        // A host may lack IPv6, so one address family is enough for loopback and for "all addresses".
+        // The user asked for this address, so it must exist. The exception is "::" together with "0.0.0.0", because a host
+        // may lack IPv6.
         throw listenFailed(address, this.#port, "the host has no such address");
       }
     }
@@ -195,13 +204,14 @@ class EmbeddedEpmd implements EpmdServer {
     const connection: Connection = { id, socket, machine, timer: undefined };
     this.#connections.set(id, connection);
     this.#unregistered.add(connection);
-    // The timeout starts when the connection is accepted, as in OTP 29, so that a slow sender cannot extend it.
+    // The timeout starts when the connection is accepted, as in OTP 29, so a slow sender cannot keep the connection open
+    // longer.
     connection.timer = this.#clock.after(this.#options.packetTimeoutMs ?? 60_000, () => {
       this.#logRefusal(connection, "EPMD_REQUEST_TIMEOUT", "The peer sent no complete request in time.");
       socket.destroy();
     });
     socket.on("data", (chunk) => this.#act(connection, machine.receive(chunk, this.#seconds())));
-    // Errors need no handling here, because a "close" event follows each of them.
+    // Errors need no handling here, because a "close" event follows every error.
     socket.on("error", () => undefined);
     // Free the name immediately, because the same node may already be registering again.
     socket.on("end", () => machine.closed());
@@ -266,7 +276,8 @@ async function listenOn(
   const listener = createServer({ noDelay: true }, onSocket);
   try {
     await new Promise<void>((resolve, reject) => {
-      // This listener is never removed, so that an accept that fails for lack of file descriptors does not crash the process.
+      // Keep this error handler after startup. Otherwise the process would crash if accepting a connection fails, for
+      // example for lack of file descriptors.
       listener.on("error", reject);
       listener.listen({ host: address, port, ipv6Only: true, exclusive: true }, resolve);
     });
@@ -295,15 +306,15 @@ function listenFailed(address: string, port: number, reason: string, cause?: unk
 const LOOPBACK = ["127.0.0.1", "::1"];
 
 /**
- * Adds the loopback addresses to `wanted`, and drops addresses that a wildcard already covers. @throws IsthmusError
- * `EPMD_OPTIONS_INVALID`
+ * Adds the loopback addresses to `wanted`, and drops addresses that a wildcard already covers.
+ * @throws IsthmusError `EPMD_OPTIONS_INVALID`
  */
 function withLoopback(wanted: readonly string[]): string[] {
   const invalid = wanted.find((address) => isIP(address) === 0);
   if (invalid !== undefined) {
     throw epmdError(
       "EPMD_OPTIONS_INVALID",
-      `${JSON.stringify(invalid)} is not an IP address. Give the addresses to listen on as IP addresses.`,
+      `${JSON.stringify(invalid)} is not an IP address. The epmd server can listen only on IP addresses, such as 10.0.0.5.`,
     );
   }
   return [...new Set([...LOOPBACK, ...wanted])].filter((address) => {
@@ -312,7 +323,7 @@ function withLoopback(wanted: readonly string[]): string[] {
   });
 }
 
-/** How many times to look for a port that is free on all addresses, if `port` is 0. */
+/** How many times to look for a port that is free on all addresses when `port` is 0. */
 const FREE_PORT_ATTEMPTS = 20;
 const ENSURE_ATTEMPTS = 3;
 
@@ -321,7 +332,7 @@ const ENSURE_ATTEMPTS = 3;
  *
  * It answers byte for byte like the epmd of OTP 25 to 29, with these differences:
  * - It listens on loopback only by default.
- * - With too many connections it closes the oldest without a registration, not the newest.
+ * - If there are too many connections, it closes the oldest unregistered connection. epmd closes the newest.
  * - It remembers the creations of 1000 unregistered names. epmd remembers 1000 plus its peak number of registered names.
  * - A request's timeout starts when the connection is accepted, as in OTP 29, and does not restart when bytes arrive.
  * - `epmd -kill` ends the server, not the process. There is no socket activation (`-systemd`).

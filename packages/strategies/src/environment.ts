@@ -8,7 +8,10 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const PREFIX = "LIBCLUSTER_";
 const STRATEGY = "LIBCLUSTER_STRATEGY";
-/** The environment variables that skycluster reads and Gigalixir sets, each with its strategy, option and type. */
+/**
+ * The environment variables that the skycluster library reads and the Gigalixir platform sets. Each row also has the
+ * variable's strategy, option and type.
+ */
 const VARIABLES = [
   ["LIBCLUSTER_MULTICAST_PORT", "gossip", "port", "integer"],
   ["LIBCLUSTER_MULTICAST_PORT_IF_ADDR", "gossip", "if_addr", "string"],
@@ -22,8 +25,8 @@ const OLD_GROUP = "230.1.1.251";
 
 /**
  * Builds the topology that skycluster's `LIBCLUSTER_*` variables describe. If `LIBCLUSTER_STRATEGY` is not set, as on
- * Gigalixir, the strategy is inferred from the other variables. If none of them is set, `DNS_CLUSTER_QUERY` gives a
- * dns_cluster topology, as in every new Phoenix application.
+ * Gigalixir, the strategy is inferred from the other variables. If no `LIBCLUSTER_*` variable is set, `DNS_CLUSTER_QUERY` is
+ * used with the `dns-cluster` strategy, as in a new Phoenix application.
  * @returns undefined if none of these variables is set
  * @throws IsthmusError `ENVIRONMENT_INVALID`, which names the variable and never shows its value
  */
@@ -39,7 +42,7 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
   if (!isSet(named) && strategies.length > 1) {
     throw invalid(
       STRATEGY,
-      `is not set, and other LIBCLUSTER_* variables configure both ${strategies.join(" and ")}. Set it to the strategy to use.`,
+      `is not set, and the other LIBCLUSTER_* variables belong to different strategies (${strategies.join(" and ")}). Set ${STRATEGY} to the strategy to use.`,
     );
   }
   const strategy = isSet(named) ? named.replace(/^(Elixir\.|:)/, "") : (strategies[0] as string);
@@ -55,7 +58,7 @@ export function environmentTopology(env: Environment = process.env): TopologySpe
   return { strategy, config };
 }
 
-/** Throws for a `LIBCLUSTER_*` variable that looks like a misspelling of a known one. */
+/** Throws for a `LIBCLUSTER_*` variable that looks like a misspelling of a known variable. */
 function checkNames(env: Environment): void {
   const known: string[] = [STRATEGY, ...VARIABLES.map(([name]) => name)];
   for (const name of Object.keys(env)) {

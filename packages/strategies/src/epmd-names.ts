@@ -33,8 +33,8 @@ export function withEpmdNames(strategy: Strategy): Strategy {
         else if (!latest.ok || !latest.nodes.some(isPattern)) context.report(latest);
         else {
           const discover = async (signal: AbortSignal) => {
-            // The wrapped strategy already obeys `Retry-After`. Passing it on would delay the strategy's next answer a second
-            // time.
+            // Remove `retryAfter` from the error. The wrapped strategy already waits for that time, and this poller must not
+            // wait again.
             if (latest?.ok !== true) throw latest && withoutContext(latest.error, "retryAfter");
             return { ...latest, nodes: await expand(latest.nodes, signal) };
           };
@@ -71,7 +71,8 @@ function expansion({ logger, clock, epmdPort: port }: StrategyContext) {
     return listed;
   });
   /**
-   * Hosts that we have already warned about. The set outlives a poll, because some sources list different hosts each time.
+   * Hosts that we have already warned about. The set is kept across polls, because some sources list different hosts in each
+   * poll.
    */
   const warned = new Set<string>();
   return async (names: readonly string[], signal: AbortSignal): Promise<string[]> => {

@@ -9,7 +9,7 @@ export const STRATEGIES_ERRORS = {
   },
   STRATEGY_UNKNOWN: {
     meaning: "No strategy has this name.",
-    cure: "Use one of the names in the message.",
+    cure: "Use one of the strategy names that the error message lists.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
   DISCOVERY_FAILED: {
@@ -41,12 +41,12 @@ export const STRATEGIES_ERRORS = {
     cure: "Check the network to the node, or raise `connectTimeoutMs`.",
   },
   CONNECT_IGNORED: {
-    meaning: "The BEAM that should make the connection is not running in distributed mode.",
+    meaning: "The BEAM node that was asked to connect to another node is not running in distributed mode.",
     cure: "Start that BEAM with a node name (`--name` or `--sname`).",
   },
   CONNECT_ABORTED: {
     meaning:
-      "A connection attempt was canceled because the topology is stopping or draining, or no longer lists the node.",
+      "A connection attempt was canceled because the topology no longer lists the node, or because the topology is stopping or draining.",
     cure: "No action is needed.",
   },
   DISCONNECT_FAILED: {
@@ -59,7 +59,7 @@ export const STRATEGIES_ERRORS = {
   },
   TOPOLOGY_UNKNOWN: {
     meaning: "No topology has this name.",
-    cure: "Use one of the names in the message.",
+    cure: "Use one of the topology names that the error message lists.",
   },
   CLUSTER_STOPPED: {
     meaning: "The cluster was stopped.",
@@ -95,7 +95,10 @@ export function toIsthmusError(error: unknown, code: StrategiesErrorCode, messag
   return isIsthmusError(error) ? error : strategiesError(code, message, { cause: error });
 }
 
-/** Returns a copy of the error without the context entry `name`, such as `retryAfter`, so that callers do not act on it. */
+/**
+ * Returns a copy of the error without the context entry `name`. Removing `retryAfter`, for example, keeps callers from
+ * waiting.
+ */
 export function withoutContext(error: IsthmusError, name: string): IsthmusError {
   const { [name]: value, ...context } = error.context;
   if (value === undefined) return error;

@@ -2,7 +2,7 @@ import type { IsthmusError, Logger } from "@isthmus/wire";
 
 /** An event of a topology. */
 export type TopologyEvent =
-  /** The set of discovered nodes has changed. It does not include our own node. */
+  /** The set of discovered nodes has changed. That set never includes our own node. */
   | {
       readonly type: "nodes";
       readonly topology: string;
@@ -71,7 +71,10 @@ export type ClusterListener = (event: ClusterEvent) => void;
 export interface EventStreamOptions {
   /** Aborting this signal ends the stream. */
   readonly signal?: AbortSignal;
-  /** How many events may wait for a slow reader. Beyond that, the oldest are replaced by one `overflow` event. @default 1000 */
+  /**
+   * How many events may wait for a slow reader. Beyond this limit, the oldest events are replaced by one `overflow` event.
+   * @default 1000
+   */
   readonly limit?: number;
   /** Whether to start with a `nodeup` for every connected node. @default false */
   readonly snapshot?: boolean;

@@ -7,7 +7,7 @@ import type { Endpoint, Strategy } from "./strategy.ts";
 
 /** A machine, task or container that a platform lists. */
 export interface Instance {
-  /** The instance's address or host name, or undefined if it has none yet. */
+  /** The instance's address or host name, or undefined if the instance has no address yet. */
   readonly host: string | undefined;
   /** The full name or basename of the instance's node, if the platform knows it. */
   readonly node?: string | undefined;
@@ -24,7 +24,7 @@ export interface Instances {
 
 /** The schema of the `use_port` option. */
 export const usePort = about(
-  "Set to `true` if the registered port is the distribution port. Then epmd is not needed.",
+  "Set to `true` if each instance is registered with its node's distribution port. epmd is then not needed.",
   v.optional(flag, false),
 );
 
@@ -36,12 +36,12 @@ export interface InstancesOptions {
   readonly usePort?: boolean;
 }
 
-/** Long enough for a poll that fetches several pages. */
+/** The timeout for one poll. It is generous, because a poll may fetch several pages. */
 const ROUND_TIMEOUT_MS = 60_000;
 
 /**
  * A strategy that polls a platform and builds a node name for each instance.
- * @param wanted describes the query, for the warning when it finds nothing
+ * @param wanted a description of the query, for the warning that no nodes were found
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when the basename is not valid in a node name
  */
 export function instancesStrategy(

@@ -3,7 +3,10 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 
 const NOTHING: JsonObject = {};
 
-/** Returns `value` if it is an object, and an empty object otherwise. Used to read services' responses safely. */
+/**
+ * Returns `value` if it is an object, and an empty object otherwise. This makes it safe to read the fields of an unchecked
+ * response.
+ */
 export function asObject(value: unknown): JsonObject {
   return isObject(value) ? value : NOTHING;
 }
@@ -12,7 +15,10 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Returns the items of a list as objects. Anything else, such as the `null` that Go writes for an empty list, gives `[]`. */
+/**
+ * Returns the items of a list as objects. For any other value it returns `[]`, which also covers the `null` that Go writes
+ * for an empty list.
+ */
 export function asObjects(value: unknown): readonly JsonObject[] {
   return Array.isArray(value) ? value.map(asObject) : [];
 }

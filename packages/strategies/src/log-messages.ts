@@ -8,7 +8,7 @@ export const STRATEGIES_LOG = {
   },
   "cannot list nodes": {
     meaning: "The BEAM node that makes the connections did not return its list of connected nodes.",
-    cure: "Check that the node is running and is not overloaded.",
+    cure: "Check that the BEAM node is running and is not overloaded.",
   },
   "cannot query kubernetes (unauthorized)": {
     meaning: "The API server does not accept the token.",
@@ -31,7 +31,7 @@ export const STRATEGIES_LOG = {
     meaning: "This node's entry could not be removed from Consul or etcd. It will expire after its TTL.",
   },
   "disconnect failed": {
-    meaning: "A node could not be disconnected. This will be retried.",
+    meaning: "A node could not be disconnected. The disconnect will be retried.",
   },
   "discovery complete again": {
     meaning: "All of a strategy's discovery sources are responding again.",
@@ -41,7 +41,8 @@ export const STRATEGIES_LOG = {
     cure: "Check the service that the strategy queries.",
   },
   "discovery incomplete": {
-    meaning: "Some of a strategy's discovery sources are not responding. Their last known nodes are kept.",
+    meaning:
+      "Some of a strategy's discovery sources are not responding. The nodes that these sources last listed are kept.",
     cure: "Check the sources that the log entry names.",
   },
   "discovery works again": {
@@ -57,7 +58,8 @@ export const STRATEGIES_LOG = {
     cure: "Add the resource `endpointslices` in the API group `discovery.k8s.io` to the service account's Role.",
   },
   "endpoints truncated": {
-    meaning: "Kubernetes lists only 1,000 addresses in an Endpoints object.",
+    meaning:
+      "Some pods are missing, because Kubernetes lists at most 1,000 addresses in an Endpoints object.",
     cure: "Set `ip_lookup_mode` to `endpoint_slices`.",
   },
   "event listener failed": {
@@ -69,29 +71,30 @@ export const STRATEGIES_LOG = {
   },
   "gossip packet dropped": {
     meaning:
-      "A packet did not come from a node with the same secret. The `kind` field says what was wrong with it.",
+      "A gossip packet was ignored, because it is not a valid heartbeat from a node with the same secret. The `kind` field gives the reason.",
     cure: "If the sender is one of your nodes, give it the same secret.",
   },
   "gossip rate limit exceeded": {
-    meaning: "The address in `sender` sends far more packets than a node would. The excess is dropped.",
+    meaning:
+      "The address in `sender` sends far more packets than a node would. The extra packets are dropped.",
     cure: "Find out what runs at that address. It may be flooding the network on purpose.",
   },
   "gossip without secret or allowed_nodes": {
-    meaning: "Anyone on the network can make this node dial a name of their choice.",
+    meaning: "Anyone on the network can make this node dial any node name.",
     cure: "Set `secret` or `allowed_nodes`.",
   },
   "heartbeat not sent": {
-    meaning: "A heartbeat could not be sent, so other nodes may conclude that this one has stopped.",
+    meaning: "A heartbeat could not be sent, so other nodes may conclude that this node has stopped.",
     cure: "For `gossip`, check the network. For `postgres`, check the database.",
   },
   "heartbeats sent again": {
-    meaning: "Heartbeats reach the network or the database again.",
+    meaning: "Heartbeats are being sent again after an earlier failure.",
   },
   "host answers again": {
     meaning: "The host's epmd answers again.",
   },
   "host does not answer": {
-    meaning: "The host's epmd does not answer. Its last known nodes are kept.",
+    meaning: "The host's epmd does not answer. The nodes that it last listed are kept.",
     cure: "Check that the host is up and that epmd is running on it.",
   },
   "invalid node name skipped": {
@@ -104,11 +107,11 @@ export const STRATEGIES_LOG = {
   },
   "max_nodes reached": {
     meaning: "The number of known nodes has reached `max_nodes`. Further nodes are ignored.",
-    cure: "Raise `max_nodes`, or set a secret if these nodes are not yours.",
+    cure: "Raise `max_nodes`, or set `secret` if the heartbeats come from nodes that are not yours.",
   },
   "metadata service failed": {
     meaning: "Rancher's metadata service does not answer.",
-    cure: "Check that the container can reach it.",
+    cure: "Check that the container can reach the metadata service.",
   },
   "missing nodes kept": {
     meaning:
@@ -128,7 +131,7 @@ export const STRATEGIES_LOG = {
     cure: "Check whether another application sends notifications on the same channel.",
   },
   "node not in allowed_nodes": {
-    meaning: "A heartbeat names a node that `allowed_nodes` does not match. It is ignored.",
+    meaning: "A heartbeat was ignored, because its node name does not match `allowed_nodes`.",
     cure: "Add the node to `allowed_nodes` if it belongs to the cluster.",
   },
   "pods without host name skipped": {
@@ -147,7 +150,7 @@ export const STRATEGIES_LOG = {
   },
   "source has no node": {
     meaning:
-      "A discovery source found nothing for the query in `wanted`, or only instances without a suitable address.",
+      "A discovery source found no instance with a usable address. The `wanted` field shows the query.",
     cure: "Check the names in the options and the health checks. With Consul, also check the token's permissions.",
   },
   "strategy stop failed": {
@@ -163,7 +166,7 @@ export const STRATEGIES_LOG = {
     cure: "Run the tasks in the `awsvpc` network mode, or use the `cloud-map` or `ec2` strategy.",
   },
   "watch forbidden": {
-    meaning: "The service account is not allowed to watch, so the strategy polls instead.",
+    meaning: "The service account is not allowed to watch for changes, so the strategy polls instead.",
     cure: "Add the verb `watch` to the service account's Role.",
   },
   "watch interrupted": {

@@ -17,7 +17,7 @@ export interface NodesPart {
   remove(): void;
 }
 
-/** Merges the nodes of several lookups into one report. A lookup that fails keeps its last nodes. */
+/** Merges the nodes of several lookups into one report. If a lookup fails, the nodes from its last result are kept. */
 export class MergedNodes {
   readonly #context: StrategyContext;
   readonly #parts = new Set<Part>();
@@ -28,8 +28,9 @@ export class MergedNodes {
   }
 
   /**
-   * Adds a lookup. @param nodes its initial nodes. Pass `[]` if it only reports failures, so that the merged result does not
-   * wait for it.
+   * Adds a lookup.
+   * @param nodes the lookup's initial nodes. Pass `[]` for a lookup that reports only failures. Otherwise the merged result
+   * would wait for that lookup's first list.
    */
   add(nodes?: readonly string[]): NodesPart {
     const part: Part = { nodes, error: undefined };
@@ -48,7 +49,8 @@ export class MergedNodes {
     if (discovery.ok) Object.assign(part, { nodes: discovery.nodes, endpoints: discovery.endpoints });
     else if (this.#context.compat) part.nodes = [];
     else if (this.#context.keepsConnections && discovery.error.context["empty"] && this.#hasOthers(part))
-      // Only this lookup is empty. Remove the error's `empty` flag, so that the other lookups' nodes are kept.
+      // The error's `empty` flag would make the topology forget nodes. Remove the flag, because the other lookups may still
+      // have nodes.
       Object.assign(part, {
         nodes: [],
         endpoints: undefined,

@@ -50,9 +50,9 @@ export type NamePattern = string | RegExp;
 
 const MAX_PATTERN_LENGTH = 255;
 
-/** A list of patterns, one of which a name must match. */
+/** The schema for a list of name patterns. A name must match at least one pattern. */
 export const namePatterns = list(
-  parsed<NamePattern>("a pattern, in which * matches any characters", (value) =>
+  parsed<NamePattern>("a pattern in which * matches any characters", (value) =>
     value instanceof RegExp ||
     (typeof value === "string" && value !== "" && value.length <= MAX_PATTERN_LENGTH)
       ? value
@@ -62,7 +62,7 @@ export const namePatterns = list(
 
 /** The description of the `node_basename` option, shared by all strategies. */
 export const BASENAME =
-  "The part of the node names before `@`. With a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
+  "The part of the node names before `@`. If you write a pattern such as `shop-*` or a list such as `shop,web`, each host's epmd is asked for matching nodes.";
 
 /** One or more basenames, normalized to a single comma-separated string. */
 export const basenames = parsed("a non-empty string, or a list of strings", (value) =>
@@ -74,7 +74,7 @@ export const basenames = parsed("a non-empty string, or a list of strings", (val
   ),
 );
 
-/** The optional form of `node_basename`. */
+/** The schema for `node_basename` in strategies where the option defaults to our own node's basename. */
 export const ownBasename = about(`${BASENAME} Default: this node's basename.`, v.optional(basenames));
 
 /** Whether `name` matches one of `patterns`. If `patterns` is undefined, every name matches. */
@@ -88,7 +88,7 @@ export function matchesAny(name: string, patterns: readonly NamePattern[] | unde
   );
 }
 
-/** Matches a glob. It backtracks only to the last `*`, so it takes at most pattern length times name length steps. */
+/** Matches a name against a glob. Backtracking goes only to the last `*`, so the time is O(pattern length × name length). */
 function matches(pattern: string, name: string): boolean {
   let p = 0;
   let star = -1;

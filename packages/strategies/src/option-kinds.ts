@@ -1,8 +1,12 @@
-// `option` lets a strategy's author describe options without importing valibot. It is a thin layer over schemas.ts.
+// Defines `option`, which lets a strategy's author describe options without importing valibot. It is a thin layer over
+// schemas.ts.
 import * as v from "valibot";
 import * as schemas from "./schemas.ts";
 
-/** Describes the values that an option accepts, and how to parse them. Create one with the functions in {@link option}. */
+/**
+ * Describes the values that an option accepts, and how to parse them. Use the functions in {@link option} to create an
+ * `OptionKind`.
+ */
 export interface OptionKind<T> {
   /** Completes the sentence "NAME must be ...". */
   readonly expected: string;
@@ -29,7 +33,7 @@ type Made<T, C> = C extends { readonly default: T } ? DefaultedOption<T> : Requi
 interface Common<T> {
   /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
   readonly aliases?: readonly string[];
-  /** The default value. An option that has one is not required. */
+  /** The default value. An option with a default is not required. */
   readonly default?: T;
   readonly secret?: boolean;
 }
@@ -91,7 +95,7 @@ export const option = {
   /** A function. Its arguments and result are not checked. */
   // biome-ignore lint/suspicious/noExplicitAny: any function's type
   fn: <F extends (...args: any[]) => unknown>() => of(schemas.fn<F>(), {}) as RequiredOption<F>,
-  /** Any value that `parse` accepts by returning something other than undefined. */
+  /** A custom kind of option. The `parse` function returns the parsed value, or undefined if the input is invalid. */
   any: kind,
   /** Makes an option optional, without a default. */
   optional<T>(given: OptionKind<T>): DefaultedOption<T | undefined> {

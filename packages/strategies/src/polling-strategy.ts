@@ -11,7 +11,7 @@ export interface PollAnswer {
   readonly endpoints?: Endpoints;
   /** Overrides the delay before the next poll, in milliseconds. */
   readonly nextMs?: number;
-  /** How many machines or tasks the source listed. It is logged with the warning that no nodes were found. */
+  /** How many machines or tasks the source listed. This number is logged with the warning that no nodes were found. */
   readonly instances?: number;
 }
 
@@ -22,18 +22,22 @@ export interface PollOptions {
   /** A poll that takes longer than this many milliseconds is aborted and counts as failed. @default 15000 */
   readonly timeoutMs?: number;
   /**
-   * A description of the query. If it is set, a warning is logged when the query finds no nodes, since it may be misspelled.
+   * A description of the query. If it is set and the query finds no nodes, a warning is logged, because the query may have a
+   * typo.
    */
   readonly wanted?: string | undefined;
   /** Finds the nodes. A rejection is reported as a failure. */
   discover(signal: AbortSignal): Promise<PollAnswer>;
-  /** A number in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1), for jitter. @default Math.random */
   readonly random?: () => number;
 }
 
 /** A running polling loop. Each poll is called a round. */
 export interface Polling {
-  /** Polls now. If a poll is running or the service has sent `Retry-After`, the new poll starts as soon as that is over. */
+  /**
+   * Polls now. If a poll is already running or the service has sent `Retry-After`, the new poll waits until that poll or
+   * delay ends.
+   */
   refresh(): void;
   /** Stops polling and aborts the current poll. Resolves when that poll has ended. */
   stop(): Promise<void>;
@@ -50,7 +54,10 @@ export function startPolling(context: StrategyContext, options: PollOptions): Po
   return new PollLoop(context, options);
 }
 
-/** A strategy that only polls. @param options may be a function, for a source that needs the context */
+/**
+ * Creates a strategy that polls a source.
+ * @param options the polling options, or a function that builds them from the strategy's context
+ */
 export function pollingStrategy(
   options: PollOptions | ((context: StrategyContext) => PollOptions),
 ): Strategy {

@@ -14,9 +14,9 @@ export interface Registration {
 const WITHDRAW_MS = 2000;
 
 /**
- * A strategy that looks up nodes in a registry, and keeps our own node registered there. It renews `registration` three
- * times within each time to live (TTL), and stops when our node begins to shut down.
- * @param lookUp starts the lookups, and adds each of them to `merged`
+ * A strategy that looks up nodes in a registry, and keeps our own node registered there. The registration is renewed three
+ * times per time to live (TTL), until our node begins to shut down.
+ * @param lookUp starts the lookups, and adds each lookup to `merged`
  */
 export function registryStrategy(
   lookUp: (merged: MergedNodes) => Polling[],

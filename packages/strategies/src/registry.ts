@@ -5,7 +5,9 @@ import { strategiesError } from "./errors.ts";
 // biome-ignore lint/suspicious/noExplicitAny: each factory has options of its own
 type Load = () => Promise<StrategyFactory<any>>;
 
-/** For each strategy, the function that loads it and its module names in libcluster and other Elixir libraries. */
+/**
+ * Maps each strategy's name to its loader function, followed by its module names in libcluster and other Elixir libraries.
+ */
 const STRATEGIES: Readonly<Record<string, readonly [load: Load, ...modules: string[]]>> = {
   epmd: [async () => (await import("./epmd/index.ts")).epmd, "Cluster.Strategy.Epmd"],
   "local-epmd": [async () => (await import("./local-epmd/index.ts")).localEpmd, "Cluster.Strategy.LocalEpmd"],

@@ -1,17 +1,18 @@
 import * as v from "valibot";
 import { isObject, type JsonObject } from "./json.ts";
 
-// The valibot schemas for single values. Strategy options and the CLI's configuration files are both built from them, so a boolean or a
-// port is written the same way everywhere. Each message continues a sentence that starts with the option's name.
+// The valibot schemas for single values. Strategy options and the CLI's configuration files both use these schemas, so a
+// boolean or a port is written the same way everywhere. Each error message, such as "must be a port", is printed after the
+// option's name.
 
-/** A schema that reads any input as a `T`. */
+/** A schema that validates an unknown input and converts it to a `T`. */
 export type Schema<T> = v.GenericSchema<unknown, T>;
 
 /** Documentation and other metadata that {@link about} attaches to a schema. */
 export interface OptionFacts {
   /**
-   * The text for `isthmus explain`, editors and the reference. If the schema has no default value, the text explains the
-   * default.
+   * The description that `isthmus explain`, editors and the reference documentation show. If the schema has no default
+   * value, the description must say what happens when the option is omitted.
    */
   readonly description?: string;
   /** Other accepted names, such as libcluster's. You do not need to list snake_case forms. */
@@ -31,7 +32,7 @@ export function about<T extends v.GenericSchema>(description: string, schema: T,
   return { ...schema, description, ...more };
 }
 
-/** Validates a value, with messages that never quote it. */
+/** Validates a value. The error messages never include the value, which may be a secret. */
 export function check<T>(schema: Schema<T>, value: unknown): v.SafeParseResult<Schema<T>> {
   // Replace valibot's default messages, because they show the value, which may be a secret.
   const message = ({ expected, type }: v.BaseIssue<unknown>) => `must be ${expected ?? `a valid ${type}`}.`;
@@ -49,7 +50,7 @@ export function expectedBy(schema: v.GenericSchema): string {
   return check(schema, Symbol()).issues?.[0].message.replace(/^must be |\.$/g, "") ?? "a value";
 }
 
-/** Any value that `parse` accepts by returning something other than undefined. */
+/** Builds a schema from a `parse` function, which returns the parsed value, or undefined if the input is invalid. */
 export function parsed<T>(expected: string, parse: (value: unknown) => T | undefined): Schema<T> {
   return v.pipe(
     v.unknown(),
@@ -97,7 +98,7 @@ export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
   return whole(min, max, "a whole number of milliseconds");
 }
 
-/** Accepts a number of milliseconds, or libcluster's `infinity`, which is replaced with the value of `endless`. */
+/** Extends a schema for milliseconds so that it also accepts libcluster's `infinity`, which is parsed as `endless`. */
 export function orInfinity<T>(schema: Schema<number>, endless: T): Schema<number | T> {
   return parsed("a number of milliseconds, or infinity", (value) =>
     value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"
@@ -122,9 +123,9 @@ export function oneOf<const W extends string>(words: readonly W[]): Schema<W> {
   );
 }
 
-/** An HTTP URL without user and password. */
+/** An HTTP URL without a user name or password. */
 export function httpUrl(mayHaveQuery = false): Schema<string> {
-  const message = "must be an http or https URL without user and password.";
+  const message = "must be an http or https URL without a user name or password.";
   const fits = (value: string): boolean => {
     if (!URL.canParse(value)) return false;
     const { protocol, username, password, search, hash } = new URL(value);
@@ -152,7 +153,7 @@ export const anyMap = v.custom<JsonObject>(isObject, "must be a map of options."
 /** A program and its arguments. */
 export const commandLine: Schema<readonly string[]> = Object.assign(list(text), { holds: "command" });
 
-/** A map of names to strings. Numbers and booleans are converted, because that is how YAML reads unquoted values. */
+/** A map of names to strings. Numbers and booleans are converted to strings, so that they need no quotes in YAML. */
 export const textMap: Schema<Readonly<Record<string, string>>> = Object.assign(
   parsed("a map of names to strings", (value) => {
     const entries = isObject(value) ? Object.entries(value) : undefined;

@@ -8,11 +8,11 @@ export interface Endpoint {
   readonly port?: number | undefined;
 }
 
-/** Endpoints by node name, for the nodes whose address or port the source knows. */
+/** Maps node names to endpoints. It contains only the nodes whose address or port the discovery source knows. */
 export type Endpoints = Readonly<Record<string, Endpoint>>;
 
 /**
- * What a strategy reports: the nodes, or the reason why it could not find them. The list is complete unless it is marked
+ * What a strategy reports: the nodes, or the reason why discovery failed. The list is complete unless it is marked
  * `partial`.
  */
 export type Discovery =
@@ -26,7 +26,7 @@ export type Discovery =
 
 /** What a strategy receives when it starts, including the function through which it reports nodes. */
 export interface StrategyContext {
-  /** Our own node name, as `name@host`. A strategy may include it in its results, but it is never dialed. */
+  /** Our own node name, as `name@host`. A strategy may include it in its results, but our own node is never dialed. */
   readonly self: string;
   /**
    * Reports the current result. It may be called at any time and any number of times, but calls are ignored once
@@ -34,17 +34,18 @@ export interface StrategyContext {
    */
   report(discovery: Discovery): void;
   readonly logger: Logger;
-  /** The clock for all delays, so that tests need not wait. */
+  /** The clock for all timers. Tests can replace it with a fake clock. */
   readonly clock: Clock;
   /** Aborted when the strategy must stop. */
   readonly signal: AbortSignal;
   /**
-   * Whether to behave like libcluster where the two differ, such as by reporting an empty list instead of a failure.
+   * Whether to imitate libcluster wherever Isthmus normally differs from it. For example, some failures are then reported as
+   * an empty list.
    */
   readonly compat: boolean;
   /**
-   * Whether connections stay open no matter what is reported. If so, a strategy does not need to keep reporting nodes
-   * that it is unsure about.
+   * Whether connections stay open even if the strategy stops reporting their nodes. If so, the strategy can safely omit
+   * nodes that it is unsure about.
    * @default false
    */
   readonly keepsConnections?: boolean;
@@ -64,7 +65,7 @@ export interface Strategy {
   refresh?(): void;
   /** Called when our node is about to leave. Stops announcing the node and deregisters it. */
   drain?(): void;
-  /** Stops everything that was started. */
+  /** Stops discovery, and releases the strategy's timers and connections. */
   stop(): Promise<void>;
 }
 
@@ -81,7 +82,7 @@ export interface ClusterHooks {
   connect(node: string, signal: AbortSignal, endpoint?: Endpoint): Promise<void>;
   /** Disconnects a node. If the promise rejects, the disconnect is retried at the next periodic check. */
   disconnect(node: string): Promise<void>;
-  /** Returns all connected nodes, including hidden ones. It is called every `intervalMs`, and must not throw. */
+  /** Returns all connected nodes, including hidden nodes. This hook is called every `intervalMs`, and must not throw. */
   listNodes(): readonly string[];
   /**
    * Checks whether a connected node responds. A node that discovery no longer lists is checked once, and disconnected
@@ -95,7 +96,7 @@ export interface ClusterHooks {
    */
   onNodeUp?(listener: (node: string) => void): () => void;
   /**
-   * Calls `listener` for each lost connection, even one that is replaced at once. Without this hook, lost connections are
+   * Calls `listener` for each lost connection, even if the node reconnects at once. Without this hook, lost connections are
    * noticed at the next periodic call to `listNodes`.
    * @returns a function that unsubscribes
    */

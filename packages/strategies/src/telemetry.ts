@@ -4,7 +4,7 @@ import type { IsthmusError } from "@isthmus/wire";
 /** The message published on the `connectOk` and `disconnectOk` channels. */
 export interface TelemetryDone {
   readonly node: string;
-  /** The topologies that list the node, or that listed it before the disconnect. */
+  /** The topologies that list the node. For a disconnect, the topologies that used to list it. */
   readonly topologies: readonly string[];
   readonly durationMs: number;
 }
@@ -13,7 +13,10 @@ export interface TelemetryDone {
 export interface TelemetryFailed {
   readonly node: string;
   readonly topologies: readonly string[];
-  /** For a failed connect, libcluster's name for the reason. For a failed disconnect, the error message. */
+  /**
+   * Why the operation failed. A failed connect has libcluster's name for the reason, and a failed disconnect has the error
+   * message.
+   */
   readonly reason: "unreachable" | "not_part_of_network" | (string & {});
   readonly error: IsthmusError;
 }
@@ -53,9 +56,9 @@ export const TELEMETRY_CHANNELS = {
   discoveryOk: "isthmus:discovery:ok",
   /** A strategy reported a failure. The message is a {@link TelemetryDiscoveryFailed}. */
   discoveryError: "isthmus:discovery:error",
-  /** Any node connected, whichever side dialed. The message is a {@link TelemetryNode}. */
+  /** A node connected, whichever side dialed. The message is a {@link TelemetryNode}. */
   nodeUp: "isthmus:node:up",
-  /** Any node disconnected. The message is a {@link TelemetryNode}. */
+  /** A node disconnected, for any reason. The message is a {@link TelemetryNode}. */
   nodeDown: "isthmus:node:down",
 } as const;
 

@@ -38,7 +38,7 @@ export async function readTextFile(path: string): Promise<string | undefined> {
 /** Reads a file synchronously, for use while options are being checked. @throws Error whose message gives the reason */
 export function readTextFileSync(path: string): string {
   const stats = statSync(path);
-  // A device such as /dev/zero has size 0 but no end.
+  // Reject devices, because a device such as /dev/zero reports a size of 0 but never ends.
   if (stats.isCharacterDevice()) throw new TypeError("it is a device, not a file");
   if (stats.size > MAX_FILE_BYTES) throw new RangeError(TOO_LARGE);
   return decoded(readFileSync(path));
@@ -50,7 +50,7 @@ function decoded(bytes: Buffer): string {
   return text;
 }
 
-/** Reads a file. @throws IsthmusError `DISCOVERY_FAILED`, also when it does not exist */
+/** Reads a file. @throws IsthmusError `DISCOVERY_FAILED` if the file is missing or cannot be read */
 export async function requiredFile(path: string): Promise<string> {
   const text = await readTextFile(path);
   if (text !== undefined) return text;

@@ -20,17 +20,18 @@ export interface ConnectingOptions {
   readonly backoff?: BackoffOptions;
   /**
    * How often to check that the discovered nodes are connected, in milliseconds. Changes that the hooks report are handled
-   * immediately. @default 5000
+   * immediately.
+   * @default 5000
    */
   readonly intervalMs?: number;
   /** How many connection attempts may run at once. @default 64 */
   readonly maxDials?: number;
   /** The timeout for one attempt, in milliseconds. @default 30000 */
   readonly connectTimeoutMs?: number;
-  /** @default warnings and errors go to stderr */
+  /** Where to log. @default a logger that writes warnings and errors to stderr */
   readonly logger?: Logger;
   readonly clock?: Clock;
-  /** A number in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1), for jitter. @default Math.random */
   readonly random?: () => number;
 }
 
@@ -40,7 +41,7 @@ export interface RemovalOptions {
   readonly removal?: Removal;
   /**
    * Which discovery results must be confirmed before nodes are removed. It has no effect with `removal: "when_lost"`.
-   * @default an empty result is trusted once it has come three times in a row, or after 30 s
+   * @default an empty result is trusted once discovery has returned it three times in a row, or after 30 s
    */
   readonly guard?: ShrinkGuardOptions;
   /**
@@ -51,7 +52,7 @@ export interface RemovalOptions {
   readonly compat?: boolean;
 }
 
-/** A strategy, the node that it connects, and the rules for dialing and removing nodes. */
+/** The settings of a topology: its discovery strategy, our own node, and the rules for dialing and removing other nodes. */
 export interface TopologyOptions extends ConnectingOptions, RemovalOptions, Connector {
   /** The topology's name, for logs and events. */
   readonly name: string;
@@ -62,8 +63,8 @@ export interface TopologyOptions extends ConnectingOptions, RemovalOptions, Conn
 export interface TopologyNode {
   readonly node: string;
   /**
-   * A `waiting` node is waiting for its next attempt, or for other attempts to finish. An `idle` node is not dialed
-   * because we are draining.
+   * A `waiting` node will be dialed after its backoff, or once fewer than `maxDials` attempts are running. An `idle` node is
+   * not dialed, because the topology is draining.
    */
   readonly state: "connected" | "connecting" | "waiting" | "idle";
   /** The number of failed attempts since the node was last connected. */
@@ -82,7 +83,8 @@ export interface TopologyStatus {
   /** Nodes that were missing from the last discovery result, but are kept until later results confirm that they are gone. */
   readonly kept: readonly string[];
   /**
-   * Connected nodes that discovery no longer lists. They are in their grace period, or are kept until they disconnect.
+   * Connected nodes that discovery no longer lists. Each stays connected until its grace period ends or it disconnects by
+   * itself.
    */
   readonly leaving: readonly string[];
   /** Milliseconds since the last discovery result. Undefined before the first one. */
@@ -95,16 +97,16 @@ export interface TopologyStatus {
 export interface Topology extends AsyncDisposable {
   /** The topology's current nodes, and the last error. */
   status(): TopologyStatus;
-  /** Asks the strategy again, and dials every missing node regardless of its backoff. */
+  /** Queries the strategy again, and dials every disconnected node without waiting for its backoff. */
   refresh(): void;
   /**
-   * Prepares our node to leave. No more nodes are dialed or disconnected, so a peer that disconnects from us is not
-   * reconnected. Discovery continues, but no longer announces our node. This cannot be undone.
+   * Prepares our node to leave the cluster. The topology stops dialing and disconnecting nodes, so a peer that disconnects
+   * stays disconnected. Discovery continues, but no longer announces our node. This cannot be undone.
    */
   drain(): void;
   /**
-   * Calls `listener` for every event. Call it right after {@link startTopology} to miss none. @returns a function that
-   * unsubscribes
+   * Calls `listener` for every event. If you call this right after {@link startTopology}, you miss no events.
+   * @returns a function that unsubscribes
    */
   on(listener: TopologyListener): () => void;
   /** Iterates over future events until `signal` is aborted, the caller leaves the loop, or the topology stops. */
@@ -121,12 +123,12 @@ export interface Topology extends AsyncDisposable {
 const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 500, maxMs: 15_000 };
 
 /**
- * Keeps the nodes that a strategy discovers connected. All missing nodes are dialed concurrently, each with its own
- * backoff. A failed discovery changes nothing.
+ * Connects to the nodes that a strategy discovers, and keeps them connected. All disconnected nodes are dialed concurrently,
+ * each with its own backoff. A failed discovery changes nothing.
  *
- * Successful connections are logged only at debug or info level, because the node or hooks usually log them. A failed attempt
- * is logged as `cannot connect`. A new error is a warning, and a repeated error is logged at info level on the 2nd, 4th,
- * 8th... attempt.
+ * Successful connections are logged only at debug or info level, because the node or hooks usually log them. A failed
+ * attempt is logged as `cannot connect`. A new error is logged as a warning. A repeated error is logged at info level on
+ * attempts 2, 4, 8 and so on.
  */
 export function startTopology(options: TopologyOptions): Topology {
   const { name, strategy, compat = false } = options;

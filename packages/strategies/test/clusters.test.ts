@@ -335,11 +335,7 @@ describe("the specification of a topology", () => {
   it.each([
     [{ strategy: "nowhere" }, "STRATEGY_UNKNOWN", /no strategy "nowhere"/],
     [{}, "STRATEGY_OPTIONS_INVALID", /The option strategy of the topology one is missing/],
-    [
-      { strategy: 7 },
-      "STRATEGY_OPTIONS_INVALID",
-      /strategy of the topology one must be the name of a strategy/,
-    ],
+    [{ strategy: 7 }, "STRATEGY_OPTIONS_INVALID", /strategy of the topology one must be a strategy name/],
     [{ strategy: shop, confg: {} }, "STRATEGY_OPTIONS_INVALID", /confg .* Did you mean config\?/],
     [{ strategy: shop, config: { node: [] } }, "STRATEGY_OPTIONS_INVALID", /node is not an option of shop/],
     [{ strategy: shop, removal: "later" }, "STRATEGY_OPTIONS_INVALID", /removal of the topology one/],

@@ -61,7 +61,7 @@ describe("the topology of the environment", () => {
   it.each<[Environment, RegExp]>([
     [
       { ...kubernetes, LIBCLUSTER_MULTICAST_TTL: "1" },
-      /LIBCLUSTER_STRATEGY is not set, and other LIBCLUSTER_\* variables configure both gossip and kubernetes/,
+      /LIBCLUSTER_STRATEGY is not set, and the other LIBCLUSTER_\* variables belong to different strategies \(gossip and kubernetes\)/,
     ],
     [{ LIBCLUSTER_MULTICAST_PORT: "hunter2" }, /LIBCLUSTER_MULTICAST_PORT must be a whole number/],
     [{ LIBCLUSTER_STRATGY: "hunter2" }, /LIBCLUSTER_STRATGY is unknown. Did you mean LIBCLUSTER_STRATEGY\?/],

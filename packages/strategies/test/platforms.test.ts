@@ -347,7 +347,7 @@ it.each<[string, object, RegExp]>([
   ["gce", {}, /Set labels or filter/],
   ["ecs", { service: [] }, /is an empty list/],
   ["nomad", { service: "a", base_url: "nomad:4646" }, /not a valid URL/],
-  ["etcd", { prefix: "/a", username: "u" }, /Set both/],
+  ["etcd", { prefix: "/a", username: "u" }, /needs username and password together/],
   ["custom", { file: "a", name_path: "name" }, /Set path/],
 ])("%s refuses %j", async (name, options, message) => {
   const factory = await loadStrategy(name);

@@ -1,8 +1,8 @@
 // A client for the AWS APIs that speak JSON (ECS and Cloud Map), built on the SDK for EC2.
 //
 // Users install one package, `@aws-sdk/client-ec2`, for all AWS strategies. Every AWS client reads the environment in the
-// same way, so the EC2 client supplies the region, the credentials, request signing, a configured endpoint, FIPS, dual-stack
-// and the region's domain. This file only substitutes the service's name.
+// same way, so we can take the region, credentials, request signer and endpoint settings from the EC2 client. This file only
+// substitutes the service's name.
 
 import { loadOptional } from "@isthmus/wire";
 import * as v from "valibot";
@@ -14,11 +14,11 @@ import { about, httpUrl, text } from "../schemas.ts";
 /** The options that all AWS strategies share. */
 export const AWS_OPTIONS = {
   region: about(
-    "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, or the region of the AWS profile.",
+    "The AWS region. Default: `AWS_REGION`, then `AWS_DEFAULT_REGION`, then the AWS profile's region.",
     v.optional(text),
   ),
   endpoint: about(
-    "The URL of the API, such as a VPC endpoint. Default: the URL that the AWS SDK would use, which follows `AWS_ENDPOINT_URL`, `AWS_USE_FIPS_ENDPOINT` and its other settings.",
+    "The URL of the API, such as a VPC endpoint. Default: the URL that the AWS SDK would use, based on settings such as `AWS_ENDPOINT_URL` and `AWS_USE_FIPS_ENDPOINT`.",
     v.optional(httpUrl()),
   ),
 };
@@ -37,7 +37,7 @@ export interface AwsService {
   readonly target: string;
 }
 
-/** Calls an action. @throws IsthmusError `DISCOVERY_FAILED` without credentials, and the errors of `httpJson` */
+/** Calls an action. @throws IsthmusError `DISCOVERY_FAILED` if no credentials are found, and the errors of `httpJson` */
 export type AwsCall = (action: string, input: object, signal: AbortSignal) => Promise<JsonObject>;
 
 /** The part of the SDK's signer that we use. */
@@ -52,7 +52,8 @@ interface AwsOptions {
 
 /**
  * Returns the service's URL and a request signer, without sending a request to the service.
- * @throws IsthmusError `PEER_DEPENDENCY_MISSING`; `DISCOVERY_FAILED` without a region or with invalid AWS settings
+ * @throws IsthmusError `PEER_DEPENDENCY_MISSING`, or `DISCOVERY_FAILED` if the region is missing or the AWS settings are
+ * invalid
  */
 export async function locateAws(
   service: AwsService,
@@ -82,7 +83,10 @@ export async function locateAws(
   }
 }
 
-/** Returns a function that sends signed requests to the service. @throws IsthmusError as {@link locateAws} */
+/**
+ * Returns a function that sends signed requests to the service.
+ * @throws IsthmusError the same errors as {@link locateAws}
+ */
 export async function awsApi(service: AwsService, options: AwsOptions): Promise<AwsCall> {
   const { url, signer } = await locateAws(service, options);
   return async (action, input, signal) => {

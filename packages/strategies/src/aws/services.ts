@@ -8,7 +8,7 @@ export const ECS: AwsService = {
   target: "AmazonEC2ContainerServiceV20141113",
 };
 
-/** `DiscoverInstances` is served by the hosts that start with `data-`. */
+/** AWS Cloud Map. Its `DiscoverInstances` action is served by separate hosts, whose names start with `data-`. */
 export const CLOUD_MAP: AwsService = {
   strategy: "cloud-map",
   id: "ServiceDiscovery",

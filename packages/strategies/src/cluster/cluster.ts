@@ -18,7 +18,7 @@ export interface ClusterOptions extends ConnectingOptions, Connector {
   /** The topologies by name, like libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
   /**
-   * The default `compat` setting for topologies. It also makes the delay between connection attempts fixed.
+   * The default `compat` setting for topologies. If true, the delay between connection attempts is also constant.
    * @default false
    */
   readonly compat?: boolean;
@@ -37,8 +37,8 @@ export interface ClusterStatus {
 /**
  * Several topologies that share connections. Created by {@link startCluster}.
  *
- * A node that two topologies list is dialed only once. It stays connected until neither topology lists it. The `removal`
- * setting of the topology that dropped it last then decides whether it is disconnected.
+ * A node that two topologies list is dialed only once. The node stays connected until neither topology lists it. The last
+ * topology to drop the node then applies its `removal` setting.
  */
 export interface Cluster extends AsyncDisposable {
   /** @throws IsthmusError `TOPOLOGY_EXISTS`, `CLUSTER_STOPPED`, `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN` */
@@ -60,12 +60,13 @@ export interface Cluster extends AsyncDisposable {
   /** Whether a topology keeps `node` connected. */
   dials(node: string): boolean;
   /**
-   * Whether `node` is still connected although discovery no longer lists it. @param besides the name of a topology to ignore
+   * Whether `node` is still connected although discovery no longer lists it.
+   * @param besides the name of a topology to ignore
    */
   isLeaving(node: string, besides?: string): boolean;
   /** Where `node` listens, if discovery has reported that. */
   endpointOf(node: string): Endpoint | undefined;
-  /** Queries all strategies again, and dials every missing node without waiting for its backoff. */
+  /** Queries all strategies again, and dials every disconnected node without waiting for its backoff. */
   refresh(): void;
   /** Drains every topology. See {@link Topology.drain}. */
   drain(): void;
@@ -125,7 +126,7 @@ class RunningCluster implements Cluster {
   readonly #topologies = new Map<string, Running>();
   /** Names of topologies whose strategy is being created. */
   readonly #starting = new Set<string>();
-  /** Removed topologies with nodes in their grace period. */
+  /** Topologies that were removed, but still have nodes waiting out their grace period before the disconnect. */
   readonly #removed = new Set<RunningTopology>();
   #draining = false;
   #stopped: Promise<void> | undefined;
@@ -141,7 +142,7 @@ class RunningCluster implements Cluster {
   async add(name: string, specification: TopologySpecification): Promise<void> {
     this.#requireRunning();
     if (this.#topologies.has(name) || this.#starting.has(name)) {
-      const message = `The topology ${name} already exists. Replace it, or remove it first.`;
+      const message = `The topology ${name} already exists. Call replace() to change it, or remove it before adding it again.`;
       throw strategiesError("TOPOLOGY_EXISTS", message, { context: { topology: name } });
     }
     this.#starting.add(name);
@@ -263,7 +264,8 @@ class RunningCluster implements Cluster {
   #connectionsOf(hooks: ClusterHooks): Connections {
     const known = this.#connections.get(hooks);
     if (known !== undefined) return known;
-    // Only the cluster's default hooks emit node events. Otherwise a node could be reported twice.
+    // Only connections that use the cluster's default hooks emit `nodeup` and `nodedown`. Otherwise a node could be reported
+    // twice.
     const own = hooks === this.#hooks;
     const onNode = own ? (event: ClusterEvent) => this.#hub.emit(event) : () => undefined;
     const connections = new Connections({ ...this.#connecting, hooks, onNode });

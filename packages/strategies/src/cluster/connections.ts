@@ -1,9 +1,9 @@
 // Keeps the nodes that topologies have discovered (the "wanted" nodes) connected. A topology that wants a node is its
 // "owner".
 //
-// Each wanted node has one Dialer, which its owners share. An owner that no longer wants a node either releases it or marks
-// it as leaving. A leaving node stays connected but is not redialed. The hooks may miss a change, so a periodic check also
-// compares the wanted nodes with the connected nodes.
+// Each wanted node has one Dialer, which its owners share. An owner that no longer wants a node either releases the node or
+// marks the node as leaving. A leaving node stays connected but is not redialed. The hooks may miss a change, so a periodic
+// check also compares the wanted nodes with the connected nodes.
 
 import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import type { RetryDelays } from "@isthmus/wire/internal";
@@ -50,19 +50,19 @@ interface Entry {
   readonly wanting: Set<ConnectionOwner>;
   /** The topologies that no longer list the node, but keep its current connection open. */
   readonly keeping: Set<ConnectionOwner>;
-  /** The topology that released the node last, if that topology asked for a disconnect. */
+  /** The last topology to release the node. It is set only if that topology asked for the node to be disconnected. */
   disconnectFor: ConnectionOwner | undefined;
 }
 
 /**
- * The connections that topologies share: one dialer for each wanted node. A node is disconnected when its last owner
- * releases it.
+ * The connections that topologies share. Each discovered node has one dialer. A node is disconnected only when no topology
+ * needs it any more.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #up: Set<string>;
-  /** Nodes that should be disconnected and are still connected. */
+  /** Nodes that we have decided to disconnect, but that are still connected. */
   readonly #unwanted = new Map<string, { readonly owner: ConnectionOwner; busy: boolean }>();
   readonly #dialerEvents: DialerEvents;
   readonly #unsubscribe: ((() => void) | undefined)[];
@@ -99,7 +99,7 @@ export class Connections {
     return this.#up;
   }
 
-  /** The number of nodes that a topology owns or that still have to be disconnected. */
+  /** The number of nodes that a topology still needs, plus the nodes that are waiting to be disconnected. */
   get size(): number {
     return this.#entries.size + this.#unwanted.size;
   }
@@ -112,7 +112,7 @@ export class Connections {
     return { state, attempts, error: error?.code, retryMs };
   }
 
-  /** Keeps `nodes` connected for `owner`. */
+  /** Dials `nodes` and keeps them connected on behalf of the topology `owner`. */
   claim(nodes: readonly string[], owner: ConnectionOwner): void {
     for (const node of nodes) {
       let entry = this.#entries.get(node);
@@ -127,7 +127,7 @@ export class Connections {
         if (this.#draining) entry.dialer.pause();
       }
       this.#unwanted.delete(node);
-      // If the node is already connected, tell a topology that claims it for the first time.
+      // If the node is already connected and is new to this topology, notify the topology of the connection now.
       const known = entry.keeping.delete(owner) || entry.wanting.has(owner);
       const joins = !known && entry.dialer.state === "connected";
       entry.wanting.add(owner);
@@ -158,8 +158,8 @@ export class Connections {
   }
 
   /**
-   * Disconnects a node that discovery no longer lists if it does not respond. Otherwise, a node that died without closing its
-   * connection would stay connected until the tick timeout.
+   * Checks a node that discovery no longer lists, and disconnects the node if it does not respond. Otherwise a node that
+   * died without closing its connection would stay connected until the tick timeout.
    */
   async check(node: string, owner: ConnectionOwner): Promise<void> {
     const { hooks, logger } = this.#options;
@@ -172,7 +172,8 @@ export class Connections {
   }
 
   /**
-   * Removes `owner` from `node`. If it was the last owner and `disconnect` is set, the node is disconnected.
+   * Records that the topology `owner` no longer needs `node`. If `disconnect` is set and no other topology needs the node,
+   * the node is disconnected.
    */
   release(node: string, owner: ConnectionOwner, disconnect: boolean): void {
     const entry = this.#entries.get(node);
@@ -191,7 +192,7 @@ export class Connections {
     if (this.#up.has(node)) this.#disconnect(node, owner);
   }
 
-  /** Dials every missing node now, without waiting for its backoff. */
+  /** Dials every disconnected node now, without waiting for its backoff. */
   hurry(): void {
     for (const { dialer } of this.#entries.values()) dialer.hurry();
     this.#compare();
@@ -225,7 +226,9 @@ export class Connections {
     });
   }
 
-  /** Compares wanted with connected nodes, and notifies the dialers of the difference. */
+  /**
+   * Compares the discovered nodes with the nodes that are actually connected, and notifies the dialers of any difference.
+   */
   #compare(): void {
     const { hooks } = this.#options;
     const connected = new Set(hooks.listNodes());
@@ -258,7 +261,8 @@ export class Connections {
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);
-      // A connect hook that ignores its abort signal may have connected a node that was released in the meantime.
+      // The node may have been released while we were dialing. A connect hook that ignores its abort signal still connects
+      // it.
       if (current === undefined && own?.disconnectFor !== undefined)
         this.#disconnect(name, own.disconnectFor);
     };
@@ -280,10 +284,10 @@ export class Connections {
       },
       (cause: unknown) => {
         mark.busy = false;
-        const message = `The disconnect hook failed for ${node}. It will be retried. See the error's cause for details.`;
+        const message = `The disconnect hook failed for ${node}. The disconnect will be retried. See the error's cause for details.`;
         const error = toIsthmusError(cause, "DISCONNECT_FAILED", message);
         publish("disconnectError", () => ({ node, topologies, reason: error.message, error }));
-        // The failure does not matter if the node is wanted again, or if everything has been stopped.
+        // The failure does not matter if a topology needs the node again, or if the cluster has stopped.
         const level = this.#unwanted.get(node) === mark ? "warn" : "debug";
         const fields = { topology: owner.name, node, code: error.code, reason: error.message, err: cause };
         logger[level](fields, "disconnect failed");
@@ -303,8 +307,8 @@ export class Connections {
     const { node, attempt, retryMs, error, changed } = failure;
     const topologies = this.#topologies(node);
     const fields = { topologies, node, code: error.code, reason: error.message, attempt, retryMs };
-    // Log a new error as a warning. Log a repeated error at info level on the 2nd, 4th, 8th... attempt, and otherwise at
-    // debug level.
+    // Log a new error as a warning. Log a repeated error at info level on attempts 2, 4, 8 and so on, and otherwise at debug
+    // level.
     const level = changed ? "warn" : (attempt & (attempt - 1)) === 0 ? "info" : "debug";
     this.#options.logger[level](fields, "cannot connect");
     publish("connectError", () => ({ node, topologies, reason: connectReason(error), error }));

@@ -110,8 +110,8 @@ export class Dialer {
   }
 
   /**
-   * Aborts an attempt in flight, and starts no new one until {@link Dialer.resume}. An open connection is
-   * kept.
+   * Aborts the current attempt, and starts no new attempts until {@link Dialer.resume} is called. An open connection stays
+   * open.
    */
   pause(): void {
     this.#paused = true;
@@ -122,7 +122,7 @@ export class Dialer {
     this.#paused = false;
   }
 
-  /** Aborts a running attempt, and starts no more. */
+  /** Aborts the current attempt, and stops dialing for good. */
   stop(): void {
     this.#leave({ is: "stopped" });
   }
@@ -152,7 +152,7 @@ export class Dialer {
     const { node, connect, clock, timeoutMs } = this.#options;
     const abort = new AbortController();
     const deadline = clock.after(timeoutMs, () => {
-      const message = `No connection to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
+      const message = `Could not connect to ${node} within ${timeoutMs} ms. Check the network, or raise connectTimeoutMs.`;
       const error = strategiesError("CONNECT_TIMEOUT", message, { context: { node, timeoutMs } });
       // Record the failure before aborting, because the hook may ignore its signal.
       if (this.#state === state) this.#failed(state, error);
@@ -205,8 +205,8 @@ export class Dialer {
   }
 
   /**
-   * A node that disconnects is redialed immediately. Short-lived connections count as failures, because they
-   * would otherwise cause a busy loop.
+   * Handles a disconnect by redialing immediately. If connections keep closing soon after they open, the dialer backs off
+   * instead, to avoid a busy loop.
    */
   #lost(since: number, reason: IsthmusError | undefined): void {
     const { node, delays, clock, events } = this.#options;
@@ -216,7 +216,10 @@ export class Dialer {
     events.lost(node, reason);
   }
 
-  /** Schedules the next attempt. Even a delay of 0 uses a timer, because the other node may already be reconnecting. */
+  /**
+   * Schedules the next attempt. Even a delay of 0 uses a timer, which gives a reconnect from the other node a chance to
+   * arrive first.
+   */
   #wait(ms: number): void {
     const { clock } = this.#options;
     const timer = clock.after(ms, () => {
@@ -226,7 +229,7 @@ export class Dialer {
   }
 }
 
-/** A constant delay, to imitate libcluster, which retries on its next poll. */
+/** Returns the same delay for every retry. This imitates libcluster, which retries on its next poll. */
 export function fixedDelays(ms: number): RetryDelays {
   return { afterFailure: () => ms, afterLoss: () => ms, lastingMs: 0 };
 }

@@ -4,9 +4,9 @@ import { strategiesError, toIsthmusError } from "../errors.ts";
 import type { ClusterHooks } from "../strategy.ts";
 
 /**
- * A function on a BEAM node with its leading arguments, like libcluster's `{Module, Function, Arguments}`. The node name is
- * appended as the last argument. You may leave out a module's `Elixir.` prefix. A string argument that starts with a colon
- * becomes an atom.
+ * A function to call on a BEAM node, and its first arguments, like libcluster's `{Module, Function, Arguments}`. The node
+ * name is appended as the last argument. You may leave out a module's `Elixir.` prefix. A string argument that starts with a
+ * colon becomes an atom.
  */
 export type Mfa = readonly [module: string, fun: string, args?: readonly Term[]];
 
@@ -15,8 +15,8 @@ export interface MfaHooksOptions {
   /** The name of the BEAM node that connects. */
   readonly node: string;
   /**
-   * Calls a function on that node. With `@isthmus/core`, use `(m, f, args, { signal }) => ours.processes.erpc.call(node, m,
-   * f, args, { signal })`.
+   * Calls a function on the BEAM node. With `@isthmus/core`, use
+   * `(m, f, args, { signal }) => ours.processes.erpc.call(node, m, f, args, { signal })`.
    */
   readonly rpc: (
     module: string,
@@ -25,16 +25,20 @@ export interface MfaHooksOptions {
     options: { readonly signal?: AbortSignal },
   ) => Promise<Term>;
   /**
-   * Connects a node. It should return `true` or `ok` on success, `false` if the node is unreachable, and `ignored` if
-   * distribution is not running. @default `net_kernel:connect_node`
+   * The function that connects a node. It must return `true` or `ok` on success, `false` if the node is unreachable, and
+   * `ignored` if distribution is not running.
+   * @default `net_kernel:connect_node`
    */
   readonly connect?: Mfa;
   /**
-   * Disconnects a node. The results `true`, `ok`, `false` and `ignored` all count as success. @default
-   * `erlang:disconnect_node`
+   * The function that disconnects a node. The results `true`, `ok`, `false` and `ignored` all count as success.
+   * @default `erlang:disconnect_node`
    */
   readonly disconnect?: Mfa;
-  /** Lists the connected nodes. No node name is appended to its arguments. @default `erlang:nodes(connected)` */
+  /**
+   * The function that lists the connected nodes. No node name is appended to its arguments.
+   * @default `erlang:nodes(connected)`
+   */
   readonly listNodes?: Mfa;
   readonly logger?: Logger;
 }
@@ -65,7 +69,10 @@ class MfaHooks implements ClusterHooks {
   readonly #upListeners = new Set<(node: string) => void>();
   readonly #downListeners = new Set<(node: string) => void>();
   #asking = false;
-  /** Counts our own connects and disconnects, so that a node list requested before one of them is ignored. */
+  /**
+   * Counts our own connects and disconnects. A fetched node list is ignored as stale if this count changed during the
+   * request.
+   */
   #changes = 0;
   #listError: string | undefined;
 
@@ -122,7 +129,7 @@ class MfaHooks implements ClusterHooks {
       this.#listError = undefined;
       if (changes === this.#changes) this.#setNodes(new Set(answer.map(({ text }) => text)));
     } catch (cause) {
-      const message = `Could not get the list of connected nodes from ${this.self}. Check that it is running and reachable.`;
+      const message = `Could not get the list of connected nodes from ${this.self}. Check that ${this.self} is running and reachable.`;
       const { code, message: reason } = toIsthmusError(cause, "DISCOVERY_FAILED", message);
       const level = this.#listError === code ? "debug" : "warn";
       this.#listError = code;
@@ -153,7 +160,7 @@ class MfaHooks implements ClusterHooks {
 
   #connectError(node: string, word: string | undefined, answer: Term): IsthmusError {
     if (word === "ignored") {
-      const message = `${this.self} is not distributed, so it cannot connect. Start it with a node name.`;
+      const message = `${this.self} is not distributed, so it cannot connect to other nodes. Start it with a node name.`;
       return strategiesError("CONNECT_IGNORED", message, { context: { node } });
     }
     const why =
@@ -165,14 +172,16 @@ class MfaHooks implements ClusterHooks {
   }
 }
 
-/** Adds a listener and returns a function that removes it. The listener is wrapped, so that it can be added twice. */
+/**
+ * Adds a listener and returns a function that removes it. Wrapping the listener allows the same function to be added twice.
+ */
 function subscribe(listeners: Set<(node: string) => void>, listener: (node: string) => void): () => void {
   const own = (node: string): void => listener(node);
   listeners.add(own);
   return () => listeners.delete(own);
 }
 
-/** Converts the names and atoms in an `Mfa` from the way users write them to the form that the BEAM uses. */
+/** Normalizes an `Mfa` for the BEAM. It adds a missing `Elixir.` prefix, and turns strings such as `":name"` into atoms. */
 export function readMfa([module, fun, args = []]: Mfa): Mfa {
   return [
     registeredName(module),

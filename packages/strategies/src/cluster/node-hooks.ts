@@ -23,7 +23,10 @@ export interface ClusterNode {
 
 /** How a topology makes its connections. Set either `node` or your own `hooks`. */
 export interface Connector {
-  /** A node from `@isthmus/core`. A connection that the topology did not open itself also counts as connected. */
+  /**
+   * A node from `@isthmus/core`, which dials the discovered nodes. Connections that were opened outside the topology count
+   * too.
+   */
   readonly node?: ClusterNode;
   readonly hooks?: ClusterHooks;
 }

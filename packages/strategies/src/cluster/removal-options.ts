@@ -27,31 +27,31 @@ const fraction = v.pipe(
 /** The keys of `guard`. */
 export const GUARD_OPTIONS = {
   minimumNodes: about(
-    "If discovery finds fewer than this many other nodes, the result must be confirmed before any node is removed. Default: `1`.",
+    "If discovery finds fewer than this many other nodes, no node is removed until later results confirm the drop. Default: `1`.",
     v.optional(whole(0, 1_000_000)),
   ),
   maximumRemovalFraction: about(
-    "If discovery omits more than this fraction of the known nodes, the result must be confirmed before they are removed. Default: `1`.",
+    "If discovery omits more than this fraction of the known nodes, no node is removed until later results confirm the drop. Default: `1`.",
     v.optional(fraction),
   ),
   confirmations: about(
-    "How many such results in a row count as confirmation. Default: `3`.",
+    "How many suspiciously small discovery results in a row it takes before the missing nodes are removed. Default: `3`.",
     v.optional(whole(1, 1000)),
   ),
   confirmMs: about(
-    "A result also counts as confirmed if no newer result arrives within this many milliseconds. Default: `30000`.",
+    "After a suspiciously small discovery result, the missing nodes are also removed if no newer result arrives within this many milliseconds. Default: `30000`.",
     v.optional(milliseconds()),
   ),
 };
 
-/** The topology keys, apart from `guard`, that control what happens to nodes that are no longer listed. */
+/** The topology options that control what happens to nodes that discovery no longer lists. `guard` is in `GUARD_OPTIONS`. */
 export const REMOVAL_OPTIONS = {
   removal: about(
-    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps it until it breaks. `immediately` closes it, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps it even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
+    "What to do with the connection to a node that the strategy no longer lists. `when_lost` keeps the connection until it breaks. `immediately` closes the connection, as libcluster does, and `{ grace_ms: MILLISECONDS }` closes it after a delay. `never` keeps the connection even when the topology is removed. Default: `when_lost`. For `isthmus run`, the default is `immediately` if `guard` or `compat: true` is set.",
     v.optional(removal),
   ),
   compat: about(
-    "Set to `true` to behave like libcluster wherever the two differ. Every discovery result then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty result. `gossip` and `postgres` keep nodes that stop sending heartbeats, and `kubernetes` lists Endpoints every 5 s.",
+    "Set to `true` to behave like libcluster wherever Isthmus normally differs from it. Every discovery result then takes effect immediately, and nodes are dialed at fixed intervals. A failure of DNS, Consul or Rancher, or a 403 from Kubernetes, counts as an empty result. `gossip` and `postgres` keep nodes that stop sending heartbeats, and `kubernetes` lists Endpoints every 5 s.",
     v.optional(flag, false),
   ),
 };

@@ -16,14 +16,15 @@ import type { TopologySettings } from "./running-topology.ts";
  */
 export interface TopologySpecification extends RemovalOptions {
   /**
-   * The strategy to use. This can be its name (`kubernetes`), libcluster's module name (`Cluster.Strategy.Kubernetes`), a
-   * factory, a function that creates a strategy, or a strategy object.
+   * The strategy to use. This can be a strategy name (`kubernetes`), a libcluster module name
+   * (`Cluster.Strategy.Kubernetes`), a factory from `defineStrategy`, a function that creates a strategy, or a strategy
+   * object.
    */
   // biome-ignore lint/suspicious/noExplicitAny: each factory has options of its own
   readonly strategy: string | Strategy | StrategyFactory<any> | (() => Strategy | Promise<Strategy>);
-  /** The options of a strategy that is given by name or as a factory. */
+  /** The strategy's options. They are allowed only if `strategy` is a name or a factory. */
   readonly config?: Readonly<Record<string, unknown>>;
-  /** Connects the nodes of this topology. @default the cluster's hooks */
+  /** The hooks that connect this topology's nodes. @default the cluster's hooks */
   readonly hooks?: ClusterHooks;
 }
 
@@ -35,13 +36,13 @@ export interface ParsedTopology {
 
 const KEYS = {
   strategy: {
-    ...parsed("the name of a strategy, a strategy, or a function that creates one", readStrategy),
+    ...parsed("a strategy name, a strategy object, or a function that creates a strategy", readStrategy),
     secret: true,
   },
   config: { ...v.optional(anyMap, {}), secret: true },
   ...REMOVAL_OPTIONS,
   guard: v.optional(anyMap),
-  hooks: v.optional(parsed("hooks with self, connect, disconnect and listNodes", readHooks)),
+  hooks: v.optional(parsed("an object with self, connect, disconnect and listNodes", readHooks)),
 };
 
 /**
@@ -115,7 +116,7 @@ function hasFunctions(value: unknown, names: readonly string[]): value is JsonOb
   return isObject(value) && names.every((name) => typeof value[name] === "function");
 }
 
-/** Converts `{ graceMs }` to the spelling that configuration files use. */
+/** Converts `{ graceMs }` to `{ grace_ms }`, the spelling that configuration files use. */
 function snakeCased(value: unknown): unknown {
   if (!isObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [snakeCase(key), one]));

@@ -2,15 +2,15 @@
 //
 // A new node is dialed immediately. A missing node is handled with more care, because a broken discovery source looks just
 // like a shrinking cluster. With `removal: when_lost`, a partial answer is merged with the recently listed nodes. With any
-// other setting, an answer that omits suspiciously many nodes must be confirmed first (see ShrinkGuard). The topology's
-// `removal` setting then applies to the nodes that are still missing.
+// other `removal` setting, an answer that omits suspiciously many nodes must be confirmed first (see ShrinkGuard). The
+// topology's `removal` setting then applies to the nodes that are still missing.
 
 import { isDeepStrictEqual } from "node:util";
 import type { Clock, Timer } from "@isthmus/wire";
 import type { ConnectionOwner, Connections } from "./connections.ts";
 
 /**
- * What happens to a connected node that discovery no longer lists. In every case, it is not redialed.
+ * What happens to a connected node that discovery no longer lists. Such a node is never redialed.
  * - `when_lost`: the connection stays open, and the node is remembered until it disconnects.
  * - `immediately`: the node is disconnected.
  * - `never`: the connection stays open, even when the topology is removed.
@@ -39,7 +39,7 @@ export interface WantedNodesOptions {
   readonly events: WantedNodesEvents;
 }
 
-/** How long to keep dialing a disconnected node after it last appeared in a partial discovery result. */
+/** A partial discovery result may omit running nodes. So we keep dialing a node for this long after it was last listed. */
 const PARTIAL_MS = 60_000;
 
 /** Tracks the nodes that one topology should be connected to, from its discovery results and removal rules. */
@@ -50,15 +50,21 @@ export class WantedNodes {
   #wanted: ReadonlySet<string> = new Set();
   #kept: readonly string[] = [];
   #confirmation: Timer | undefined;
-  /** Connected nodes that discovery no longer lists, each with its grace period timer, if any. */
+  /**
+   * Connected nodes that discovery no longer lists. Each maps to its grace period timer, or to undefined if it has no
+   * deadline.
+   */
   readonly #leaving = new Map<string, Timer | undefined>();
-  /** When discovery last listed each node. A complete result clears the older entries. */
+  /** When discovery last listed each node. A result that is not partial resets this map. */
   readonly #listedAt = new Map<string, number>();
-  /** When the strategy was replaced. It is set while there may be nodes that only the previous strategy listed. */
+  /**
+   * The time at which the strategy was replaced. It is cleared once the nodes that only the old strategy listed have been
+   * released.
+   */
   #replacedAt: number | undefined;
   /** Whether the new strategy has a fixed list of nodes, so that even an empty result can be trusted. */
   #isFixed = false;
-  /** The last partial answer from the new strategy. */
+  /** The last partial answer since the strategy was replaced. */
   #last: ReadonlySet<string> | undefined;
 
   constructor(options: WantedNodesOptions) {
@@ -72,7 +78,7 @@ export class WantedNodes {
     return this.#wanted;
   }
 
-  /** Wanted nodes that the last answer did not list. They are kept until their removal is confirmed. */
+  /** Nodes that the last discovery answer omitted, but that we keep until later answers confirm that they are gone. */
   get kept(): readonly string[] {
     return this.#kept;
   }
@@ -82,14 +88,18 @@ export class WantedNodes {
     return [...this.#leaving.keys()];
   }
 
-  /** Handles an answer from discovery. @param isPartial whether the answer may leave out some nodes */
+  /**
+   * Handles an answer from discovery.
+   * @param isPartial whether the answer may leave out some nodes
+   */
   answered(nodes: readonly string[], isPartial = false): void {
     const answer = new Set(nodes);
     answer.delete(this.#options.connections.hooks.self);
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
     if (this.#replacedAt !== undefined && isPartial) {
-      // While partial results keep changing, a missing node may still appear in a later one, so restart the wait.
+      // The new strategy's partial results are still changing, so a missing node may yet appear. Restart the wait before
+      // removing it.
       if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
       this.#last = new Set(answer);
     }
@@ -112,9 +122,9 @@ export class WantedNodes {
   }
 
   /**
-   * Handles a failure of discovery. The nodes are kept, and an earlier suspicious answer is not confirmed.
-   * @param isEmpty whether the failure is an empty answer that the strategy distrusts. Disconnected nodes are
-   *   then gradually forgotten.
+   * Handles a failure of discovery. All nodes are kept, and any removal that was waiting for confirmation is cancelled.
+   * @param isEmpty whether discovery failed by finding no nodes. With `removal: when_lost`, disconnected nodes are then
+   * forgotten after `PARTIAL_MS`.
    */
   failed(isEmpty = false): void {
     if (isEmpty && this.#rules.removal === "when_lost" && this.#replacedAt === undefined)
@@ -159,7 +169,7 @@ export class WantedNodes {
     this.#confirmation = undefined;
   }
 
-  /** Adds nodes from earlier results to a partial result, if they are still connected or were listed recently. */
+  /** Completes a partial result with the nodes from earlier results that are still connected or were listed recently. */
   #addKnown(answer: Set<string>): void {
     const { connections, clock } = this.#options;
     const now = clock.now();
@@ -170,7 +180,10 @@ export class WantedNodes {
     }
   }
 
-  /** Disconnects the nodes that `when_lost` would keep, because their source has been removed from the configuration. */
+  /**
+   * Disconnects the unlisted nodes that `removal: when_lost` has kept connected. Called when the strategy that found them is
+   * replaced or removed.
+   */
   #releaseLeaving(): void {
     const { connections, owner } = this.#options;
     this.#replacedAt = undefined;
@@ -220,18 +233,19 @@ export class WantedNodes {
   }
 }
 
-/** Decides which discovery answers must be confirmed before the nodes that they omit are removed. */
+/** Decides when a discovery answer omits so many nodes that it must be confirmed before those nodes are removed. */
 export interface ShrinkGuardOptions {
   /**
-   * An answer that lists fewer nodes than this, not counting our own, is suspicious. Set it to 0 to trust an
-   * empty answer.
+   * An answer that lists fewer nodes than this, not counting our own, is suspicious. Set this option to 0 to trust an empty
+   * answer.
    * @default 1, so only an empty answer is suspicious
    */
   readonly minimumNodes?: number | undefined;
   /** An answer that omits more than this fraction of the known nodes is suspicious. @default 1, which turns this check off */
   readonly maximumRemovalFraction?: number | undefined;
   /**
-   * A suspicious answer is trusted after this many in a row. Set it to 1 to trust every answer immediately.
+   * The missing nodes are removed after this many suspicious answers in a row. Set this option to 1 to trust every answer
+   * immediately.
    * @default 3
    */
   readonly confirmations?: number | undefined;

@@ -5,7 +5,7 @@ import { asObject, asText, type JsonObject } from "../json.ts";
 
 /** A Consul agent or server, and the credentials for it. */
 export interface ConsulAccess {
-  /** The agent's URL. If it has a query string, that is sent with every request. */
+  /** The agent's URL. A query string in this URL is sent with every request. */
   readonly baseUrl: string;
   readonly token?: string | undefined;
   /** The CA certificates to trust instead of the system's, in PEM format. */
@@ -18,11 +18,11 @@ export interface ConsulRequest {
   readonly path: string;
   readonly method?: "GET" | "PUT";
   readonly query?: Readonly<Record<string, string | undefined>>;
-  /** Sent as JSON. */
+  /** The request body, which is sent as JSON. */
   readonly body?: unknown;
   /** Statuses other than 2xx that should not be treated as errors. */
   readonly accept?: readonly number[];
-  /** @default 10000 */
+  /** The request timeout, in milliseconds. @default 10000 */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -75,7 +75,7 @@ function json(status: number, path: string, text: string, retryAfter?: string): 
 }
 
 function refused(answered: number, path: string, text: string, retryAfter?: string): Error {
-  // Consul returns 409 both for a conflicting transaction and for a missing permission. Report the second case as 403.
+  // Consul returns 409 both for a conflicting transaction and for a missing permission. Report a missing permission as 403.
   const status = answered === 409 && text.includes("Permission denied") ? 403 : answered;
   const todo = status === 401 || status === 403 ? "Check the token and its policies." : "Check Consul's log.";
   return strategiesError("HTTP_STATUS", `Consul answered /v1${path} with status ${status}. ${todo}`, {
@@ -121,7 +121,7 @@ export function catalogInstances(answer: unknown): ConsulInstance[] {
 /**
  * Parses the response to `GET /v1/agent/health/service/name/:name` (a list) or `.../id/:id` (a single entry).
  * @param passing whether to drop instances with a failing check, since this endpoint has no such filter
- * @param matching the response to `GET /v1/agent/services`. Instances that it does not contain are dropped.
+ * @param matching the response to `GET /v1/agent/services`. Instances that are missing from that response are dropped.
  */
 export function agentInstances(answer: unknown, passing: boolean, matching?: unknown): ConsulInstance[] {
   const single = "Service" in asObject(answer);

@@ -39,13 +39,10 @@ export type ConsulRegisterOptions = OptionsInput<typeof REGISTER_OPTIONS>;
 const OPTIONS = {
   ...SOURCE_OPTIONS,
   listUsing: about(
-    "Which Consul API to query: `health`, `catalog`, `agent` or `multisite`. Each can override options, as in `health: { dc: eu }` or `multisite: { datacenters: all, endpoints: [health] }`. `datacenters` can also be a list.",
+    "Which Consul API to query: `health`, `catalog`, `agent` or `multisite`. To set options for one API only, write a map such as `health: { dc: eu }`. `multisite: { datacenters: all, endpoints: [health] }` queries every datacenter, and `datacenters` also accepts a list of names.",
     v.optional(
       list(
-        parsed<ListUsing>(
-          "an API name such as health, or an object with that name as its only key",
-          listUsing,
-        ),
+        parsed<ListUsing>("an API name such as health, or a map such as { health: { dc: eu } }", listUsing),
       ),
       ["health"],
     ),
@@ -56,12 +53,12 @@ const OPTIONS = {
     v.optional(milliseconds(0, 600_000), 60_000),
   ),
   emptyIsValid: about(
-    "Set to `true` if the service may drop to zero instances. By default, that is treated as a discovery failure.",
+    "Set to `true` if the service may drop to zero instances. By default, an empty result is treated as a discovery failure.",
     v.optional(flag, false),
   ),
   usePort,
   register: about(
-    "Registers the local node as an instance until discovery stops. Write `true`, or `{ address, port, tags, ttl }`. The node must be named `BASENAME@ADDRESS`, because that is the name others will dial. The token needs `service:write`.",
+    "Registers the local node as an instance of the service until discovery stops. Write `true`, or `{ address, port, tags, ttl }`. The node must be named `BASENAME@ADDRESS`, because other nodes will dial that name. The token needs `service:write`.",
     v.optional(parsed("true, false, or an object", readRegister), false),
   ),
 };

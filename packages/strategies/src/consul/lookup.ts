@@ -10,7 +10,7 @@ import {
   healthInstances,
 } from "./consul-api.ts";
 
-/** Selects all instances with a service name, or one instance by its ID. An ID works only with `agent`. */
+/** Selects all instances with a service name, or one instance by its ID. Only Consul's `agent` API supports IDs. */
 export type ConsulService = { readonly id: string } | { readonly name: string };
 
 /** A query for the instances of a service. */
@@ -34,14 +34,14 @@ interface LookupDetails {
 /** The parameters that can change from one query to the next. */
 export interface LookupRound {
   /**
-   * Makes the query block for up to `waitMs` until the data changes after this `X-Consul-Index`. The `agent` API cannot
-   * block.
+   * The `X-Consul-Index` of the previous response. With it, the query blocks until the data changes or `waitMs` has passed.
+   * The `agent` API does not support blocking.
    */
   readonly index?: string | undefined;
   readonly waitMs: number;
   /** Our own node's basename. */
   readonly basename: string;
-  /** With `catalog`, always use the Consul node's address, as libcluster_consul does. */
+  /** Whether the `catalog` API always uses the Consul node's address instead of the service's, as libcluster_consul does. */
   readonly compat: boolean;
   readonly signal: AbortSignal;
   readonly usePort: boolean;
@@ -103,7 +103,7 @@ async function askServers(
   const next = headers["x-consul-index"];
   return {
     instances: using === "health" ? healthInstances(value) : catalogInstances(value),
-    // Ignore an index of 0, because the next query would not block with it.
+    // Ignore an index of 0, because Consul does not block a query with that index.
     index: typeof next === "string" && /^[1-9]\d{0,19}$/.test(next) ? next : undefined,
   };
 }

@@ -19,8 +19,8 @@ interface Watched {
 }
 
 /**
- * Runs the lookups in each datacenter, and watches the list of datacenters. An unreachable datacenter stays in that
- * list. It disappears, together with its nodes, only when its servers are removed.
+ * Runs the lookups in each datacenter, and watches the list of datacenters. Consul still lists an unreachable datacenter, so
+ * we keep its nodes. They are dropped only when the datacenter's servers are removed from Consul.
  */
 export function watchMultisite(
   merged: MergedNodes,
@@ -42,7 +42,7 @@ export function watchMultisite(
       const { value } = await askConsul(access, { path: "/catalog/datacenters", signal });
       const names = new Set(datacenterNames(value));
       if (names.size > MAX_DATACENTERS) {
-        const message = `Consul has ${names.size} datacenters, more than ${MAX_DATACENTERS}. Set the datacenters option to the ones that you need.`;
+        const message = `Consul has ${names.size} datacenters, but the limit is ${MAX_DATACENTERS}. List the datacenters that you need in the datacenters option.`;
         throw strategiesError("DISCOVERY_FAILED", message, { context: { count: names.size } });
       }
       for (const [name, watched] of sites) {

@@ -7,7 +7,7 @@ export interface RegistrationOptions {
   readonly service: string;
   /** @default the host of our node name */
   readonly address: string | undefined;
-  /** Our distribution port. @default none */
+  /** Our node's distribution port. If undefined, no port is registered. */
   readonly port: number | undefined;
   readonly tags: readonly string[];
   /** Consul marks our node as critical after this many milliseconds without a renewal. */
@@ -28,7 +28,7 @@ export function serviceEntry({
 }: RegistrationOptions): Registration {
   const put = (path: string, more: object) =>
     askConsul(access, { path: `/agent/${path}`, method: "PUT", ...more });
-  // An unknown check or service gives 500 up to Consul 1.10, and 404 in later releases.
+  // For an unknown check or service, Consul 1.10 and older return 500, and later releases return 404.
   const accept = [404, 500];
   return {
     ttlMs,

@@ -9,7 +9,7 @@ import type { ConsulAccess } from "./consul-api.ts";
 import type { ConsulLookup } from "./lookup.ts";
 import type { MultisiteLookup } from "./multisite.ts";
 
-/** The name of a service, or, with `agent` only, the id of one instance. */
+/** The name of a service, or the ID of one instance. Only Consul's `agent` API supports IDs. */
 export type ServiceOption = string | { readonly name: string } | { readonly id: string };
 
 /**
@@ -21,7 +21,7 @@ export type ListUsing = string | Readonly<Record<string, Readonly<Record<string,
 /** The options that each entry of `list_using` can override. */
 export const SOURCE_OPTIONS = {
   service: about(
-    "The service name. With `agent`, it can also be `{ id }` for one instance. It must be set here or in `list_using`.",
+    "The service name. With the `agent` API, you can write `{ id }` instead to select one instance. Set the service either here or in `list_using`.",
     v.optional(parsed<ServiceOption>("a name, or an object with name or id", readService)),
   ),
   nodeBasename: ownBasename,
@@ -35,19 +35,19 @@ export const SOURCE_OPTIONS = {
     { secret: true },
   ),
   dc: about(
-    "The datacenter to query with `health` and `catalog`. Default: the agent's datacenter.",
+    "The datacenter to query with the `health` and `catalog` APIs. Default: the agent's datacenter.",
     v.optional(text),
   ),
   filter: about(
-    'A Consul filter expression, such as `"live" in Service.Tags` for `health`, or `"live" in Tags` for `agent`.',
+    'A Consul filter expression, such as `"live" in Service.Tags` for the `health` API, or `"live" in Tags` for the `agent` API.',
     v.optional(text),
   ),
   passing: about(
-    "Set to `true` to skip instances with a failing check. It applies to `health` and `agent`.",
+    "Set to `true` to skip instances with a failing check. This option applies to the `health` and `agent` APIs.",
     v.optional(flag),
   ),
   expected: about(
-    "The host to use in node names with `health` and `catalog`: `ip`, or `host` for the name of the Consul node. Default: `ip`.",
+    "The host to use in node names: `ip` for the instance's address, or `host` for the Consul node's name. This option applies to the `health` and `catalog` APIs. Default: `ip`.",
     v.optional(oneOf(["ip", "host"])),
   ),
   caFile: about(
@@ -63,11 +63,11 @@ const MULTISITE_OPTIONS = {
   ...SOURCE_OPTIONS,
   datacenters: v.optional(list(text), ["all"]),
   endpoints: list(
-    parsed<ListUsing>("an API name such as health, or an object with that name as its only key", listUsing),
+    parsed<ListUsing>("an API name such as health, or a map such as { health: { dc: eu } }", listUsing),
   ),
 };
 
-/** An undefined option falls back to the environment, or to Consul's default. */
+/** The parsed {@link SOURCE_OPTIONS}. An undefined option falls back to its environment variable or to Consul's default. */
 export type SourceOptions = OptionsOf<typeof SOURCE_OPTIONS>;
 
 /** The queries that `list_using` asks for. */
@@ -103,7 +103,8 @@ export function readSources(entries: readonly ListUsing[], common: SourceOptions
 }
 
 /**
- * Returns Consul's URL and credentials from the options or the environment. @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
+ * Returns Consul's URL and credentials from the options or the environment.
+ * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function access({ baseUrl, accessToken, caFile, disableVerifySsl }: SourceOptions): ConsulAccess {
   const ca = caFile ?? (process.env["CONSUL_CACERT"] || undefined);
@@ -124,7 +125,8 @@ function consulUrl(text: string): string {
   const url = /^[a-z]+:\/\//i.test(text) ? text : `${secure ? "https" : "http"}://${text}`;
   const protocol = URL.canParse(url) ? new URL(url).protocol : "";
   if (protocol === "http:" || protocol === "https:") return url;
-  const message = "base_url (or CONSUL_HTTP_ADDR) is not an HTTP URL. Write it as http://127.0.0.1:8500.";
+  const message =
+    "base_url (or CONSUL_HTTP_ADDR) is not an HTTP URL. Write a URL such as http://127.0.0.1:8500.";
   throw optionInvalid("consul", "base_url", message);
 }
 

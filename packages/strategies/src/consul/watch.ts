@@ -8,7 +8,7 @@ export interface WatchOptions {
   readonly intervalMs: number;
   /** How long a blocking query waits for a change. 0 turns blocking queries off. */
   readonly waitMs: number;
-  /** Whether to trust an empty result, which removes the last instance. */
+  /** Whether a result with no instances is valid. If false, the disappearance of the last instance counts as a failure. */
   readonly emptyIsValid: boolean;
   readonly usePort: boolean;
 }
@@ -43,8 +43,8 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
   const discover = async (signal: AbortSignal): Promise<PollAnswer> => {
     const startedAt = clock.now();
     const from = index;
-    // Reset the index so that the next query does not block if this one fails. An agent that lost its state may never reach
-    // the old index.
+    // Clear the index, so that the retry after a failed query does not block. An agent that lost its state may never reach
+    // the old index again.
     index = undefined;
     hurry = new AbortController();
     const { index: next, ...found } = await (from === undefined ? ask(from, signal) : wait(from, signal));
@@ -70,12 +70,12 @@ export function watchLookup(context: StrategyContext, lookup: ConsulLookup, opti
 }
 
 /**
- * The error for an empty result. Consul also returns no instances if the token lacks a permission or Consul has lost its
- * state.
+ * Creates the error for an empty result. Such a result is suspect, because Consul also returns no instances if the token
+ * lacks a permission or if Consul has lost its state.
  */
 function emptied(using: string, which: string): Error {
   const message =
-    `Consul (${using}) has no instance of ${which} any more. ` +
+    `Consul's ${using} API no longer lists any instance of ${which}. ` +
     "Check that the token has service:read and node:read, or set empty_is_valid if the service may have no instances.";
   return strategiesError("DISCOVERY_FAILED", message, { context: { using, service: which, empty: true } });
 }

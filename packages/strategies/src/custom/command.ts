@@ -69,7 +69,7 @@ function killGroup(child: ChildProcess): void {
   } catch {
     // The process has already exited.
   }
-  // A process that has left the group could otherwise keep the pipes open.
+  // Close the pipes, because a child that has left the process group survives the kill and could keep them open.
   child.stdout?.destroy();
   child.stderr?.destroy();
 }

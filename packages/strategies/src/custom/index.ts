@@ -38,7 +38,7 @@ const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
   url: about(
-    "A URL that returns the node names with a 2xx status. Further pages in the `Link` header are followed, but redirects are not.",
+    "A URL that returns the node names with a 2xx status. If the response has a `Link` header, the next pages are fetched too. Redirects are not followed.",
     v.optional(httpUrl(true)),
     { secret: true },
   ),
@@ -48,18 +48,18 @@ const OPTIONS = {
     v.optional(filePath),
   ),
   command: about(
-    "A program that prints the node names, written as a list of the program and its arguments.",
+    "A program that prints the node names, written as a list that holds the program followed by its arguments.",
     v.optional(commandLine),
     {
       secret: true,
     },
   ),
   shell: about(
-    "Set to `true` to run `command`, written as one string, with `/bin/sh`.",
+    "Set to `true` to run `command` with `/bin/sh`. `command` must then be one string.",
     v.optional(flag, false),
   ),
   file: about(
-    "A file with the node names. Update it by renaming a new file over it, so that it is never read half written.",
+    "A file with the node names. To update the file, write a temporary file and rename it, so that a half-written file is never read.",
     v.optional(filePath),
   ),
   module: about(
@@ -77,7 +77,7 @@ const OPTIONS = {
   ),
   namePath: about("The path to the node name within each item found at `path`.", v.optional(text)),
   addressPath: about(
-    "The path to the address to dial within each item. Without `name_path`, it is also the host in the node name.",
+    "The path, within each item, to the address to dial. Without `name_path`, this address is also used as the host in the node name.",
     v.optional(text),
   ),
   portPath: about(
@@ -94,7 +94,7 @@ const OPTIONS = {
     v.optional(milliseconds(), 15_000),
   ),
   maxBytes: about(
-    "The size limit for the output of `command` or for one page from `url`, in bytes.",
+    "The maximum size in bytes of the output of `command`, or of each page fetched from `url`.",
     v.optional(whole(1, MAX_TOTAL_BYTES), 1024 * 1024),
   ),
 };
@@ -131,7 +131,7 @@ export const custom = defineStrategy({
     if ((namePath ?? addressPath ?? portPath) !== undefined && path === undefined)
       throw invalid(
         "path",
-        'The custom strategy sets name_path, address_path or port_path, but no path to the items. Set path, for example to "*".',
+        'The custom strategy sets name_path, address_path or port_path, but these options also need path, which selects the items. Set path, for example to "*".',
       );
     if (portPath !== undefined && (namePath ?? addressPath) === undefined)
       throw invalid(
@@ -179,7 +179,7 @@ function readerOf(given: Options): ReadNames {
     parse(await pagesOf(url!, given, signal), `The response from ${origin}${pathname}`);
 }
 
-/** Fetches the first page and every page that a `Link` header names as the next (RFC 8288). */
+/** Fetches the first page, and then follows the `next` link in each response's `Link` header (RFC 8288). */
 async function pagesOf(
   first: string,
   { headers, maxBytes, caFile }: Options,

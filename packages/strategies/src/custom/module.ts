@@ -4,7 +4,7 @@ import type { StrategyFactory } from "../define-strategy.ts";
 import { strategiesError } from "../errors.ts";
 import type { Strategy, StrategyContext } from "../strategy.ts";
 
-/** The argument of a module's default export when that is a plain function. */
+/** The argument that a custom module's discovery function receives. */
 export interface CustomModuleContext extends Pick<StrategyContext, "self" | "logger" | "clock" | "signal"> {
   /** The value of the `custom` strategy's `options` key. */
   readonly options: Readonly<Record<string, unknown>>;
@@ -43,7 +43,7 @@ export async function loadModule(
   throw strategiesError("DISCOVERY_FAILED", message, { context });
 }
 
-/** A strategy that is not created until it is started. If creating it fails, `start` rejects. */
+/** Wraps a strategy so that it is created only when `start` is called. If `create` fails, `start` rejects. */
 export function lazyStrategy(create: (context: StrategyContext) => Promise<Strategy>): Strategy {
   let strategy: Strategy | undefined;
   let stopped = false;

@@ -35,8 +35,8 @@ export function parseNames(text: string, source: string, basename?: string): str
 }
 
 /**
- * Returns the values at a path in a JSON text. The path is a list of keys separated by dots, where `*` selects every
- * item. Missing values are skipped, such as the address of a machine that has none yet.
+ * Returns the values at a path in a JSON text. The path is a list of keys separated by dots, where `*` selects every item.
+ * Missing values are skipped, for example when a machine has no address yet.
  * @throws IsthmusError `DISCOVERY_FAILED` if the text is not JSON or the first key is missing, which suggests that the
  * wrong service answered
  */
@@ -45,10 +45,14 @@ export function textsAt(text: string, path: string, source: string): unknown[] {
   try {
     json = JSON.parse(text.replace(/^\uFEFF/, ""));
   } catch (cause) {
-    throw invalid(source, "is not JSON. Check the source, or remove path if it has one name per line", cause);
+    throw invalid(
+      source,
+      "is not JSON. Check the source, or remove the path option if the source lists one name per line",
+      cause,
+    );
   }
   const [first = ""] = path.split(".");
-  // Only undefined counts as missing, because Go encodes an empty list as null.
+  // A null value is allowed, because Go encodes an empty list as null.
   if (first !== "*" && (json as JsonObject | null)?.[first] === undefined)
     throw invalid(source, `has no key ${first}. Check the path option`);
   return valuesAt(json, path);
@@ -63,7 +67,7 @@ function valuesAt(json: unknown, path: string): unknown[] {
   return found;
 }
 
-/** The paths to a node's name, address and port within an item. If none is set, the item itself is the name. */
+/** The paths to a node's name, address and port within an item. If no path is set, the item itself is the name. */
 export interface ItemPaths {
   readonly namePath: string | undefined;
   readonly addressPath: string | undefined;
@@ -73,8 +77,8 @@ export interface ItemPaths {
 
 /**
  * Builds nodes from the items that {@link textsAt} found. An item with a missing field is skipped.
- * @throws IsthmusError `DISCOVERY_FAILED` in the same cases as {@link checkNames}, for an invalid address or port, and
- * if every item has a missing field
+ * @throws IsthmusError `DISCOVERY_FAILED` if an address or port is invalid, if every item lacks a field, or if
+ * {@link checkNames} rejects a name
  */
 export function nodesIn(items: readonly unknown[], paths: ItemPaths, source: string): PollAnswer {
   const { namePath, addressPath, portPath, nodeBasename } = paths;
@@ -106,13 +110,13 @@ const ENDPOINT = v.object({
 
 /**
  * Checks a list of node names, and removes duplicates.
- * @param basename if given, a name without `@` is treated as a host and gets this basename
+ * @param basename if given, a name without `@` is treated as a host, and becomes `basename@host`
  * @throws IsthmusError `DISCOVERY_FAILED` if the value is not a list, is too long, or contains an invalid name. The whole
  * list is rejected, because one bad entry suggests that the source is broken.
  */
 export function checkNames(value: unknown, source: string, basename?: string): string[] {
   if (!Array.isArray(value))
-    throw invalid(source, `is not a list of names, but a value of type ${typeof value}. Return an array`);
+    throw invalid(source, `is a value of type ${typeof value} instead of a list of names. Return an array`);
   if (value.length > MAX_NAMES) {
     throw invalid(source, `has ${value.length} names. Return at most ${MAX_NAMES}`);
   }

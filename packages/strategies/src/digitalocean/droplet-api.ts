@@ -38,7 +38,7 @@ export async function listDroplets(
   // Key the droplets by ID, because a droplet may move to the next page between requests and be listed twice.
   const droplets = new Map<number, Droplet>();
   await addDroplets(droplets, options, { tag_name: tagName, name }, signal);
-  // The API does not accept `type` and `tag_name` together, so addDroplets filters GPU droplets by tag.
+  // The API does not accept `type` and `tag_name` together, so `addDroplets` checks the tags of GPU droplets itself.
   await addDroplets(droplets, options, { type: "gpus", name }, signal);
   return [...droplets.values()];
 }

@@ -32,15 +32,19 @@ const OPTIONS = {
     "The address to use in node names: `private` or `public`.",
     v.optional(oneOf(["private", "public"]), "private"),
   ),
-  ipv6: about("Set to `true` to use the IPv6 address, which is always `public`.", v.optional(flag, false)),
+  ipv6: about(
+    "Set to `true` to use the IPv6 address. A droplet's IPv6 address is always public.",
+    v.optional(flag, false),
+  ),
   nodeBasename: about(`${BASENAME} Default: the droplet's name.`, v.optional(basenames)),
   healthCheck: about(
-    "Use only droplets that accept a TCP connection, such as `{ port: 4369, timeout: 500, failures: 3 }`.",
+    "Use only droplets that accept a TCP connection on a port. For example: `{ port: 4369, timeout: 500, failures: 3 }`.",
     v.optional(
-      parsed<HealthCheck>("a TCP check with port, and optional timeout and failures", readHealthCheck),
+      parsed<HealthCheck>("a map with the key port, and optionally timeout and failures", readHealthCheck),
     ),
   ),
-  // An account may make 5,000 requests per hour and each poll needs two, so the default is enough for 40 nodes.
+  // DigitalOcean allows 5,000 requests per hour, and each poll makes two. At the default interval, 40 nodes stay within that
+  // limit.
   pollingInterval: pollingInterval(60_000, 100),
   baseUrl: about("The URL of the DigitalOcean API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
   timeout: about(
@@ -52,7 +56,7 @@ const OPTIONS = {
 /** Selects the droplets that run the nodes. */
 export type DigitaloceanOptions = OptionsInput<typeof OPTIONS>;
 
-/** Long enough for a poll that fetches several pages. */
+/** The timeout for one poll. It is generous, because a poll may fetch several pages. */
 const ROUND_TIMEOUT_MS = 60_000;
 
 /** Discovers nodes on DigitalOcean droplets, like libcluster_droplet's `Cluster.Strategy.Droplet`. */

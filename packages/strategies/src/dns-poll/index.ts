@@ -17,22 +17,22 @@ const TYPES = ["a", "aaaa", "srv"] as const;
 
 const search = (byDefault: boolean) =>
   about(
-    "Whether to use the search list in `resolv.conf`. Names that are not fully qualified need it.",
+    "Whether to use the search list in `resolv.conf`. The search list is needed for names that are not fully qualified.",
     v.optional(flag, byDefault),
   );
 
 const OPTIONS = {
   query: about(
-    "The DNS name to look up. For several names, separate them with commas, or write a list of names and `{ query, basename }` entries. The value `ignore` turns discovery off.",
+    "The DNS name to look up. For several names, separate them with commas, or write a list in which each entry is a name or `{ query, basename }`. The value `ignore` turns discovery off.",
     parsed(
-      "a domain name, a comma-separated string of names, or a list of names or { query, basename } entries",
+      "a domain name, a comma-separated string of names, or a list in which each entry is a name or { query, basename }",
       readQueries,
     ),
   ),
   nodeBasename: { ...ownBasename, aliases: ["node_sname"] },
   resourceTypes: recordTypes(TYPES, ["a", "aaaa"]),
   srvHost: about(
-    "The host to use in node names for an SRV record: the target's `addresses`, its full `name`, or its `short_name` up to the first dot.",
+    "The host to use in node names for an SRV record: `addresses` for the target's IP addresses, `name` for its full name, or `short_name` for its name up to the first dot.",
     v.optional(oneOf(["addresses", "name", "short_name"]), "addresses"),
   ),
   search: search(false),
@@ -45,7 +45,10 @@ export type DnsPollOptions = OptionsInput<typeof OPTIONS>;
 /** Discovers a node at every address of a domain name, like libcluster's `Cluster.Strategy.DNSPoll`. */
 export const dnsPoll = defineStrategy({ name: "dns-poll", options: OPTIONS, create });
 
-/** The counterpart of Phoenix's dns_cluster library. Unlike `dns-poll`, it uses the search list and SRV records by default. */
+/**
+ * The counterpart of Phoenix's dns_cluster library. Unlike `dns-poll`, this strategy uses the DNS search list and SRV
+ * records by default.
+ */
 export const dnsCluster = defineStrategy({
   name: "dns-cluster",
   options: {
@@ -62,7 +65,7 @@ function create(options: OptionsOf<typeof OPTIONS>): Strategy {
     const { query: name, basename = nodeBasename } = typeof one === "string" ? { query: one } : one;
     return { basename, name, types, search, srv };
   });
-  // Results count as partial, because Route 53 and Cloud Map return at most eight hosts, chosen anew for each query.
+  // Mark the results as partial, because Route 53 and Cloud Map answer each query with at most eight randomly chosen hosts.
   return dnsStrategy(sources, options, true);
 }
 

@@ -16,7 +16,10 @@ export interface ServerAddress {
 /** A name server's reply. The types of `dns-packet` lack `rcode`, so it is added here. */
 export type Reply = DecodedPacket & { readonly rcode: string };
 
-/** The EDNS record. It advertises the largest UDP payload that typical networks do not fragment (DNS flag day 2020). */
+/**
+ * The EDNS record. The record tells the server that we accept 1232 bytes, the largest UDP payload that typical networks do
+ * not fragment (DNS flag day 2020).
+ */
 const EDNS = { type: "OPT", name: ".", udpPayloadSize: 1232 } as Answer;
 const TRUNCATED = 0x0200;
 const RCODE = 0x000f;
@@ -28,13 +31,15 @@ const HEADER_BYTES = 12;
  * its reply as truncated.
  */
 const MAX_TRUSTED_UDP_BYTES = 400;
-/** How long to wait for the optional retry over TCP. It is short, because some firewalls block DNS over TCP. */
+/**
+ * How long to wait when a UDP reply looks complete but we repeat the query over TCP to be sure. The wait is short, because
+ * some firewalls block DNS over TCP.
+ */
 const TCP_MS = 500;
 
 /**
- * Asks one name server over UDP, and again over TCP if the answer is large. If TCP fails, the reply may be truncated. A
- * server without EDNS support may refuse the query with any code or not answer at all (RFC 8906), so the query is then
- * repeated without EDNS.
+ * Asks one name server over UDP, and again over TCP if the answer is large. If TCP fails, the reply may be truncated. If the
+ * server refuses the query or stays silent, it may not support EDNS (RFC 8906), so the query is repeated without EDNS.
  * @param silenceMs how long to wait before repeating the query without EDNS
  * @throws the socket's error, or an `AbortError`
  */
@@ -67,7 +72,7 @@ export async function askServer(
       const reply = read(bytes, query);
       const isBadVersion = reply?.additionals?.some((one) => one.type === "OPT" && one.extendedRcode > 0);
       if (isBadVersion || !ANSWERED.includes(flags & RCODE)) {
-        // Check only the header, because a refusal often omits the question.
+        // Decode only the header, because a server that refuses a query often omits the question section.
         if (query === plain) return decode(Buffer.concat([bytes.subarray(0, 4)], HEADER_BYTES)) as Reply;
         askPlainIn(0);
         continue;

@@ -18,7 +18,7 @@ export interface HostSource {
    * Which host to take from an SRV record: the target's name, the first label of that name, or the target's addresses.
    */
   readonly srv: "name" | "short_name" | "addresses";
-  /** See {@link DnsQuery.port}. */
+  /** The name of a Kubernetes service's port. See {@link DnsQuery.port}. */
   readonly port?: string;
 }
 
@@ -29,7 +29,7 @@ export interface HostFinderOptions {
   /** Treats every failure as an empty result, as libcluster does. */
   readonly compat: boolean;
   /**
-   * Whether to forget a name's previous hosts when it has no records, even though that counts as a failure.
+   * Whether to forget a name's cached hosts when the name has no records. The lookup still counts as a failure.
    * @default false
    */
   readonly keepsConnections?: boolean;
@@ -37,7 +37,7 @@ export interface HostFinderOptions {
   readonly clock: Clock;
 }
 
-/** The result of one lookup. It has both hosts and an error if part of the lookup failed. */
+/** The result of one lookup. If the lookup failed only in part, the result has hosts as well as an error. */
 type Result =
   | (DnsAnswer & { readonly error?: Error })
   | { readonly outcome: "failed"; readonly error: Error };
@@ -53,7 +53,10 @@ const PARALLEL = 16;
 /** The timeout for each source, so that one unresponsive source does not make the whole poll time out. */
 const SOURCE_TIMEOUT_MS = 10_000;
 
-/** Finds the hosts behind DNS names. A failed lookup reuses its last result, so that a failure never removes a node. */
+/**
+ * Finds the hosts behind DNS names. If a lookup fails, its last successful result is used, so a failure never removes a
+ * node.
+ */
 export class HostFinder {
   readonly #options: HostFinderOptions;
   readonly #lastGood = new Map<string, readonly string[]>();
@@ -130,7 +133,7 @@ export class HostFinder {
     }
   }
 
-  /** Logs the failures that did not fail the whole poll. They are not logged again until they change. */
+  /** Logs the lookups that failed in an otherwise successful poll. The same failures are not logged twice in a row. */
   #logFailures(failures: readonly Error[]): void {
     const { logger } = this.#options;
     const reason = failures.map(({ message }) => message).join(" ");
@@ -187,7 +190,7 @@ async function lookUpType(
   return { ...answer, hosts, ...(failure?.error && { error: failure.error }) };
 }
 
-/** The addresses of an SRV record's target. IPv6 addresses are used only if it has no IPv4 address. */
+/** Looks up the addresses of an SRV record's target. IPv6 addresses are used only if the target has no IPv4 address. */
 async function addresses(resolver: DnsResolver, name: string, signal: AbortSignal): Promise<DnsAnswer> {
   const query = { name: `${name}.`, search: false, signal };
   const answer = await resolver.resolve({ ...query, type: "A" });
@@ -197,7 +200,7 @@ async function addresses(resolver: DnsResolver, name: string, signal: AbortSigna
 function noHosts(name: string, types: readonly DnsRecordType[], lookups: readonly Lookup[]): Error {
   const nodata = lookups.some(({ result }) => result.outcome === "nodata");
   const what = nodata ? `has no ${types.join(" or ")} records` : "does not exist";
-  const todo = "Check the name, or set empty_is_valid if there may be no nodes.";
+  const todo = "Check the name, or set empty_is_valid if the cluster may be empty.";
   return strategiesError("DISCOVERY_FAILED", `The name ${name} ${what}. ${todo}`, {
     context: { name, reason: nodata ? "nodata" : "nxdomain", empty: true },
   });

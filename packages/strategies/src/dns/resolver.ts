@@ -30,7 +30,7 @@ export interface DnsQuery {
   readonly search: boolean;
   /**
    * The name of a Kubernetes service's port. If it is set, SRV records are looked up at `_PORT._tcp.NAME` first, and then at
-   * the name itself, where CoreDNS also serves them.
+   * `NAME`, where CoreDNS also serves SRV records.
    */
   readonly port?: string | undefined;
   readonly signal: AbortSignal;
@@ -77,8 +77,9 @@ export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
 }
 
 /**
- * Tries each name in order, and returns the first answer that has records. If none has records and a lookup failed, its error
- * is thrown, because that name may exist. Otherwise `nodata` is returned in preference to `nxdomain`.
+ * Tries each name in order, and returns the first answer that has records. If no name has records but a lookup failed, that
+ * lookup's error is thrown, because its name may exist. Otherwise the outcome is `nodata` if any name exists, and `nxdomain`
+ * if no name exists.
  */
 async function firstFound(
   names: readonly string[],
@@ -99,10 +100,10 @@ async function firstFound(
   return negative.find(({ outcome }) => outcome === "nodata") ?? negative[0]!;
 }
 
-/** Looks up one absolute name. It asks each server in turn, and starts over if none of them has answered. */
+/** Looks up one absolute name. It asks each server in turn, and starts over if no server has answered. */
 async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<DnsAnswer> {
   const { name, type, signal } = query;
-  // Create a Resolver for each lookup, because a new one reads the current `resolv.conf`.
+  // Create a Resolver for each lookup, because only a new Resolver reads the current `resolv.conf`.
   const { servers = new Resolver().getServers(), timeoutMs = 2000, attempts = 3 } = options;
   let failure = dnsFailure(query, "UNREACHABLE", "no name server is configured");
   for (let attempt = 0; attempt < attempts; attempt++) {
@@ -135,7 +136,10 @@ async function resolveName(query: DnsQuery, options: ResolverOptions): Promise<D
   throw failure;
 }
 
-/** A server without recursion answers with a referral, which must not be mistaken for an empty answer (RFC 2308, section 2.2). */
+/**
+ * Whether a reply only refers us to other name servers. A server without recursion sends such referrals, which look like
+ * empty answers (RFC 2308, section 2.2).
+ */
 function isReferral({ rcode, flag_aa, flag_ra, answers = [], authorities = [] }: Reply): boolean {
   const isEmpty = rcode === "NOERROR" && answers.length === 0 && !flag_aa && !flag_ra;
   return isEmpty && authorities.length > 0 && authorities.every(({ type }) => type !== "SOA");

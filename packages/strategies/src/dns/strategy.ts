@@ -62,7 +62,7 @@ export function recordTypes<const W extends "a" | "aaaa" | "srv">(
     return given?.length === 0 ? undefined : given;
   };
   return about(
-    `The record types to look up, out of ${choice.join(", ")}. A host with both IPv4 and IPv6 addresses appears twice, so choose the family that your node names use.`,
+    `The record types to look up (one or more of ${choice.join(", ")}). Choose only the address family that your node names use, or a host with both IPv4 and IPv6 addresses is listed twice.`,
     v.optional(parsed(`a list with one or more of ${choice.join(", ")}`, parse), fallback),
   );
 }
@@ -76,8 +76,8 @@ export interface NodeSource extends Omit<HostSource, "types"> {
 
 /**
  * A strategy that polls DNS names.
- * @param partial whether the name server may silently omit hosts. This is false for Kubernetes, whose DNS lists every ready
- * pod, so that a missing pod is known to be leaving. A truncated answer always counts as partial.
+ * @param partial whether the name server may silently omit hosts. Pass false for Kubernetes, whose DNS always lists every
+ * ready pod. A truncated answer always counts as partial.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID` when a basename is not valid in a node name
  */
 export function dnsStrategy(

@@ -3,7 +3,7 @@ import { strategiesError } from "../errors.ts";
 import { throttlingAdvice } from "../http/advice.ts";
 import { asObject } from "../json.ts";
 
-/** A filter of `DescribeInstances`. One of the values must match; `*` and `?` are wildcards. */
+/** A filter for `DescribeInstances`. An instance must match one of the values, in which `*` and `?` are wildcards. */
 export interface Ec2Filter {
   readonly Name: string;
   readonly Values: string[];
@@ -71,7 +71,7 @@ export async function ec2Api(
   load: () => Promise<Ec2Sdk> = () => import("@aws-sdk/client-ec2"),
 ): Promise<Ec2Api> {
   const sdk = await loadOptional("The strategy ec2", "@aws-sdk/client-ec2", load);
-  // Turn off the SDK's retries, because the next poll is the retry.
+  // Turn off the SDK's retries, because the next poll repeats the request anyway.
   const client = new sdk.EC2Client({
     region,
     maxAttempts: 1,
@@ -104,7 +104,7 @@ export async function ec2Api(
   };
 }
 
-/** The region of the AWS profile, if the SDK is installed and finds one. */
+/** Returns the region of the AWS profile. Returns undefined if the SDK is not installed or finds no region. */
 export async function profileRegion(): Promise<string | undefined> {
   try {
     const { EC2Client } = await import("@aws-sdk/client-ec2");

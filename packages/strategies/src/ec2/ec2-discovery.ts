@@ -2,7 +2,7 @@ import { strategiesError } from "../errors.ts";
 import type { Ec2Api, Ec2Filter, Ec2Instance } from "./ec2-api.ts";
 import type { InstanceMetadata } from "./instance-metadata.ts";
 
-/** One value, several values, or a function that is given the tag's name and returns either. */
+/** The tag values to match: a string, a list of strings, or a function that computes them from the tag's name. */
 export type TagValue =
   | string
   | readonly string[]
@@ -11,10 +11,10 @@ export type TagValue =
 /** Filters by their names in EC2's API, such as `{ "vpc-id": "vpc-1", "tag:stage": ["live", "canary"] }`. */
 export type Ec2Filters = Readonly<Record<string, string | readonly string[]>>;
 
-/** Selects the instances to find, and which address of each to use. */
+/** Selects the EC2 instances to find, and which of their addresses to use. */
 export interface Ec2Search {
   readonly tagName: string;
-  /** @default the value on our own instance */
+  /** The tag values to match. @default the tag's value on our own instance */
   readonly tagValue: TagValue | undefined;
   readonly ipType: "private" | "public" | "ipv6" | "ip_name";
   readonly filters: Ec2Filters;

@@ -30,7 +30,7 @@ export type IpToNodename = (addresses: readonly string[], nodeBasename: string) 
 const OPTIONS = {
   tagName: about("The name of the tag that selects the instances.", text, { aliases: ["ec2_tagname"] }),
   tagValue: about(
-    "The tag's value, or a list of values. `*` and `?` are wildcards. From JavaScript, you can also pass a function. Default: the tag's value on this instance.",
+    "The tag value to match, or a list of values. `*` and `?` are wildcards. From JavaScript, you can also pass a function. Default: the tag's value on this instance.",
     v.optional(parsed<TagValue>("a string, a list of strings, or a function", readTagValue)),
     { aliases: ["ec2_tagvalue"] },
   ),
@@ -48,12 +48,12 @@ const OPTIONS = {
     v.optional(parsed("a map from filter names to a string or a list of strings", readFilters), {}),
   ),
   region: about(
-    "The AWS region. Default: `AWS_REGION`, `AWS_DEFAULT_REGION`, this instance's region, or the region of the AWS profile.",
+    "The AWS region. Default: `AWS_REGION`, then `AWS_DEFAULT_REGION`, then this instance's region, then the AWS profile's region.",
     v.optional(text),
   ),
   endpoint: AWS_OPTIONS.endpoint,
   metadataEndpoint: about(
-    "The instance metadata service to ask for the default region and tag value. The AWS SDK does not use this option to fetch credentials, only the environment variable below. In a container, the instance's metadata hop limit must be at least 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
+    "The instance metadata service to ask for the default region and tag value. To fetch credentials, the AWS SDK uses `AWS_EC2_METADATA_SERVICE_ENDPOINT` instead of this option. In a container, the instance's metadata hop limit must be at least 2. Default: `AWS_EC2_METADATA_SERVICE_ENDPOINT`, or `http://169.254.169.254`.",
     v.optional(httpUrl()),
   ),
   pollingInterval: pollingInterval(),
@@ -73,8 +73,8 @@ export const ec2 = defineStrategy({
     const metadata = instanceMetadata(
       options.metadataEndpoint ?? (fromEnvironment || "http://169.254.169.254"),
     );
-    // Outside EC2, fall back to the region in the AWS profile. Skip this if `metadata_endpoint` is set, because the SDK would
-    // ignore that option and query the default metadata address.
+    // Outside EC2, fall back to the region in the AWS profile. Skip the fallback if `metadata_endpoint` is set, because the
+    // SDK would ignore that option and query the default metadata address.
     const region = (signal: AbortSignal): Promise<string> =>
       metadata.region(signal).catch(async (error: unknown) => {
         const found = options.metadataEndpoint === undefined && !signal.aborted && (await profileRegion());
@@ -104,7 +104,7 @@ function namesOf(addresses: readonly string[], basename: string): string[] {
   return nodeNames(basename, addresses);
 }
 
-/** Filters the result of `ipToNodename`, which is the user's code and can return anything. */
+/** Drops invalid names from the result of `ipToNodename`. The user supplies that function, so it can return anything. */
 function validNames(names: readonly string[], logger: Logger): string[] {
   return [...new Set(names)].filter((name) => {
     if (typeof name === "string" && isNodeName(name)) return true;

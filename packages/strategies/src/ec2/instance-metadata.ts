@@ -8,8 +8,8 @@ export interface InstanceMetadata {
   /** @throws IsthmusError `DISCOVERY_FAILED` */
   instanceId(signal: AbortSignal): Promise<string>;
   /**
-   * The value of a tag. It is undefined if the tag is missing, or if tags are not exposed in the metadata, which is the
-   * default.
+   * Returns the value of a tag. The result is undefined if the tag is missing, or if the instance does not expose tags in
+   * its metadata. By default, instances do not.
    * @throws IsthmusError `DISCOVERY_FAILED`
    */
   tag(name: string, signal: AbortSignal): Promise<string | undefined>;
@@ -37,7 +37,7 @@ export function instanceMetadata(endpoint: string): InstanceMetadata {
     } catch (cause) {
       if (signal.aborted) throw cause;
       const todo =
-        "Check that this is an EC2 instance with IMDSv2, and that the metadata hop limit is at least 2 if this runs in a container";
+        "Check that this is an EC2 instance with IMDSv2. In a container, the instance's metadata hop limit must be at least 2";
       throw failed(`does not answer. ${todo}`, cause);
     }
   };

@@ -15,7 +15,7 @@ const OPTIONS = {
     "The host to use in node names: `ipv4`, `ipv6`, or `hostname` for the private DNS name.",
     v.optional(oneOf(["ipv4", "ipv6", "hostname"]), "ipv4"),
   ),
-  // The default is slow because all nodes in an account share one rate limit.
+  // The default interval is long, because all nodes in an AWS account share one API rate limit.
   pollingInterval: pollingInterval(10_000),
 };
 
@@ -51,7 +51,7 @@ export const ecs = defineStrategy({
   },
 });
 
-/** Extracts a task's addresses and DNS name. Only tasks in the `awsvpc` network mode have them. */
+/** Extracts a task's addresses and DNS name. Only tasks in the `awsvpc` network mode have their own addresses. */
 function hostsOf({ attachments, containers }: JsonObject) {
   const { details } = asObjects(attachments).find(({ type }) => type === "ElasticNetworkInterface") ?? {};
   const detail = (wanted: string) =>

@@ -15,7 +15,7 @@ export const TASK_OPTIONS = {
     aliases: ["ecs_clustername"],
   }),
   service: about(
-    "A service name, or a list of names. `*` is a wildcard, but using it means listing every task in the cluster. Default: this task's service.",
+    "A service name, or a list of names. `*` is a wildcard, but a wildcard makes each poll list every task in the ECS cluster. Default: this task's service.",
     v.optional(list(text)),
     { aliases: ["service_name", "ecs_servicename"] },
   ),
@@ -55,7 +55,7 @@ export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promi
     for (const arn of running.keys()) if (!listed.has(arn)) running.delete(arn);
     const unknown = [...listed].filter((arn) => !running.has(arn));
     while (unknown.length > 0) {
-      // A new task can be reported as MISSING at first. The next poll asks for it again.
+      // ECS may report a new task as MISSING at first. The next poll then asks for that task again.
       const { tasks } = await call("DescribeTasks", { cluster, tasks: unknown.splice(0, BATCH) }, signal);
       for (const task of asObjects(tasks))
         if (RUNNING_STATES.includes(String(task["lastStatus"]))) running.set(task["taskArn"], task);
@@ -79,7 +79,7 @@ async function locate(search: TaskSearch, signal: AbortSignal) {
     throw notFrom("the ECS task metadata endpoint", "metadata_endpoint");
   const call = await open(arn);
   if (services !== undefined) return { call, cluster: ownCluster, services };
-  // Ask the API for our own service, because some platforms leave it out of the task metadata.
+  // Ask the API which service our task belongs to, because some platforms omit the service from the task metadata.
   const { tasks } = await call("DescribeTasks", { cluster: ownCluster, tasks: [arn] }, signal);
   const service = serviceOf(asObjects(tasks)[0] ?? {});
   if (service === undefined) throw failed(`This task (${arn}) does not belong to an ECS service.`);

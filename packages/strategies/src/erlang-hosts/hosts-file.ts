@@ -9,11 +9,11 @@ import { readTextFile } from "../text-file.ts";
 /** The maximum number of hosts in one file. */
 export const MAX_HOSTS = 1024;
 
-/** The letters that can follow a backslash. ESCAPED has the character for each letter at the same index. */
+/** The letters that can follow a backslash. The character that a letter stands for is at the same index in ESCAPED. */
 const ESCAPE_LETTERS = "bdefnrstv";
 const ESCAPED = "\b\x7f\x1b\f\n\r \t\v";
 
-/** Erlang's keywords, which are atoms only in quotes. */
+/** Erlang's keywords. They must be quoted to be used as atoms. */
 const RESERVED = new Set(
   (
     "after and andalso band begin bnot bor bsl bsr bxor case catch cond div end fun if let not of or orelse receive " +
@@ -26,7 +26,7 @@ const SPACE = /[\0- \x80-\xa0]/;
 
 /**
  * Parses a `.hosts.erlang` file as `file:consult/1` would. Each host is an atom or a string, followed by a dot and white
- * space, and `%` starts a comment. Any other term is an error, as is a host that is not valid in a node name.
+ * space, and `%` starts a comment. Other terms, and hosts that are not valid in a node name, cause an error.
  * @param path the file's path, for error messages
  * @returns the hosts, without duplicates
  * @throws IsthmusError `DISCOVERY_FAILED`, with the line number (starting at 1) in `context.line`
@@ -64,7 +64,10 @@ class Scanner {
     return host;
   }
 
-  /** Builds a syntax error. @param at the error's offset in the text, by default the current position */
+  /**
+   * Builds a syntax error.
+   * @param at the error's offset in the text, by default the current position
+   */
   error(problem: string, at: number = this.#at): Error {
     const line = this.#text.slice(0, at).split("\n").length;
     return strategiesError("DISCOVERY_FAILED", `${this.#path}, line ${line}: ${problem}.`, {
@@ -77,7 +80,8 @@ class Scanner {
     for (; this.#at < this.#text.length; this.#at++) {
       const c = this.#text[this.#at]!;
       if (c === "%") {
-        // A lone CR also ends the comment. Otherwise one comment would hide every host in a file with such line endings.
+        // A CR without LF also ends the comment. Otherwise, in a file with CR line endings, one comment would hide all later
+        // hosts.
         while (/[^\r\n]/.test(this.#text[this.#at + 1] ?? "")) this.#at++;
       } else if (!SPACE.test(c)) return;
     }
@@ -91,7 +95,7 @@ class Scanner {
     word.lastIndex = this.#at;
     const atom = word.exec(this.#text)?.[0];
     if (atom === undefined || /[^\0-\xff]/.test(atom)) {
-      throw this.error("this is not a host. Write an atom such as 'db.example', or a string");
+      throw this.error("expected a host name. Write it in quotes, such as 'db.example'");
     }
     if (RESERVED.has(atom)) throw this.error(`${atom} is an Erlang keyword. Write it as '${atom}'`);
     this.#at += atom.length;
@@ -144,7 +148,7 @@ class Scanner {
       this.#at += 1;
       return;
     }
-    const todo = `End it with a dot, and write hosts with dots or dashes in quotes: '${host}.example'`;
+    const todo = "Put each host name in quotes and end the line with a dot, like this: 'db-1.example'";
     throw this.error(`the host ${show(host)} is not followed by a dot and white space. ${todo}`);
   }
 }
@@ -166,7 +170,7 @@ export function hostsFilePaths(env: NodeJS.ProcessEnv = process.env): string[] {
 
 /**
  * Reads the first file that exists.
- * @throws IsthmusError `DISCOVERY_FAILED` when none exists, or the first one is unreadable
+ * @throws IsthmusError `DISCOVERY_FAILED` if no file exists, or if the first existing file is unreadable
  */
 export async function readFirst(
   paths: readonly string[],

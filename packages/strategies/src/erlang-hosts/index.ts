@@ -16,7 +16,7 @@ const OPTIONS = {
   ),
   ...REGISTERED_OPTIONS,
   pollingInterval: about(
-    "The time between polls, in milliseconds. libcluster's `infinity` selects the default.",
+    "The time between polls, in milliseconds. libcluster's value `infinity` is accepted and means the default interval.",
     v.optional(orInfinity(milliseconds(), DEFAULT_INTERVAL_MS), DEFAULT_INTERVAL_MS),
     { aliases: ["timeout"] },
   ),

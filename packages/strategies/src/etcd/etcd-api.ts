@@ -11,14 +11,17 @@ import { about, accepted, httpUrl, list, milliseconds, text } from "../schemas.t
 /** The members of an etcd cluster, and the credentials for them. */
 export const ETCD_OPTIONS = {
   endpoints: about(
-    "The URLs of the etcd members. If one fails, the next is tried. Default: `ETCDCTL_ENDPOINTS`, or `http://127.0.0.1:2379`. With `ETCDCTL_ENDPOINTS`, etcdctl's variables for the user and certificates also apply.",
+    "The URLs of the etcd members. If a member fails, the next member is tried. Default: `ETCDCTL_ENDPOINTS`, or `http://127.0.0.1:2379`. If the URLs come from `ETCDCTL_ENDPOINTS`, the user and certificates also default to etcdctl's environment variables.",
     v.optional(list(httpUrl())),
     { aliases: ["etcd_nodes"] },
   ),
   username: about("An etcd user that may read and write the keys under `prefix`.", v.optional(text)),
   password: about("The password for `username`.", v.optional(text), { secret: true }),
   ...TLS_OPTIONS,
-  timeout: about("How long to wait for one member, in milliseconds.", v.optional(milliseconds(), 3000)),
+  timeout: about(
+    "How long to wait for each etcd member to answer, in milliseconds.",
+    v.optional(milliseconds(), 3000),
+  ),
 };
 
 type Options = OptionsOf<typeof ETCD_OPTIONS>;
@@ -43,7 +46,7 @@ export function etcdApi(given: Options): EtcdCall {
     throw optionInvalid(
       "etcd",
       "username",
-      "The etcd strategy has only one of username and password. Set both, or neither.",
+      "The etcd strategy needs username and password together. Set the missing option, or remove the other.",
     );
   let current = 0;
   let token: string | undefined;
@@ -68,8 +71,8 @@ export function etcdApi(given: Options): EtcdCall {
         return await post(member, path, body, token);
       } catch (error) {
         token = undefined;
-        // The token may have expired, so log in again once. The HTTP status for an expired token differs between etcd
-        // releases.
+        // The token may have expired, so log in again and retry once. Any refusal counts, because etcd releases use
+        // different HTTP statuses for an expired token.
         if (isRefusal(error) && hadToken && expired++ === 0) continue;
         if (signal.aborted || isRefusal(error) || --left === 0) throw error;
         current = index = (index + 1) % endpoints.length;
@@ -95,8 +98,8 @@ function isAuthenticationOff(error: unknown): boolean {
 }
 
 /**
- * Fills in the options from etcdctl's environment variables. It is used only if `endpoints` is not set, so that the
- * credentials in those variables are never sent to a different cluster.
+ * Fills in the options from etcdctl's environment variables. Call this only if `endpoints` is not set. Otherwise the
+ * credentials in those variables could be sent to a different etcd cluster.
  */
 function withEnvironment(given: Options): Options {
   const variable = (name: string): string | undefined => process.env[`ETCDCTL_${name}`] || undefined;

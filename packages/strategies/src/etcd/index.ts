@@ -17,7 +17,7 @@ const OPTIONS = {
     },
   ),
   announce: about(
-    "Set to `false` to only read, without writing a key for the local node.",
+    "Set to `false` to discover other nodes without writing a key for the local node.",
     v.optional(flag, true),
   ),
   ttl: about(
@@ -28,24 +28,27 @@ const OPTIONS = {
   pollingInterval: pollingInterval(),
 };
 
-/** Where in etcd the node names are kept, and how to reach it. */
+/** The key prefix under which etcd stores the node names, and how to reach etcd. */
 export type EtcdOptions = OptionsInput<typeof OPTIONS>;
 
 const base64 = (value: string): string => Buffer.from(value).toString("base64");
 const textOf = (value: unknown): string => Buffer.from(String(value), "base64").toString().trim();
 
-/** Discovers nodes that register their names in etcd 3, each under a lease. */
+/**
+ * Discovers nodes that register their names in etcd 3. Each name is attached to a lease, so it expires if its node crashes.
+ */
 export const etcd = defineStrategy({
   name: "etcd",
   options: OPTIONS,
   create(options) {
     const { announce, ttl: ttlMs, pollingInterval: intervalMs } = options;
-    // The slash keeps /shop from matching the keys of /shop2. The range ends at "0", the character after the slash.
+    // Search the keys from "PREFIX/" up to "PREFIX0", since "0" follows "/" in ASCII. The slash keeps /shop from matching
+    // /shop2.
     const folder = options.prefix.replace(/\/$/, "");
     const range = { key: base64(`${folder}/`), range_end: base64(`${folder}0`) };
     const call = etcdApi(options);
     let lease: unknown;
-    /** The names from the last listing, plus our own once it has been written. */
+    /** The node names that etcd last listed, plus our own name once we have registered it. */
     let names: string[] = [];
     const discover = async (signal: AbortSignal) => {
       names = asObjects((await call("/kv/range", range, signal))["kvs"]).map(({ value = "" }) =>
@@ -60,7 +63,7 @@ export const etcd = defineStrategy({
       await call("/kv/put", { key: base64(`${folder}/${self}`), value: base64(self), lease }, signal);
       names.push(self);
     };
-    // etcd has two URL paths for revoking a lease. We use the older one, which every etcd release supports.
+    // etcd has two URL paths for revoking a lease. We use the older path, which every etcd release supports.
     const withdraw = async (_: string, signal: AbortSignal) =>
       lease && call("/kv/lease/revoke", { ID: lease }, signal);
     return registryStrategy(

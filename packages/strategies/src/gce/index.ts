@@ -25,7 +25,7 @@ const OPTIONS = {
   zone: about("Use only instances in this zone. Default: all zones.", v.optional(text)),
   nodeBasename: ownBasename,
   host: about(
-    "The host to use in node names: the internal `ipv4` or `ipv6` address, the instance `name`, or its `hostname`. The hostname is `NAME.ZONE.c.PROJECT.internal` unless the instance has a custom one.",
+    "The host to use in node names: `ipv4` or `ipv6` for the instance's internal address, `name` for its name, or `hostname` for its host name. The host name is `NAME.ZONE.c.PROJECT.internal` unless the instance has a custom host name.",
     v.optional(oneOf(["ipv4", "ipv6", "name", "hostname"]), "ipv4"),
   ),
   tokenFile: about(
@@ -40,7 +40,7 @@ const OPTIONS = {
     "The metadata server to ask for the default project and token. Default: `GCE_METADATA_HOST`, or `http://metadata.google.internal`.",
     v.optional(httpUrl()),
   ),
-  // The default is slow because all nodes in a project share one rate limit.
+  // The default interval is long, because all nodes in a project share one API rate limit.
   pollingInterval: pollingInterval(10_000),
 };
 
@@ -124,8 +124,8 @@ function metadata({ metadataEndpoint }: Options, path: string, signal: AbortSign
 }
 
 /**
- * Reads the access token from `token_file` or the metadata server. We need no cache, because that server caches and renews
- * it.
+ * Reads the access token from `token_file` or the metadata server. We do not cache the token, because the metadata server
+ * already caches and renews it.
  */
 async function accessToken(options: Options, signal: AbortSignal): Promise<string> {
   if (options.tokenFile !== undefined) {

@@ -112,7 +112,7 @@ export class GossipRun {
     const { port, ifAddr, multicastAddr } = this.#options.socket;
     const message =
       `Gossip cannot use ${multicastAddr} on ${ifAddr} port ${port}: ${textOf(cause)}. ` +
-      "Check the addresses, and that there is a route for them.";
+      "Check multicast_addr and if_addr, and that this host has a network route to multicast_addr.";
     this.#fail(strategiesError("DISCOVERY_FAILED", message, { cause, context: { port, multicastAddr } }));
     if (this.#stopped) return;
     const delay = backoffDelay(this.#failures++, REOPEN, Math.random());
@@ -220,7 +220,10 @@ export class GossipRun {
     } else if (this.#failing) this.#report();
   }
 
-  /** Logs only the first problem of each kind as a warning, because anyone on the network could otherwise flood the log. */
+  /**
+   * Returns "warn" for the first problem of each kind, and "debug" after that. Otherwise anyone on the network could flood
+   * the log.
+   */
   #levelOf(kind: string): "debug" | "warn" {
     if (this.#warned.has(kind)) return "debug";
     this.#warned.add(kind);

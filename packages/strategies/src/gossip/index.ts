@@ -24,7 +24,7 @@ const ipAddress = parsed<string>("an IP address", (value) => {
 
 const OPTIONS = {
   secret: about(
-    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with it are ignored.",
+    "A shared secret for encrypting heartbeats with AES-256-CBC. Heartbeats that are not encrypted with this secret are ignored.",
     v.optional(text),
     {
       secret: true,
@@ -57,7 +57,7 @@ const OPTIONS = {
   ),
   multicastLoopback: about("Whether nodes on this host also receive the heartbeats.", v.optional(flag, true)),
   announce: about(
-    "Set to `false` to listen for other nodes without announcing this one.",
+    "Set to `false` to listen for other nodes without announcing this node.",
     v.optional(flag, true),
   ),
   heartbeatInterval: about(
@@ -91,10 +91,10 @@ export type GossipStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
  * Discovers nodes that announce themselves by UDP multicast or broadcast. It uses the same heartbeats as libcluster's
- * `Cluster.Strategy.Gossip`, including encrypted ones.
+ * `Cluster.Strategy.Gossip`, including encrypted heartbeats.
  *
- * Heartbeats are not authenticated. Anyone who can send to the group, and who knows the secret if there is one, can
- * decide which nodes we dial.
+ * Heartbeats are not authenticated. Anyone who can send to the multicast group can make us dial any node. If a secret is
+ * set, the sender must also know the secret.
  */
 export const gossip = defineStrategy({
   name: "gossip",
@@ -103,7 +103,7 @@ export const gossip = defineStrategy({
     const socket = socketOptions(given);
     const { secret, announce, heartbeatInterval, expiry, allowedNodes, maxNodes } = given;
     if (typeof expiry === "number" && expiry < 2 * heartbeatInterval) {
-      const message = `expiry must be at least ${2 * heartbeatInterval} ms, twice the heartbeat interval.`;
+      const message = `expiry must be at least ${2 * heartbeatInterval} ms, which is twice the heartbeat interval.`;
       throw optionInvalid("gossip", "expiry", message);
     }
     const limits = { total: given.maxPackets, perSender: given.maxPacketsPerSender };

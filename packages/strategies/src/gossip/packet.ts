@@ -47,7 +47,7 @@ export function encryptHeartbeat(heartbeat: Buffer, key: Buffer, iv: Buffer = ra
 export function decodeGossipPacket(packet: Buffer, self: string, key?: Buffer): GossipPacket {
   const isPlain = hasPrefix(packet);
   if (key === undefined) return isPlain ? readHeartbeat(packet, self) : { kind: "foreign" };
-  // An encrypted packet starts with random bytes, so a packet with the prefix is unencrypted.
+  // An encrypted packet starts with random bytes, so a packet that starts with `heartbeat::` is not encrypted.
   if (isPlain) return { kind: "foreign" };
   const plain = decrypt(packet, key);
   return plain !== undefined && hasPrefix(plain) ? readHeartbeat(plain, self) : { kind: "undecryptable" };

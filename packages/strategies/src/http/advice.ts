@@ -1,8 +1,8 @@
 // What to tell the user when an HTTP request to a discovery service fails.
 
 /**
- * Returns advice if `reason` is a rate limit error from AWS or Google. They report those with status 400, 403 or 503, not
- * only 429.
+ * Returns advice if `reason` is a rate limit error from AWS or Google. These providers report rate limits with status 400,
+ * 403 or 503 as well as 429.
  */
 export function throttlingAdvice(reason: string): string | undefined {
   const isThrottled = /Throttl|RequestLimitExceeded|RateLimitExceeded|RATE_LIMIT_EXCEEDED|TooManyRequests/i;
@@ -24,12 +24,12 @@ export function statusAdvice(status: number, body: string): string {
 /** Advice for a Node.js error code, if the code is about TLS certificates. */
 export function certificateAdvice(code: string): string | undefined {
   if (/SELF_SIGNED|^UNABLE_TO_(GET_ISSUER|VERIFY)/.test(code))
-    return "The server's certificate is not signed by a trusted CA. Set ca_file if the strategy has that option, or else NODE_EXTRA_CA_CERTS.";
+    return "The server's certificate is not signed by a trusted CA. Set ca_file to the CA's certificate. If the strategy has no ca_file option, set NODE_EXTRA_CA_CERTS.";
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return "The server's certificate is for another name. Use that name in the URL, or set tls_server_name if the strategy has that option.";
+    return "The server's certificate does not match the host in the URL. Use the certificate's host name in the URL, or set tls_server_name if the strategy has that option.";
   if (/CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA/.test(code))
     return "The server requires a client certificate that it trusts. Check cert_file and key_file.";
   if (/^ERR_OSSL_/.test(code))
-    return "Check that the certificate and key files are PEM files that belong together.";
+    return "Check that the certificate and key files are in PEM format, and that the key matches the certificate.";
   return undefined;
 }

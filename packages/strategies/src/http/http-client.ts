@@ -20,7 +20,8 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
   /**
-   * The timeout for the whole response, in milliseconds. For {@link httpLines} it is an idle timeout instead. @default 15000
+   * The timeout for the whole response, in milliseconds. {@link httpLines} uses it as an idle timeout instead.
+   * @default 15000
    */
   readonly timeoutMs?: number;
   /** The size limit for the response, in bytes. For {@link httpLines} it applies to each line. @default 16 MiB */
@@ -32,7 +33,7 @@ export interface HttpRequest {
   readonly key?: string | Buffer | undefined;
   /** Set to `false` to accept any server certificate. @default true */
   readonly rejectUnauthorized?: boolean;
-  /** The name that the certificate must have, if not the URL's host. */
+  /** The name that the server's certificate must have. @default the URL's host */
   readonly servername?: string | undefined;
   /** A Unix socket to use instead of the URL's host. */
   readonly socketPath?: string | undefined;
@@ -87,8 +88,8 @@ export async function httpJson(request: HttpRequest): Promise<unknown> {
 }
 
 /**
- * Calls `onLine` for each line of a response as it arrives. The last line needs no newline. Receiving nothing for
- * `timeoutMs` is an error, so that a dead connection is not mistaken for an idle one.
+ * Calls `onLine` for each line of a response as it arrives. The last line needs no newline. To detect a dead connection, the
+ * request fails if nothing arrives for `timeoutMs`.
  * @throws IsthmusError the same errors as {@link httpText}. Errors from `onLine` are passed on.
  */
 export function httpLines(request: HttpRequest, onLine: (line: string) => void): Promise<void> {
@@ -137,7 +138,7 @@ async function exchange<T>(
   } catch (cause) {
     if (signal?.aborted === true) throw signal.reason;
     if (deadline.signal.aborted) throw failed(request, `did not answer within ${timeoutMs} ms`, cause);
-    // Wrap only transport errors, which have a system error code or HOST_LOOKUP_FAILED. Rethrow all others.
+    // Wrap only transport errors, which have a system error code or the code HOST_LOOKUP_FAILED. Rethrow all other errors.
     const isOurs = isIsthmusError(cause) && cause.code !== "HOST_LOOKUP_FAILED";
     if (!(cause instanceof Error && "code" in cause) || isOurs) throw cause;
     throw failed(request, `cannot be reached (${cause.code})`, cause, certificateAdvice(String(cause.code)));
@@ -151,7 +152,7 @@ function send(request: HttpRequest, signal: AbortSignal): Promise<IncomingMessag
   const { method = "GET", body, ca, cert, key, rejectUnauthorized = true, servername, socketPath } = request;
   const headers = { ...request.headers, connection: "close" };
   const tls = { ca, cert, key, rejectUnauthorized, ...(servername === undefined ? {} : { servername }) };
-  // Use no agent, because requests are rare and a keep-alive connection would outlive the strategy.
+  // Do not pool connections, because requests are rare and a keep-alive connection would stay open after the strategy stops.
   const options = {
     method,
     headers,
@@ -201,8 +202,8 @@ export function requireSuccess(request: HttpRequest, { status, headers, body }: 
 }
 
 /**
- * The first line of the reason in an error response. It understands the JSON errors of AWS, Google and etcd, and plain
- * text.
+ * Extracts the first line of the error message from a response body. The body may be plain text, or a JSON error from AWS,
+ * Google or etcd.
  */
 function reasonIn(body: string): string {
   let text = body.startsWith("<") ? "" : body;
@@ -228,7 +229,7 @@ export function urlAt(
   return url;
 }
 
-/** Whether the service rejected the request itself, so that asking another of its servers would not help. */
+/** Whether the service rejected the request itself. In that case, retrying on another server would not help. */
 export function isRefusal(error: unknown): boolean {
   return isIsthmusError(error) && [400, 401, 403].includes(Number(error.context["status"]));
 }
@@ -236,8 +237,8 @@ export function isRefusal(error: unknown): boolean {
 const MAX_RETRY_AFTER_MS = 3_600_000;
 
 /**
- * Returns the delay in milliseconds that a failed response's `Retry-After` header asked for, or 0. The header holds seconds
- * or a date.
+ * Returns the delay in milliseconds that a failed response's `Retry-After` header asked for, or 0. The header contains
+ * either a number of seconds or a date.
  */
 export function retryAfterMs(error: unknown): number {
   const given = isIsthmusError(error) ? String(error.context["retryAfter"] ?? "") : "";

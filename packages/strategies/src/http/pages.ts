@@ -30,7 +30,10 @@ export function nextPage(url: string, link: string | undefined): string | undefi
   throw strategiesError("HTTP_BODY_INVALID", message);
 }
 
-/** The error for a response that does not have the documented shape. @param option the option that holds the service's URL */
+/**
+ * The error for a response that does not have the documented shape.
+ * @param option the option that holds the service's URL
+ */
 export function notFrom(service: string, option: string): Error {
   const message = `The response does not look like it comes from ${service}. Check that ${option} points to the right service.`;
   return strategiesError("HTTP_BODY_INVALID", message);

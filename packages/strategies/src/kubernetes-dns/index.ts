@@ -8,7 +8,7 @@ export type { HostsFunction } from "../dns/hosts.ts";
 
 const OPTIONS = {
   service: about(
-    "The name of a headless service, such as `shop-nodes`, or `shop-nodes.orders` for one in another namespace. A fully qualified name with a trailing dot skips the DNS search list.",
+    "The name of a headless service, such as `shop-nodes`, or `shop-nodes.orders` for a service in another namespace. A fully qualified name with a trailing dot skips the DNS search list.",
     domainName,
   ),
   applicationName: about(BASENAME, basenames),

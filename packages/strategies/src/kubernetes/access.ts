@@ -27,7 +27,7 @@ export interface KubernetesApiOptions {
 export interface AccessOptions extends Omit<KubernetesApiOptions, "url"> {
   readonly url: URL;
   readonly serviceAccountPath: string;
-  /** Replaces the service account's CA file. */
+  /** A CA file to use instead of the service account's `ca.crt`. */
   readonly caFile?: string | undefined;
   /** The files with the client certificate and its key. */
   readonly certFile?: string | undefined;
@@ -42,14 +42,17 @@ export type Query = Readonly<Record<string, string>>;
 /** The method and body of a request that creates or replaces an object. */
 export interface Writing {
   readonly method: "POST" | "PUT";
-  /** Sent as JSON. */
+  /** The request body, which is sent as JSON. */
   readonly body: unknown;
 }
 
 /** The service account folder that Kubernetes mounts into every container. */
 export const SERVICE_ACCOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** A page of 500 pods is about 5 MB, but a list from the cache is not paged and can be much larger. */
+/**
+ * The size limit for one list response. A page of 500 pods is about 5 MB, but a list from the API server's cache is not
+ * paged and can be much larger.
+ */
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
 /** The size limit for one watch event. etcd stores objects of up to 1.5 MB, and they are larger as JSON. */
 const MAX_EVENT_BYTES = 4 * 1024 * 1024;
@@ -78,7 +81,8 @@ export class ApiAccess {
   }
 
   /**
-   * Fetches the JSON at a path. With `writing`, it sends that change and returns the updated object.
+   * Fetches the JSON at a path. If `writing` is given, the request creates or replaces the object and returns the new
+   * version.
    * @throws IsthmusError the same errors as `httpJson`, and `DISCOVERY_FAILED` for missing or unreadable files
    */
   json(path: string, query: Query, signal: AbortSignal, writing?: Writing): Promise<unknown> {
@@ -108,7 +112,7 @@ export class ApiAccess {
     );
   }
 
-  /** Sends a request and retries it once after a 401, because Kubernetes may have rotated the token since we read it. */
+  /** Sends a request, and retries once after a 401 because Kubernetes may have just rotated the token. */
   async #authorized<T>(path: string, query: Query, send: (request: HttpRequest) => Promise<T>): Promise<T> {
     try {
       return await send(await this.#request(path, query));
@@ -145,7 +149,7 @@ export class ApiAccess {
     };
   }
 
-  /** Returns the bearer token. It may be undefined if a client certificate is configured. */
+  /** Returns the bearer token. The token is optional if a client certificate is configured. */
   async #token(): Promise<string | undefined> {
     const { token: given, tokenFile, certFile, serviceAccountPath } = this.#options;
     if (given !== undefined) return given;
@@ -183,9 +187,9 @@ export interface ApiPlace {
 const SERVICE = "kubernetes.default.svc";
 
 /**
- * The API's URL, without a path. The cluster domain is appended to a host name unless the name already has it or ends
- * with a dot. Without `master`, the URL comes from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`, or else
- * from the `kubernetes` service.
+ * The API's URL, without a path. The cluster domain is appended to a host name unless the name already ends with that domain
+ * or with a dot. Without `master`, the URL comes from `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. If those
+ * variables are not set, the `kubernetes` service is used.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function apiUrl({ master, domain }: ApiPlace, env: Readonly<Record<string, string | undefined>>): URL {
@@ -220,7 +224,7 @@ function parse(text: string, given = text): URL {
 }
 
 /**
- * A client for a Kubernetes API. Over plain HTTP, which is for `kubectl proxy`, it sends no token.
+ * A client for a Kubernetes API. The client sends no token over plain HTTP, which is meant for `kubectl proxy`.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function kubernetesApi(options: KubernetesApiOptions = {}): ApiAccess {

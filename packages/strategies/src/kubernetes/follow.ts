@@ -21,17 +21,17 @@ export interface FollowOptions {
   readonly watch: boolean;
   /** The polling interval when not watching, in milliseconds. It is also the first retry delay after a failure. */
   readonly intervalMs: number;
-  /** The time between lists while watching, in milliseconds. */
+  /** How often to fetch the full list again while watching, in milliseconds. */
   readonly resyncMs: number;
   /** Extracts the pod addresses from one API object. */
   read(object: JsonObject, lookup: Lookup): readonly PodAddress[];
   /** Builds the node names for the addresses. */
   names(addresses: readonly PodAddress[]): readonly string[];
-  /** A number in [0, 1). @default Math.random */
+  /** Returns a random number in [0, 1), for jitter. @default Math.random */
   readonly random?: () => number;
 }
 
-/** Changes within this time are reported together, because a rollout causes many of them. */
+/** Changes within this many milliseconds are reported together, because a rollout causes many changes in a short time. */
 const BATCH_MS = 100;
 /** The backoff after a watch fails. */
 const WATCH_BACKOFF: BackoffOptions = { firstMs: 1000, maxMs: 30_000 };
@@ -42,8 +42,9 @@ const FORBIDDEN_RETRY_MS = 300_000;
 const MAX_BACKOFF_MS = 30_000;
 
 /**
- * Tracks the selected objects by listing them and then watching for changes. It lists again when the watch cannot continue,
- * and periodically as a safety net. If it is not allowed to watch, it polls.
+ * Tracks the selected objects by listing them and then watching for changes. The objects are listed again when the watch
+ * cannot continue, and also periodically in case an event was missed. If the service account may not watch, the class polls
+ * instead.
  */
 export class Follower {
   readonly #context: StrategyContext;
@@ -55,14 +56,14 @@ export class Follower {
   readonly #stop = new AbortController();
   readonly #onAbort = (): void => void this.stop();
   readonly #done: Promise<void>;
-  /** Aborts the wait or watch that follows a list request, so that the objects are listed again. */
+  /** Aborting this controller ends the current watch or wait, and triggers a new list request. */
   #phase = new AbortController();
   #report: Timer | undefined;
   /** The number of consecutive failed list requests. */
   #failures = 0;
   /** The number of consecutive failed watches. */
   #watchFailures = 0;
-  /** When we may try to watch again after a watch was forbidden. */
+  /** The earliest time to try watching again after the API refused a watch with 403. */
   #watchFrom = Number.NEGATIVE_INFINITY;
 
   constructor(context: StrategyContext, options: FollowOptions) {
@@ -103,7 +104,7 @@ export class Follower {
     }
   }
 
-  /** Waits after a failure. A refresh can cut our own backoff short, but not the API's `Retry-After`. */
+  /** Waits after a failure. A refresh ends our own backoff early, but we always wait out the API's `Retry-After`. */
   async #pause(ms: number, error: unknown, phase: AbortSignal): Promise<void> {
     const { clock } = this.#context;
     const askedMs = retryAfterMs(error);
@@ -160,7 +161,7 @@ export class Follower {
     const resyncIn = resyncMs * (0.9 + 0.2 * this.#random());
     const resync = this.#mayWatch() ? this.#context.clock.after(resyncIn, () => this.refresh()) : undefined;
     try {
-      // A watch starts from the list's resourceVersion, so without one we can only poll.
+      // A watch starts from the list's resourceVersion, so without that version we can only poll.
       for (let version = from; version !== undefined && this.#mayWatch(); ) {
         const end = await this.#watch(selection, version, phase);
         if (end === undefined) return;

@@ -36,7 +36,7 @@ const label = (expected: string) => parsed<string>(`${expected} name that is a v
 
 const OPTIONS = {
   selector: about(
-    "A label selector for the service, such as `app in (shop,till),tier!=test`. With `ip_lookup_mode: pods`, it selects pods instead.",
+    "A label selector for the service, such as `app in (shop,till),tier!=test`. With `ip_lookup_mode: pods`, the selector matches pods instead of services.",
     text,
     { aliases: ["kubernetes_selector"] },
   ),
@@ -49,7 +49,7 @@ const OPTIONS = {
     },
   ),
   ipLookupMode: about(
-    "Which resource to read: `endpoint_slices`, `endpoints` or `pods`. Default: EndpointSlices, or Endpoints if those cannot be listed.",
+    "Which resource to read: `endpoint_slices`, `endpoints` or `pods`. Default: EndpointSlices, or Endpoints if EndpointSlices cannot be listed.",
     v.optional(oneOf(LOOKUPS)),
     { aliases: ["kubernetes_ip_lookup_mode"] },
   ),
@@ -70,20 +70,20 @@ const OPTIONS = {
     v.optional(text),
   ),
   condition: about(
-    "Which pods to use: `ready`, `serving` (ready, even while terminating), `running` (not terminating, even if not ready) or `any`. Default: `ready`, or `running` with `ip_lookup_mode: pods`.",
+    "Which pods to use: `ready`, `serving` (also ready pods that are terminating), `running` (running pods that are not terminating, ready or not) or `any`. Default: `ready`, or `running` with `ip_lookup_mode: pods`.",
     v.optional(oneOf(CONDITIONS)),
   ),
   ipFamily: about(
-    "The address to use for dual-stack pods: `ipv4` or `ipv6`. Default: the family of the address in this node's name, or else the cluster's primary family.",
+    "The address to use for dual-stack pods: `ipv4` or `ipv6`. Default: the IP family of this node's name. If that name has no IP address, the cluster's primary family is used.",
     v.optional(oneOf(["ipv4", "ipv6"])),
   ),
   watch: about(
-    "Set to `false` to list the objects every `polling_interval` instead of watching them. Default: `true`, or `false` with `compat`.",
+    "Set to `false` to poll the Kubernetes API every `polling_interval` instead of watching for changes. Default: `true`, or `false` with `compat`.",
     v.optional(flag),
   ),
   pollingInterval: pollingInterval(),
   resyncInterval: about(
-    "The time between full lists while watching, in milliseconds.",
+    "How often to fetch the full list again while watching for changes, in milliseconds.",
     v.optional(milliseconds(), 600_000),
   ),
   requestTimeout: about("How long to wait for the API, in milliseconds.", v.optional(milliseconds(), 15_000)),
@@ -95,7 +95,7 @@ const OPTIONS = {
     },
   ),
   master: about(
-    "The API server, as a URL or a host. The cluster domain is appended to a host name without a trailing dot. Default: the API server of this pod's cluster.",
+    "The API server, as a URL or a host. The cluster domain is appended to a host name unless the name ends with a dot. Default: the API server of this pod's cluster.",
     v.optional(text),
     { aliases: ["kubernetes_master"] },
   ),
@@ -164,7 +164,7 @@ function follow(context: StrategyContext, given: Options): Follower {
   const preferred =
     family ?? likelyFamily(parseNodeName(context.self).host, process.env["KUBERNETES_SERVICE_HOST"]);
   const domain = domainOf(given);
-  // Like libcluster, `compat` reaches the API through its service name and ignores CLUSTER_DOMAIN in node names.
+  // With `compat`, behave like libcluster: reach the API through its service name, and ignore CLUSTER_DOMAIN in node names.
   const master = given.master ?? (compat ? "kubernetes.default.svc" : undefined);
   const naming = { ...given, domain: compat ? `${given.clusterName}.local` : domain };
   const warnIfTruncated = truncationWarner(logger);
@@ -191,8 +191,8 @@ function domainOf({ clusterDomain, clusterName }: Options): string {
 }
 
 /**
- * By default, a pod lookup includes pods that are not ready, because a pod may only become ready once it has joined the
- * cluster.
+ * Returns the default for the `condition` option. With `ip_lookup_mode: pods`, pods that are not ready are included, because
+ * a pod may only become ready once it has joined the cluster.
  */
 function defaultCondition(lookup: Lookup | undefined, compat: boolean): (typeof CONDITIONS)[number] {
   if (lookup !== "pods") return "ready";

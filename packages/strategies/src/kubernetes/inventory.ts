@@ -23,7 +23,10 @@ export class Inventory {
     return this.#known.size;
   }
 
-  /** Records that an object was added or changed. With `isGone`, it was deleted or no longer matches the selector. */
+  /**
+   * Records that an object was added or changed. `isGone` means that the object was deleted or no longer matches the
+   * selector.
+   */
   change(object: JsonObject, isGone = false): void {
     const { name, namespace } = asObject(object["metadata"]);
     // An object is identified by its namespace and name.

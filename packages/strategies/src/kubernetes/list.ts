@@ -23,7 +23,7 @@ export function pathOf({ lookup, namespace }: Selection): string {
   return `${group}/namespaces/${encodeURIComponent(namespace)}/${resourceOf(lookup)}`;
 }
 
-/** The resource name that Roles and API paths use for a lookup. */
+/** Returns the resource name that Roles and API paths use for a kind of object, such as `endpointslices`. */
 export function resourceOf(lookup: Lookup): string {
   return lookup.replace("_", "");
 }
@@ -54,7 +54,7 @@ export async function list(
     try {
       return await pages(api, selection, { ...whole, limit: String(PAGE_SIZE) }, signal, new Inventory(read));
     } catch (error) {
-      // 410 means that the continue token has expired. A list without paging cannot expire.
+      // 410 means that the paging token has expired. Retry without paging, which needs no token.
       if (statusOf(error) !== 410) throw error;
       return await pages(api, selection, whole, signal, new Inventory(read));
     }
@@ -70,7 +70,7 @@ async function pages(
   signal: AbortSignal,
   inventory: Inventory,
 ): Promise<Listed> {
-  // Later pages inherit the first page's resourceVersion, and the API rejects requests that set one.
+  // Omit resourceVersion for later pages. They inherit it from the first page, and the API rejects it as a parameter.
   const { resourceVersion: _, ...always } = first;
   const path = pathOf(selection);
   let query = first;
@@ -100,7 +100,7 @@ function explained(error: unknown, { lookup, namespace }: Selection): unknown {
     return failed(`The Kubernetes API rejected the token${why}. Check the service account.`, context, error);
   }
   if (status === 403) {
-    const todo = `Give the service account a Role with get, list and watch on ${resource} in ${namespace}.`;
+    const todo = `Give the service account a Role that allows get, list and watch on ${resource} in the namespace ${namespace}.`;
     return failed(`The Kubernetes API forbids listing ${resource}${why}. ${todo}`, context, error);
   }
   if (status === 404) {

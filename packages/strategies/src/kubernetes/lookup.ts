@@ -10,8 +10,8 @@ export const LOOKUPS = ["endpoints", "pods", "endpoint_slices"] as const;
 export type Lookup = (typeof LOOKUPS)[number];
 
 /**
- * The values of the `condition` option, which selects the pods to use. The table shows what each means for each kind of
- * object.
+ * The values of the `condition` option, which selects the pods to use. The table shows what each value means for each kind
+ * of object.
  *
  * | | pods | endpoints | endpoint_slices |
  * |---|---|---|---|
@@ -29,7 +29,7 @@ export type Condition = (typeof CONDITIONS)[number];
 export interface PodAddress {
   readonly ip: string;
   readonly namespace: string;
-  /** The pod's host name in the service, which a StatefulSet sets. */
+  /** The pod's host name within its service. Pods of a StatefulSet have such a name. */
   readonly hostname?: string | undefined;
   /** The service under which the host name resolves in DNS. */
   readonly service?: string | undefined;
@@ -59,9 +59,9 @@ export function addressesOf(
 }
 
 /**
- * Keeps one address per pod, because a node has only one name. A pod can appear several times: a dual-stack service has
- * slices for both families, and several services can select the same pod. Only a StatefulSet's headless service gives the pod
- * a host name, so that entry is preferred.
+ * Keeps one address per pod, because a node has only one name. A pod appears several times if it has both an IPv4 and an
+ * IPv6 address, or if several services select it. We prefer the entry that has a host name, which comes from a StatefulSet's
+ * headless service.
  * @param family the preferred address family
  * @param needsName whether node names use the host name. If not, only the family matters
  */
@@ -85,10 +85,10 @@ export function onePerPod(
 }
 
 /**
- * Guesses which address family the node names of dual-stack pods use. Names are usually built from `status.podIP`, which has
- * the cluster's primary family, but EndpointSlices do not say which family that is. So we use the family of the address in
- * our own node name. If that is not a pod address, we use the `kubernetes` service's address, which is always in the primary
- * family.
+ * Guesses whether the node names of dual-stack pods use IPv4 or IPv6. Names are usually built from `status.podIP`, which is
+ * in the cluster's primary family, but EndpointSlices do not say which family is primary. So we use the family of the
+ * address in our own node name. If our name has no pod address, we use the family of the `kubernetes` service's address,
+ * which is always the primary family.
  */
 export function likelyFamily(ownHost: string, apiHost = ""): 4 | 6 {
   const isPodAddress = isIP(ownHost) !== 0 && !/^(127\.|::1$)/.test(ownHost);
@@ -169,7 +169,7 @@ function endpointMatches(conditions: JsonObject, condition: Condition): boolean 
   return condition === "any" || terminating !== true;
 }
 
-/** @returns a list with the address, or an empty one when it is invalid */
+/** Returns a list with the pod's address, or an empty list if the address is invalid. */
 function address(
   ip: unknown,
   namespace: unknown,
@@ -197,7 +197,7 @@ export interface Naming {
 /**
  * Returns the host part of a pod's node name. Depending on the mode, it looks like `10.0.0.5`,
  * `10-0-0-5.shop.pod.cluster.local` or `web-0.web.shop.svc.cluster.local` (Kubernetes DNS specification, 2.3 and 2.5).
- * @returns undefined for `hostname` when the pod has no host name or no service
+ * @returns undefined if the mode is `hostname` and the pod has no host name or no service
  */
 export function hostOf({ ip, namespace, hostname, service }: PodAddress, naming: Naming): string | undefined {
   const { mode, domain, serviceName = service } = naming;

@@ -6,10 +6,10 @@ import { pathOf, type Selection } from "./list.ts";
 /** Describes how a watch request ended. */
 export interface WatchEnd {
   /**
-   * - `closed`: the watch ended normally, and the next one continues from `version`
+   * - `closed`: the watch ended normally, and the next watch continues from `version`
    * - `expired`: `version` is too old to resume from, so the objects must be listed again
    * - `forbidden`: the service account is not allowed to watch
-   * - `failed`: the watch failed with `error`, and the next one may continue from `version`
+   * - `failed`: the watch failed with `error`, and the next watch may continue from `version`
    */
   readonly how: "closed" | "expired" | "forbidden" | "failed";
   /** The resourceVersion of the last event. */
@@ -19,14 +19,14 @@ export interface WatchEnd {
   readonly error?: unknown;
 }
 
-/** We ask the API to end each watch after this time, so that a longer silence reveals a dead connection. */
+/** We ask the API to end each watch after this many seconds. If a watch stays silent for longer, its connection is dead. */
 const WATCH_SECONDS = 120;
 /** The extra time that a slow API server gets to end the watch. */
 const GRACE_MS = 15_000;
 
 /**
- * Watches the selected objects, starting at the resourceVersion `from`. Errors are returned, so the promise rejects only if
- * `signal` is aborted.
+ * Watches the selected objects, starting at the resourceVersion `from`. Errors are returned in the result. The promise
+ * rejects only if `signal` is aborted.
  * @param onChange see {@link Inventory.change}
  */
 export async function watch(

@@ -18,8 +18,8 @@ const OPTIONS = {
 export type LocalEpmdStrategyOptions = OptionsInput<typeof OPTIONS>;
 
 /**
- * Discovers every node that this host's epmd lists, including hidden ones. It corresponds to libcluster's
- * `Cluster.Strategy.LocalEpmd`, which asks only once.
+ * Discovers every node that this host's epmd lists, including hidden nodes. This corresponds to libcluster's
+ * `Cluster.Strategy.LocalEpmd`, except that libcluster asks epmd only once.
  */
 export const localEpmd = defineStrategy({
   name: "local-epmd",

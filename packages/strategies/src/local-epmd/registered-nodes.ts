@@ -6,7 +6,7 @@ import { about, port } from "../schemas.ts";
 
 /**
  * Returns the nodes that an epmd lists, as `name@host`. Names that are invalid or match none of `patterns` are skipped.
- * @throws IsthmusError as `listNames`
+ * @throws IsthmusError the same errors as `listNames`
  */
 export async function registeredNodes(
   epmd: EpmdRequestOptions,

@@ -14,7 +14,7 @@ export const ACCESS_OPTIONS = {
   namespace: about("The service's namespace. Default: `NOMAD_NAMESPACE`, or `default`.", v.optional(text)),
   region: about("The service's region. Default: `NOMAD_REGION`, or the agent's region.", v.optional(text)),
   baseUrl: about(
-    "The URL of an agent. Inside a task, use `unix:///secrets/api.sock`. Default: `NOMAD_ADDR`, or `http://127.0.0.1:4646`.",
+    "The URL of a Nomad agent. Inside a task, use `unix:///secrets/api.sock`. Default: `NOMAD_ADDR`, or `http://127.0.0.1:4646`.",
     v.optional(text),
     { aliases: ["nomad_server_url"] },
   ),
@@ -38,7 +38,7 @@ export function nomadApi(options: Options): Get {
   const address = options.baseUrl ?? variable("ADDR") ?? "http://127.0.0.1:4646";
   const socketPath = /^unix:\/\/(\/.+)/.exec(address)?.[1];
   if (socketPath === undefined && !(/^https?:\/\//.test(address) && URL.canParse(address))) {
-    const message = "base_url (or NOMAD_ADDR) is not a valid URL. Write it like http://127.0.0.1:4646.";
+    const message = "base_url (or NOMAD_ADDR) is not a valid URL. Write a URL such as http://127.0.0.1:4646.";
     throw optionInvalid("nomad", "base_url", message);
   }
   const base = socketPath === undefined ? address : "http://localhost";
@@ -51,8 +51,9 @@ export function nomadApi(options: Options): Get {
 }
 
 /**
- * Builds the authentication headers. @param login `user:password` for a proxy in front of Nomad. It takes the `authorization`
- * header, so the token moves to `x-nomad-token`.
+ * Builds the authentication headers.
+ * @param login `user:password` for a proxy in front of Nomad. If given, the login is sent in the `authorization` header, and
+ * the token is sent in `x-nomad-token` instead.
  */
 function credentials(token: string | undefined, login: string | undefined): Record<string, string> {
   if (login === undefined) return token ? { authorization: `Bearer ${token}` } : {};

@@ -5,7 +5,7 @@ import { type Clock, loadOptional } from "@isthmus/wire";
 export interface PostgresConnection {
   /** Runs a statement. */
   query(text: string, values?: string[]): Promise<PostgresResult>;
-  /** Sends a notification to the channel. Without a payload it only checks that the server answers. */
+  /** Sends a notification to the channel. Without a payload, this method only checks that the server answers. */
   send(payload: string | undefined): Promise<void>;
   /** Closes the connection gracefully. Call `destroy` if that takes too long. */
   close(): Promise<void>;
@@ -54,7 +54,10 @@ export interface PostgresConnectionOptions {
   readonly signal?: AbortSignal;
   /** The connection timeout, in milliseconds. @default 10000 */
   readonly timeoutMs?: number;
-  /** The feature that needs `pg`, which the error names if the package is missing. @default "The strategy postgres" */
+  /**
+   * The name of the feature that needs `pg`. It appears in the error if `pg` is not installed.
+   * @default "The strategy postgres"
+   */
   readonly user?: string;
   /** Loads the `pg` package. @default `import("pg")` */
   readonly load?: (() => Promise<Pg>) | undefined;
@@ -62,7 +65,7 @@ export interface PostgresConnectionOptions {
 
 /**
  * Connects to PostgreSQL and listens to a channel.
- * @throws IsthmusError `PEER_DEPENDENCY_MISSING`; errors of `pg`
+ * @throws IsthmusError `PEER_DEPENDENCY_MISSING`. Errors from `pg` are passed on.
  */
 export async function connectPostgres(options: PostgresConnectionOptions): Promise<PostgresConnection> {
   const { database, channel, events, clock, signal, timeoutMs = 10_000 } = options;

@@ -17,9 +17,9 @@ export interface DatabaseOptions {
 type Part = "host" | "port" | "user" | "password" | "database";
 
 /**
- * Builds the configuration for the npm package `pg`. That package lets a URL override every other setting, even with empty
- * values. Here the other settings fill in what the URL leaves out, and `ignored` is called for each one that conflicts with
- * it.
+ * Builds the configuration for the npm package `pg`. `pg` itself lets a URL override every other setting, even where the URL
+ * is empty. This function instead uses the other settings for the parts that the URL omits. `ignored` is called for each
+ * setting that conflicts with the URL.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) => void): object {
@@ -91,14 +91,14 @@ function decoded(text: string): string {
 const TLS_FILES = { cert: "sslcert", key: "sslkey", ca: "sslrootcert" };
 const TLS_PARAMETERS = ["ssl", "sslmode", "uselibpqcompat", ...Object.values(TLS_FILES)];
 
-/** Combines the TLS options in a URL with those that are given separately. */
+/** Combines the TLS options in the URL with the `ssl` option. */
 function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object {
   const mode = searchParams.get("sslmode");
   const isOff = mode === "disable" || /^(0|false)$/.test(searchParams.get("ssl") ?? "");
   const isOn = !isOff && TLS_PARAMETERS.some((name) => searchParams.has(name));
   if (given === false ? isOn : isOff)
     throw optionError(
-      `The postgres url turns encryption ${isOn ? "on" : "off"}, but the other options turn it ${isOn ? "off" : "on"}. Remove one of them.`,
+      `The postgres url turns encryption ${isOn ? "on" : "off"}, but the other options turn it ${isOn ? "off" : "on"}. Remove one of the conflicting settings.`,
     );
   if (given === false) return false;
   const files = Object.entries(TLS_FILES).flatMap(([option, name]) => {
@@ -107,7 +107,8 @@ function tlsOf({ searchParams }: URL, given: boolean | object): boolean | object
   });
   const tls = { ...Object.fromEntries(files), ...(given === true ? {} : given) };
   if (mode === "no-verify") return { rejectUnauthorized: false, ...tls };
-  // As in libpq, only verify-full checks the host name, and nothing is checked without a CA certificate.
+  // As in libpq, only `sslmode=verify-full` checks the host name. In the other modes, the certificate is verified only if a
+  // CA is given.
   if (searchParams.get("uselibpqcompat") !== "true" || mode === null || mode === "verify-full") return tls;
   return "ca" in tls
     ? { checkServerIdentity: () => undefined, ...tls }

@@ -28,7 +28,7 @@ export {
 
 const OPTIONS = {
   url: about(
-    "A `postgres://`, `postgresql://` or `ecto://` URL, instead of `hostname`, `port`, `username` and `database`.",
+    "A `postgres://`, `postgresql://` or `ecto://` URL to use instead of `hostname`, `port`, `username` and `database`.",
     v.optional(text),
     { secret: true },
   ),
@@ -58,15 +58,15 @@ const OPTIONS = {
     v.optional(milliseconds(100), 5000),
   ),
   missedHeartbeats: about(
-    "How many heartbeats a node may miss before it is no longer listed. `0` keeps it forever. Default: `3`.",
+    "How many heartbeats a node may miss before it is no longer listed. With `0`, nodes stay listed forever. Default: `3`.",
     v.optional(whole(0, 1000)),
   ),
   announce: about(
-    "Set to `false` to listen for other nodes without announcing this one.",
+    "Set to `false` to listen for other nodes without announcing this node.",
     v.optional(flag, true),
   ),
   payload: about(
-    "The format in which this node announces itself: `name` for supabase's libcluster_postgres, `heartbeat_double` for kevbuchanan's, or `heartbeat` for firezone's strategy. Only `heartbeat` also announces a shutdown. Notifications from other nodes are understood in all three formats.",
+    "The format in which this node announces itself. `name` matches supabase/libcluster_postgres, `heartbeat_double` matches kevbuchanan/libcluster_postgres, and `heartbeat` matches Firezone's strategy. Only the `heartbeat` format also announces a shutdown. Notifications from other nodes are understood in all three formats.",
     v.optional(oneOf(PAYLOAD_FORMATS), "name"),
   ),
 };
@@ -90,8 +90,7 @@ export const postgres = defineStrategy({
 });
 
 /**
- * Builds the configuration for `pg`. Of the separate connection options, only `password` and `ssl` can be combined with
- * `url`.
+ * Builds the configuration for `pg`. If `url` is set, `password` and `ssl` are the only other connection options allowed.
  */
 function databaseOf(options: OptionsOf<typeof OPTIONS>): object {
   const { url, hostname: host, port, username: user, password, database, ssl } = options;

@@ -29,7 +29,7 @@ const DEFAULT_MISSED_HEARTBEATS = 3;
 /** The connection counts as lost after this many heartbeats without a response from the server. */
 const MAX_UNANSWERED = 3;
 const GOODBYE_MS = 1000;
-/** The number of names is limited, because any database user can announce nodes. */
+/** The maximum number of nodes to track. A limit is needed, because any database user can announce nodes. */
 const MAX_MEMBERS = 4096;
 
 /**
@@ -54,8 +54,8 @@ export class PostgresStrategy implements Strategy {
   #full = false;
   #announcing: boolean;
   /**
-   * Whether we have reported a list yet. The first empty list is delayed, because other nodes need time to announce
-   * themselves.
+   * Whether we have reported a node list yet. At startup we wait before reporting an empty list, because other nodes need
+   * time to announce themselves.
    */
   #reported = false;
   #stopped: Promise<void> | undefined;
@@ -71,7 +71,7 @@ export class PostgresStrategy implements Strategy {
     const { missedHeartbeats, format } = this.#options;
     this.#context = context;
     if (context.passive === true) this.#announcing = false;
-    // With `compat`, nodes never expire unless the format has a goodbye message. The Elixir strategies behave the same way.
+    // With `compat`, nodes expire only with the `heartbeat` payload format, as in the Elixir strategies that we imitate.
     const unlimited = context.compat && format !== "heartbeat";
     this.#missed = missedHeartbeats ?? (unlimited ? 0 : DEFAULT_MISSED_HEARTBEATS);
     context.signal.addEventListener("abort", () => void this.stop(), { once: true });
@@ -181,7 +181,8 @@ export class PostgresStrategy implements Strategy {
       if (!this.#reported) this.#report();
       this.#beat(connection);
     });
-    // If our own heartbeats are not coming back, those of other nodes may be getting lost too.
+    // If our own heartbeats are not coming back, other nodes' heartbeats may be getting lost too, so do not let any node
+    // expire.
     if (this.#unanswered > 0) this.#members.renew(clock.now());
     else this.#expire();
     this.#unanswered++;
@@ -193,11 +194,11 @@ export class PostgresStrategy implements Strategy {
     this.#sending = true;
     try {
       await connection.send(message);
-      // A heartbeat counts as answered when it comes back as a notification. A plain `SELECT 1` is answered as soon as it
-      // returns.
+      // A heartbeat counts as answered only when it comes back as a notification. Without a heartbeat we send `SELECT 1`,
+      // whose result is the answer.
       if (message === undefined) this.#answered();
     } catch (err) {
-      // If the connection is broken, its `lost` event reports that.
+      // Only log the error. If the connection is broken, the `lost` event handles the failure.
       this.#context.logger.debug({ err }, "heartbeat not sent");
     } finally {
       if (this.#connection === connection) this.#sending = false;
@@ -249,7 +250,7 @@ export class PostgresStrategy implements Strategy {
 }
 
 const NO_ECHO =
-  "this node does not receive its own heartbeats. If you use PgBouncer in transaction mode, which does not support LISTEN, connect directly to the server";
+  "this node does not receive its own heartbeats. PgBouncer in transaction mode does not support LISTEN, so if you use it, connect directly to PostgreSQL instead";
 const NO_ANSWER = "the server does not answer. Check the network connection to the server";
 
 function failure(what: string, cause: unknown): IsthmusError {
@@ -264,7 +265,7 @@ function failure(what: string, cause: unknown): IsthmusError {
 
 /**
  * The notification formats: `name` is used by supabase's libcluster_postgres, `heartbeat` by firezone's strategy, and
- * `heartbeat_double` by kevbuchanan's libcluster_postgres. We understand all of them, whichever one we send.
+ * `heartbeat_double` by kevbuchanan's libcluster_postgres. We send one format, but understand all three.
  */
 export const PAYLOAD_FORMATS = ["name", "heartbeat", "heartbeat_double"] as const;
 
@@ -295,7 +296,10 @@ export function heartbeat(format: PayloadFormat, node: string): string {
   return format === "heartbeat" ? `heartbeat:${node}` : `heartbeat::${node}`;
 }
 
-/** @returns undefined for formats without a goodbye message, because supabase's nodes would mistake one for a node name */
+/**
+ * Returns the payload that announces a node's shutdown, or undefined if the format has no such payload. Nodes that use
+ * supabase's library would mistake a goodbye for a node name.
+ */
 export function goodbye(format: PayloadFormat, node: string): string | undefined {
   return format === "heartbeat" ? `goodbye:${node}` : undefined;
 }

@@ -53,7 +53,10 @@ export const rancher = defineStrategy({
   },
 });
 
-/** Returns the first address of each container. Containers that are still starting or use the host's network have none. */
+/**
+ * Returns the first address of each container. A container has no address if it is still starting or uses the host's
+ * network.
+ */
 function containerHosts(body: unknown, url: string): readonly string[] {
   const { containers } = asObject(body);
   if (!Array.isArray(containers)) {

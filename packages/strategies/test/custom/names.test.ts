@@ -84,7 +84,7 @@ describe("names in text", () => {
 
   it("as a value must be a list", () => {
     for (const value of [undefined, null, "a@h", 7, { a: 1 }])
-      expect(() => checkNames(value, "The function")).toThrow(/is not a list of names/);
+      expect(() => checkNames(value, "The function")).toThrow(/instead of a list of names/);
     expect(checkNames(["a@h"], "The function")).toEqual(["a@h"]);
   });
 
