@@ -17,30 +17,30 @@ export const CORE_ERRORS = {
   },
   FRAGMENT_LIMIT: {
     meaning:
-      "Partly received large messages are using too much memory. To free some, messages from the address that uses the most are dropped, or one of its connections is closed.",
+      "Partly received large messages are using too much memory. To free memory, Isthmus drops messages from the IP address that uses the most memory, or closes a connection from that address.",
     cure: "Send fewer large messages at the same time. If the error names a limit, you can also raise that limit.",
   },
   TICK_TIMEOUT: {
     meaning:
       "A peer sent nothing, not even a keep-alive tick, within `net_ticktime`. Its connection was closed.",
-    cure: "Check that node and the network, and use the same `net_ticktime` on both nodes.",
+    cure: "Check the peer and the network, and use the same `net_ticktime` on both nodes.",
   },
   BACKLOG_EXCEEDED: {
     meaning:
       "The data waiting to be sent to a peer exceeded `maxBacklogBytes` (`backlog` in a bridge's configuration), so the connection was closed.",
-    cure: "Send less, or await `writable` for backpressure. Also check the peer's load and the network.",
+    cure: "Send less, or await `node.writable()` between messages. Also check the peer's load and the network.",
   },
   PEER_STALLED: {
     meaning:
-      "A peer has read nothing for `stallMs` although data is waiting for it. The connection is closed.",
-    cure: "Check that node and the network, then connect again.",
+      "A peer read nothing for `stallMs` milliseconds although data was waiting to be sent, so its connection was closed.",
+    cure: "Check the peer and the network, then connect again.",
   },
   CONNECTION_CLOSED: {
     meaning: "The connection was closed or lost.",
     cure: "Look for the reason in the peer's log, and connect again.",
   },
   CONNECTION_REPLACED: {
-    meaning: "The peer opened a new connection, which replaced this one.",
+    meaning: "The peer opened a new connection, which replaced the old connection.",
     cure: "Use the new connection.",
   },
   INTERNAL_ERROR: {
@@ -52,11 +52,11 @@ export const CORE_ERRORS = {
     cure: "Start a new node.",
   },
   NODE_NAME_TAKEN: {
-    meaning: "The peer is already connected to another node with the same name as this one.",
-    cure: "Stop the other node, or give one of them a different name.",
+    meaning: "The peer is already connected to another node that has the same name as this node.",
+    cure: "Stop the other node, or rename one of the two nodes.",
   },
   NODE_IS_SELF: {
-    meaning: "The node tried to connect to its own name.",
+    meaning: "The node tried to connect to itself.",
     cure: "Connect to a different node.",
   },
   LISTEN_FAILED: {
@@ -106,14 +106,14 @@ export const CORE_ERRORS = {
   },
   SPAWN_REFUSED: {
     meaning: "The node did not spawn the process. `context.reason` is `notsup`, `badopt` or `system_limit`.",
-    cure: "For `notsup`, use `rpc`. For `badopt`, correct the options. For `system_limit`, raise that node's process limit.",
+    cure: "If the reason is `notsup`, call the function with `rpc` instead. If it is `badopt`, correct the spawn options. If it is `system_limit`, raise the other node's process limit.",
   },
   SYS_REFUSED: {
-    meaning: "A process answered a `sys` request with an error. `context.reason` holds its answer.",
+    meaning: "A process answered a `sys` request with an error. `context.reason` holds the answer.",
     cure: "Check the callbacks of that process.",
   },
   PROCESS_LIMIT: {
-    meaning: "This node has reached its limit of `maxProcesses` processes.",
+    meaning: "This node is already running as many processes as `maxProcesses` allows.",
     cure: "Raise `maxProcesses`, or find the code that spawns so many processes.",
   },
   RELATION_LIMIT: {

@@ -1,5 +1,6 @@
 /**
- * A hidden Erlang node in Node.js: connect, register names, send, call, serve, monitor, link.
+ * Runs a hidden Erlang node in Node.js. The node can connect to other nodes, register names, send messages, make and
+ * serve calls, and monitor and link to processes.
  * @module @isthmus/core
  */
 

@@ -10,8 +10,9 @@ export const CORE_LOG = {
     meaning: "The PubSub server received a message in an unknown format, and ignored it.",
   },
   "connection not allowed": {
-    meaning: "`peer` accepts only certain nodes, and `node` (which may be a mirror) is not one of them.",
-    cure: "On `peer`, call `net_kernel:allow/1` with the name in `node`.",
+    meaning:
+      "The node in the `peer` field accepts only the nodes on its allow list. The name in the `node` field, which may be a mirror, is not on that list.",
+    cure: "On the peer, call `net_kernel:allow/1` with the name in the `node` field.",
   },
   "event loop blocked": {
     meaning:
@@ -23,8 +24,8 @@ export const CORE_LOG = {
     cure: "Fix the callback. The logged error includes its stack trace.",
   },
   "incoming connection refused": {
-    meaning: "Another node could not connect to this one. `code` says why.",
-    cure: "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If `peer` is missing or unknown to you, check who can reach the port.",
+    meaning: "Another node could not connect to this node. The `code` field says why.",
+    cure: "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If the `peer` field is missing or names a node that you do not know, check who can reach the port.",
   },
   "local signal failed": {
     meaning: "An error occurred while delivering a signal between two processes on this node.",
@@ -32,18 +33,18 @@ export const CORE_LOG = {
   },
   "mailbox full": {
     meaning:
-      "A process reads more slowly than messages arrive. New messages are dropped, and the reader gets an error.",
+      "A process reads more slowly than messages arrive. New messages are dropped, and the process's next `receive` fails.",
     cure: "Read faster, raise `mailboxLimit`, or set `mailboxOverflow`.",
   },
   "messages lost": {
     meaning:
-      "Queued messages were dropped because their node could not be reached or the queue was full. `code` says which.",
-    cure: "Follow the advice in `reason`. If you send a lot, await `writable` for backpressure.",
+      "Queued messages were dropped because the receiving node could not be reached or the queue was full. The `code` field gives the cause.",
+    cure: "Follow the advice in the `reason` field. If you send a lot, await `node.writable()` between messages.",
   },
   "peer cannot connect back": {
     meaning:
-      "`peer` refuses our connection because it is trying to connect to `node` itself, and a firewall or NAT drops those attempts. When two nodes connect to each other at the same time, the node whose name sorts last wins.",
-    cure: "Give `node` a name that sorts after `peer`, or make the firewall reject connections instead of dropping them.",
+      "This node (`node`) and another node (`peer`) are trying to connect to each other at the same time. The peer's attempt has priority because its name sorts last, but a firewall or NAT drops that attempt.",
+    cure: "Give this node a name that sorts after the peer's name, or make the firewall reject connections instead of dropping them.",
   },
   "pg listener failed": {
     meaning: "One of your listeners threw an error. The other listeners were still called.",
@@ -51,26 +52,27 @@ export const CORE_LOG = {
   },
   "pg member limit exceeded": {
     meaning: "A node announced more group members than the limit allows.",
-    cure: "Look for the node that joins groups in a loop, or raise the limit.",
+    cure: "Check whether that node joins groups in a loop, or raise the limit.",
   },
   "pg message ignored": {
     meaning: "The `pg` scope received a message that is invalid, or whose group name cannot be decoded.",
-    cure: "Check which program runs on the node that sent it.",
+    cure: "Check which program runs on the node that sent the message.",
   },
   "process crashed": {
     meaning: "A handler threw an error, so its process ended.",
     cure: "Fix the handler. The logged error includes its stack trace.",
   },
   "remote function output": {
-    meaning: "A function that this node called on another node printed this output.",
+    meaning:
+      "This node called a function on another node, and the function printed the output in the `text` field.",
   },
   "server handler failed": {
     meaning:
-      "A handler threw an error or returned a value that is not a term. The caller received the reason, and the server keeps running.",
+      "A handler threw an error or returned a value that is not a term. If the handler was answering a call, the call failed. The server keeps running.",
     cure: "Fix the handler. The logged error includes its stack trace.",
   },
   "spawn request refused": {
-    meaning: "Another node asked this one to run a function, but the process limit has been reached.",
+    meaning: "Another node asked this node to run a function, but this node has reached its process limit.",
     cure: "Raise `maxProcesses`, or find the node that sends so many requests.",
   },
   "suspended server dropped message": {
@@ -80,20 +82,20 @@ export const CORE_LOG = {
   },
   "message refused": {
     meaning:
-      "A message from `node` exceeds a limit or cannot be decoded. The message was dropped, and the connection stays up.",
-    cure: "Send smaller messages, or raise the limit that `reason` names.",
+      "A message from another node exceeds a limit or cannot be decoded. The message was dropped, and the connection stays up.",
+    cure: "Send smaller messages, or raise the limit named in the `reason` field.",
   },
   "message ignored": {
     meaning: "One of the node's built-in servers received a message that it does not handle.",
   },
   "message to a missing process": {
-    meaning: "`node` sent a message to a name that is not registered here.",
+    meaning: "Another node sent a message to a name that is not registered on this node.",
     cure: "Register the process, or correct the name in the sender.",
   },
   "remote call failed": {
     meaning:
-      "A function that was called without waiting for its result (`erpc:cast`, `rpc:cast`, `spawn`) failed, or is not exposed.",
-    cure: "Follow the advice in `reason`.",
+      "Another node started a function on this node with `erpc:cast`, `rpc:cast` or `spawn`. The function failed or is not exposed.",
+    cure: "Follow the advice in the `reason` field.",
   },
   "unknown term ignored": {
     meaning:

@@ -1,4 +1,4 @@
-// `performance` is imported because the global is a slow getter.
+// Import `performance`, because the global `performance` is a getter, which is slow.
 import { performance } from "node:perf_hooks";
 
 /** A running timer. */
@@ -21,7 +21,7 @@ export interface TimerOptions {
   readonly keepAlive?: boolean;
 }
 
-/** About 25 days. Node.js fires a timer with a longer delay at once. */
+/** The longest delay that a Node.js timer supports, about 25 days. A timer with a longer delay fires immediately. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** The real clock. */

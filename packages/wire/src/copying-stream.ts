@@ -6,7 +6,10 @@ export interface CopyingStream extends Duplex {
   readonly copiesWrites: true;
 }
 
-/** Whether a buffer may be reused once it has been written to `stream`. Some streams pass the same buffer on to their reader. */
+/**
+ * Whether a buffer may be reused once it has been written to `stream`. That is unsafe with streams that pass the buffer
+ * to their reader without copying it.
+ */
 export function copiesWrites(stream: Duplex): boolean {
   return stream instanceof Socket || (stream as Partial<CopyingStream>).copiesWrites === true;
 }

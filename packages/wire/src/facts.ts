@@ -23,7 +23,7 @@ export const WIRE_ERRORS = {
   },
   FRAME_TOO_LARGE: {
     meaning: "A peer announced a frame that is larger than the limit.",
-    cure: "Raise the limit if you expect such messages. Otherwise, check what is connecting to this port.",
+    cure: "Raise the limit if you expect messages of this size. Otherwise, check what is connecting to this port.",
   },
   PEER_DEPENDENCY_MISSING: {
     meaning: "An optional npm package is not installed.",

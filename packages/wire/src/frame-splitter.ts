@@ -18,13 +18,13 @@ export interface FrameSplitterOptions {
   /** Larger frames are refused as soon as their length is read. See `onOversized`. */
   readonly maxFrameBytes: number;
   /**
-   * Called instead of refusing a frame that is larger than `maxFrameBytes`. It gets the frame's length and
-   * its first {@link OVERSIZED_HEAD_BYTES}, which it may keep. The rest of the frame is skipped.
+   * If this is set, a frame that is larger than `maxFrameBytes` is not an error. The callback gets the frame's length
+   * and its first {@link OVERSIZED_HEAD_BYTES} bytes, and may keep those bytes. The rest of the frame is skipped.
    */
   readonly onOversized?: ((head: Buffer, length: number) => void) | undefined;
   /**
-   * Called once per frame, in order, with the bytes `[start, end)` of `bytes`. They are a view of the received chunk.
-   * They may be kept, but then the whole chunk stays in memory.
+   * Called once per frame, in order, with the bytes `[start, end)` of `bytes`. The bytes are a view of the received
+   * chunk. You may keep them, but then the whole chunk stays in memory.
    */
   readonly onFrame: (bytes: Buffer, start: number, end: number) => void;
   /** Receives frames that span several chunks. @default such frames are buffered until they are complete */
@@ -37,8 +37,8 @@ export const OVERSIZED_HEAD_BYTES: number = 64 * 1024;
 /** The maximum size of the initial buffer for a frame that spans chunks. */
 const FIRST_BYTES = 2 * 1024 * 1024;
 /**
- * The growth factor of that buffer. It is large so that data is rarely copied again, because fresh memory is
- * slow.
+ * The factor by which the buffer for an incomplete frame grows. A large factor means fewer copies, and copying into
+ * newly allocated memory is slow.
  */
 const GROWTH = 64;
 const EMPTY = Buffer.alloc(0);
@@ -63,7 +63,7 @@ export class FrameSplitter {
   readonly #stream: FrameStream | undefined;
   /** Bytes of an incomplete length prefix (at most 3). */
   #prefix: Buffer = EMPTY;
-  /** The frame that is being gathered, its length, and the number of bytes that have arrived. */
+  /** The frame that is being buffered, its length, and the number of its bytes that have arrived. */
   #frame: Buffer | undefined;
   #wanted = 0;
   #filled = 0;
@@ -114,8 +114,7 @@ export class FrameSplitter {
 
   /**
    * Processes the next received bytes. The caller may reuse `chunk` if the callbacks have kept no part of it.
-   * @returns the unprocessed rest, if a callback has set `paused`. Push it again later, before any further
-   *   bytes.
+   * @returns the unprocessed bytes, if a callback has set `paused`. Push them again later, before any further bytes.
    * @throws IsthmusError `FRAME_TOO_LARGE`, or whatever `onFrame`, `onOversized` or `streamed` throws
    */
   push(chunk: Buffer): Buffer | undefined {
@@ -158,12 +157,12 @@ export class FrameSplitter {
     this.stop();
     throw new IsthmusError(
       "FRAME_TOO_LARGE",
-      `The peer announced a frame of ${length} bytes, but the limit is ${this.maxFrameBytes}. Raise the limit if you expect such messages.`,
+      `The peer announced a frame of ${length} bytes, but the limit is ${this.maxFrameBytes}. Raise the limit if you expect messages of this size.`,
       { context: { length, limit: this.maxFrameBytes } },
     );
   }
 
-  /** Streams or skips the rest of a frame in `chunk`, from `at` on. Returns where it ends. */
+  /** Streams or skips the rest of a frame in `chunk`, from `at` on. Returns the offset after the bytes that were used. */
   #pass(chunk: Buffer, at: number): number {
     const stop = Math.min(chunk.length, at + this.#left);
     this.#left -= stop - at;
@@ -180,7 +179,7 @@ export class FrameSplitter {
     return this.#fill(chunk, at);
   }
 
-  /** Copies from `chunk` into the frame that is being gathered. Returns where the copied bytes end. */
+  /** Copies from `chunk` into the frame that is being buffered. Returns the offset in `chunk` after the copied bytes. */
   #fill(chunk: Buffer, at: number): number {
     let frame = this.#frame as Buffer;
     const wanted = this.#wanted;

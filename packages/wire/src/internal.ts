@@ -1,5 +1,5 @@
 /**
- * What only the other Isthmus packages use. It may change in any release.
+ * Exports for the other Isthmus packages only. They may change in any release.
  * @module @isthmus/wire/internal
  */
 export { type CopyingStream, copiesWrites } from "./copying-stream.ts";

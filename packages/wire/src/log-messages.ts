@@ -4,11 +4,11 @@ import type { LogFacts } from "./facts.ts";
 export const WIRE_LOG = {
   "log lines omitted": {
     meaning:
-      "The message in `of` was logged more than 200 times in 30 seconds, so further lines were left out.",
-    cure: "Check `lastSource`, which may be flooding the log on purpose.",
+      "The message in the `of` field was logged too often, so further lines were left out. The limit is 200 lines in 30 seconds, or 50 lines about one node or address.",
+    cure: "Check the node or address in the `lastSource` field. It may be flooding the log on purpose.",
   },
   "no new connections accepted": {
-    meaning: "An operating system limit prevents new connections. Existing ones are not affected.",
+    meaning: "An operating system limit prevents new connections. Existing connections are not affected.",
     cure: "Raise the limit that `reason` names.",
   },
 } satisfies LogFacts;

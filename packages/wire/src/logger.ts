@@ -26,7 +26,10 @@ export const stderrLogger: Logger = { ...silentLogger, warn: print, error: print
 const WINDOW_MS = 30_000;
 /** How many lines with the same message and the same cluster may be logged in one period. */
 const MAX_LINES = 200;
-/** The part of `MAX_LINES` that one node or address may use, so that a noisy peer cannot crowd out lines about the others. */
+/**
+ * The maximum number of lines in one period that one node or address may cause. This keeps a noisy peer from using up
+ * all of `MAX_LINES`.
+ */
 const MAX_SOURCE_LINES = 50;
 
 interface Window {
@@ -52,11 +55,11 @@ export function boundedLogger(logger: Logger, clock: Clock): Logger {
       const { cluster, address, node, peer } = fields;
       const source = address ?? node ?? peer;
       const now = clock.now();
-      // Group by the message's fixed phrase. Anything after a colon is an error's message.
+      // Group by the message's fixed phrase. Anything after a colon varies, because it comes from an error.
       const phrase = message.split(":", 1)[0];
       const kind = `${phrase} ${cluster}`;
       let window = windows.get(kind);
-      // A period with omitted lines lasts until they have been reported.
+      // If lines were omitted, the period does not end until their number has been logged.
       if (window === undefined || (now >= window.ends && window.omitted === 0)) {
         window = { ends: now + WINDOW_MS, bySource: new Map(), lines: 0, omitted: 0, lastSource: undefined };
         windows.set(kind, window);

@@ -20,7 +20,10 @@ export function nearest(
   return best;
 }
 
-/** Number of letters to insert, remove, replace or swap with the next one to turn `a` into `b`. */
+/**
+ * The number of edits that turn `a` into `b`. An edit inserts, removes or replaces a letter, or swaps two adjacent
+ * letters.
+ */
 function editDistance(a: string, b: string): number {
   let twoAbove: number[] = [];
   let above = Array.from({ length: b.length + 1 }, (_, i) => i);

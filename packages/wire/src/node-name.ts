@@ -13,14 +13,17 @@ export interface NodeName {
 /** A node name is an atom, and an atom holds at most 255 characters (`MAX_ATOM_CHARACTERS` in erts). */
 const MAX_CHARACTERS = 255;
 
-/** Text that people copy along with a name, such as the variable or flag before it and the comma after it. */
+/**
+ * Matches text that people accidentally copy along with a node name, such as `RELEASE_NODE=`, `--name` or a trailing
+ * comma.
+ */
 const AROUND = /^(?:export +)?[A-Z_]+=|^--?s?name +|[,;]$/g;
 const QUOTED = /^(?::?(["'`])([^"']*)\1|:([\w.@-]+)|(?:iex)?\(([^()]+)\)\d*>?)$/;
 
 /**
- * Extracts a node name from the forms in which people paste it: `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'`
- * from `erl`, the prompt of either shell, and `"a@10.0.0.5"` or `RELEASE_NODE=a@10.0.0.5` from a script or an
- * environment file. Surrounding spaces are removed, and any other text is returned unchanged.
+ * Extracts a node name from pasted text. It accepts `:"a@10.0.0.5"` from `iex`, `'a@10.0.0.5'` from `erl`, the prompts
+ * of both shells, and `"a@10.0.0.5"` or `RELEASE_NODE=a@10.0.0.5` from a script or an environment file. Surrounding
+ * spaces are removed, and any other text is returned unchanged.
  */
 export function plainNodeName(text: string): string {
   const bare = text.trim().replace(AROUND, "");
@@ -41,14 +44,14 @@ export function parseNodeName(full: string): NodeName {
   return { full, name: full.slice(0, at), host: full.slice(at + 1) };
 }
 
-/** True when `full` is a valid node name; never throws. */
+/** Whether `full` is a valid node name. Never throws. */
 export function isNodeName(full: string): boolean {
   return nodeNameProblem(full) === undefined;
 }
 
 /**
- * Explains why `full` is not a valid node name, as the rest of a sentence that starts with the name. Returns
- * undefined if it is valid, which requires exactly one `@`, two non-empty parts, and at most 255 characters.
+ * Explains why `full` is not a valid node name, as the rest of a sentence that starts with the name. Returns undefined
+ * if the name is valid. A valid name has exactly one `@`, two non-empty parts, and at most 255 characters.
  */
 export function nodeNameProblem(full: string): string | undefined {
   const at = full.indexOf("@");
@@ -70,8 +73,8 @@ export function nodeNameProblem(full: string): string | undefined {
 }
 
 /**
- * Whether a BEAM started with long names (`-name`) accepts this host, which must contain a dot or be an IP address
- * (`inet_tcp_dist:splitnode/3`). All other hosts are for short names (`-sname`).
+ * Whether a BEAM started with long names (`-name`) accepts this host. The host must contain a dot or be an IP address
+ * (`inet_tcp_dist:splitnode/3`). Any other host requires short names (`-sname`).
  */
 export function isLongHost(host: string): boolean {
   return host.includes(".") || host.includes(":");

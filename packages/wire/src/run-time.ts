@@ -1,5 +1,5 @@
 /**
- * Whether the runtime is Node.js itself. Bun and Deno provide its modules, but not its socket handles or V8
+ * Whether the runtime is Node.js itself. Bun and Deno provide the modules of Node.js, but not its socket handles or V8
  * flags.
  */
 export function isNodeJs(): boolean {

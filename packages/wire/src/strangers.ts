@@ -4,13 +4,13 @@ import type { Duplex } from "node:stream";
 import { type Clock, systemClock } from "./clock.ts";
 import { runInTurns } from "./turns.ts";
 
-/** The grace period that every connection gets to authenticate, however many others arrive. */
+/** Every connection gets at least this long to authenticate, however many other connections arrive. */
 const GRACE_MS = 250;
 
 /**
- * Limits the number of unauthenticated connections. Beyond `max`, the oldest are closed, so that idle connections cannot lock
- * out new ones. Every connection gets at least 250 ms to authenticate, because otherwise a flood of connections would
- * interrupt every handshake.
+ * Limits the number of unauthenticated connections. If there are more than `max`, the oldest connections are closed, so
+ * that idle connections cannot lock out new clients. Every connection gets at least 250 ms to authenticate, because
+ * otherwise a flood of connections would interrupt every handshake.
  */
 export class Strangers<Connection> {
   readonly #max: number;
@@ -79,15 +79,18 @@ export function closeOldestFirst(server: Server, max: number): (socket: Socket) 
   };
 }
 
-/** A key that is the same for a TLS socket and its raw socket, because Node.js has no public way to get from one to the other. */
+/**
+ * Returns a key that is the same for a TLS socket and its underlying TCP socket. Node.js has no public API that links
+ * the two.
+ */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 /**
- * Pass this as the `IncomingMessage` option of an HTTP server that unauthenticated clients can reach. Node.js would parse all
- * pipelined requests of a connection in one go. With this option, it treats the first request as an upgrade and stops parsing.
- * Bun and Deno still emit `request`.
+ * Pass the result as the `IncomingMessage` option of an HTTP server that unauthenticated clients can reach. Node.js
+ * would parse all pipelined requests of a connection in one go. With this option, Node.js treats the first request as
+ * an upgrade and stops parsing. Bun and Deno still emit `request`.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   class OnlyRequest extends Request {}
@@ -97,7 +100,10 @@ export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMes
   return OnlyRequest;
 }
 
-/** Queues work for an unauthenticated connection. All such work has one owner in the scheduler, so it shares one time slice. */
+/**
+ * Queues work for an unauthenticated connection. All unauthenticated connections together get a single share of the
+ * scheduler's time.
+ */
 const runUnauthenticated = (run: () => void): void =>
   runInTurns(Strangers, {
     step: () => {
@@ -107,8 +113,8 @@ const runUnauthenticated = (run: () => void): void =>
   });
 
 /**
- * Delays a TLS handshake until the client has sent something and the scheduler has time for it, then calls `start`. The
- * handshake's signature is expensive, and any client can make us compute one.
+ * Delays a TLS handshake until the client has sent something and the scheduler has time for it, then calls `start`.
+ * Each handshake needs an expensive signature, so any client could otherwise keep the CPU busy.
  */
 export function takeTurn(socket: Duplex, start: () => void): void {
   socket.once("readable", () => runUnauthenticated(start));
@@ -118,9 +124,10 @@ export function takeTurn(socket: Duplex, start: () => void): void {
 const PIECE_BYTES = 1024;
 
 /**
- * Makes an unauthenticated socket emit its data in small pieces over several turns, because 64 KiB can hold ten thousand frames.
- * Closes the socket if it sends more than a handshake needs. Call this before adding other listeners, and remove all `readable`
- * listeners once the peer has authenticated.
+ * Makes an unauthenticated socket emit its data in small pieces over several turns of the event loop. A single chunk of
+ * 64 KiB could hold ten thousand frames, which would take too long to parse at once. Closes the socket if it sends more
+ * than a handshake needs. Call this before adding other listeners, and remove all `readable` listeners once the peer
+ * has authenticated.
  */
 export function readInTurns(socket: Duplex): void {
   const isUnauthenticated = (): boolean => socket.listenerCount("readable") > 0;
@@ -137,6 +144,7 @@ export function readInTurns(socket: Duplex): void {
     if (left < 0) socket.destroy();
     else if (socket.read(size) !== null && isUnauthenticated()) wait();
   };
-  // Drain the socket when it closes, because `ws` would otherwise parse all the remaining data at once.
+  // Discard unread data when the socket closes, because the `ws` package would otherwise parse all the remaining data
+  // at once.
   socket.on("readable", wait).once("close", () => isUnauthenticated() && socket.read());
 }

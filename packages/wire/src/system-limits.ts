@@ -8,10 +8,11 @@ const LIMITS: Readonly<Record<string, string>> = {
   EMFILE:
     "This process has reached its limit of open files and connections. Raise the limit with `LimitNOFILE=` in systemd, `--ulimit nofile=` in Docker, or `ulimit -n` in a shell.",
   ENFILE:
-    "This machine has reached its limit of open files and connections. Find the program that opens them, or raise `fs.file-max`.",
+    "This machine has reached its limit of open files and connections. Find the program that has so many open, or raise `fs.file-max`.",
   ENOBUFS:
     "The system has no memory for more connections. Find out what is using the memory, or raise `net.ipv4.tcp_mem`.",
-  ENOMEM: "The system has no memory for more connections. Find out what is using the memory, or add more.",
+  ENOMEM:
+    "The system has no memory for more connections. Find out what is using the memory, or add more memory.",
 };
 /** How often to check whether files can be opened, and the minimum time between two warnings. */
 const CHECK_MS = 1000;
@@ -32,8 +33,8 @@ let timer: NodeJS.Timeout | undefined;
 let warnedAt = Number.NEGATIVE_INFINITY;
 
 /**
- * Warns when a system limit keeps a server from accepting connections. When Node.js runs out of file descriptors, it closes new
- * connections without reporting anything, so this function detects that by opening a file now and then.
+ * Warns when a system limit keeps a server from accepting connections. When Node.js runs out of file descriptors, it
+ * closes new connections without reporting anything, so this function tries to open a file at regular intervals.
  */
 export function warnOfLimits(server: Server, logger: Logger): void {
   servers.set(server, logger);

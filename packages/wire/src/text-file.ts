@@ -10,7 +10,7 @@ const UTF8_MARK = "\ufeff";
 /** Decodes a file that a user wrote. It must be UTF-8, with or without a byte order mark. Other encodings are reported. */
 export function decodeText(bytes: Uint8Array): string | EncodingProblem {
   const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes);
-  // Look for a NUL next to a letter, because UTF-16 without a byte order mark is also valid UTF-8.
+  // UTF-16 without a byte order mark is often valid UTF-8 too, so detect it by a NUL byte next to the first character.
   if (/^(\ufffd\ufffd|\0[\w#"'{-]|[\w#"'{-]\0)/.test(text))
     return { problem: "is in UTF-16, not UTF-8. Save it as UTF-8", line: 1 };
   const at = text.indexOf("\ufffd");

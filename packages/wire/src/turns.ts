@@ -1,13 +1,14 @@
 // How long-running work shares the event loop
 //
-// Node.js runs everything on one thread. Decoding a message of a million terms in one go would delay every other connection, timer
-// and HTTP request of the program. This file is a cooperative scheduler that bounds that delay. There is one for the whole process,
-// because there is one event loop. A "turn" is one iteration of that loop.
+// Node.js runs everything on one thread. Decoding a message of a million terms in one go would delay every other
+// connection, timer and HTTP request of the program. This file is a cooperative scheduler that bounds that delay. There
+// is one scheduler for the whole process, because there is one event loop. A "turn" is one iteration of that loop.
 //
-// It knows two kinds of work:
+// The scheduler distinguishes two kinds of work:
 //
-// - Work on arrival runs directly in a socket's callback, which is the fast path. Callers bracket it with `startWork` and `endWork`.
-//   Once it has added up to `TURN_MS`, `isTurnOver` tells callers to queue further work as a job. The next turn resets the budget.
+// - Work on arrival runs directly in a socket's callback, which is the fast path. Callers bracket it with `startWork`
+//   and `endWork`. Once this work has added up to `TURN_MS`, `isTurnOver` tells callers to queue further work as a job.
+//   The next turn resets the budget.
 // - A job is work that can be split into short steps. Its caller usually tries `runNow` first, and passes it to `runInTurns` only if
 //   it does not finish within `TURN_MS`. Queued jobs run from `setImmediate`, so the event loop polls for I/O between turns.
 //
@@ -15,8 +16,8 @@
 // so an owner cannot get more time by having more jobs. Each job gets up to `TURN_MS`, and a turn starts no further job after
 // `ALL_MS`. A job can say that it is blocked (`waits`). If all jobs are blocked, a timer polls them, so that the loop does not spin.
 //
-// Budgets are times and not amounts of work, because the cost of a step depends on its kind, on the machine, and on whether V8 has
-// optimized the code yet.
+// Budgets are measured in time rather than in steps, because the cost of a step depends on its kind, on the machine,
+// and on whether V8 has optimized the code yet.
 
 import { performance } from "node:perf_hooks";
 
@@ -35,14 +36,14 @@ export interface Job {
   readonly step: () => boolean;
 }
 
-/** The jobs of each owner. Both owners and jobs are in the order in which they will run. */
+/** The jobs of each owner. The owners, and each owner's jobs, are stored in the order in which they will run. */
 const owners = new Map<unknown, Job[]>();
 /** The time spent on work in socket callbacks since jobs last ran. */
 let spentMs = 0;
 let isScheduled = false;
 let timer: NodeJS.Timeout | undefined;
 
-/** Queues a job. Owners get equal time, however many jobs each has. */
+/** Queues a job. Owners get equal time, however many jobs each owner has. */
 export function runInTurns(owner: unknown, job: Job): void {
   const jobs = owners.get(owner);
   if (jobs === undefined) owners.set(owner, [job]);
@@ -58,7 +59,10 @@ export function runNow({ waits, step }: Job): boolean {
   return false;
 }
 
-/** Whether work in socket callbacks has used up this turn's budget. Further work should run as a job, unless it is trivial. */
+/**
+ * Whether work in socket callbacks has used up this turn's budget. If so, the caller must queue any further work as a
+ * job, unless the work is trivial.
+ */
 export function isTurnOver(): boolean {
   return spentMs > TURN_MS;
 }

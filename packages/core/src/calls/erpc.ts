@@ -32,10 +32,10 @@ export type MulticallResult =
  * Calls functions on other nodes, like OTP's `erpc` and `rpc`. Each call spawns a process on the other node.
  * Whatever the function prints with `io:format` goes to this node's group leader.
  *
- * If the function raises an exception, the call rejects with `RPC_FAILED`. In that error, `context.class` is
- * `"throw"`, `"error"` or `"exit"`, `context.reason` is the term, and `context.stack` is the Erlang stack
- * trace. A call can also reject with `CALL_TIMEOUT` (the function keeps running), `NO_CONNECTION`,
- * `REPLY_MALFORMED`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
+ * If the function raises an exception, the call rejects with `RPC_FAILED`. In that error, `context.class` is `"throw"`,
+ * `"error"` or `"exit"`, `context.reason` is the term, and `context.stack` is the Erlang stack trace. A call can also
+ * reject with `CALL_TIMEOUT` (the function keeps running), `NO_CONNECTION`, `REPLY_MALFORMED`, `NODE_CLOSED`, an error
+ * code of `@isthmus/etf`, or the abort signal's reason.
  */
 export class RemoteCalls {
   readonly #runtime: Runtime;
@@ -48,7 +48,8 @@ export class RemoteCalls {
   }
 
   /**
-   * Calls a function, like `erpc:call/5`. If the node does not support spawn requests, the reason is `{erpc, notsup}`.
+   * Calls a function, like `erpc:call/5`. If the node does not support spawn requests, the call fails with the reason
+   * `{erpc, notsup}`.
    * @example `await table.erpc.call("b@host", "lists", "sum", [[1, 2, 3]])`
    */
   call(
@@ -64,8 +65,8 @@ export class RemoteCalls {
   }
 
   /**
-   * `rpc:call/5`. It works like {@link RemoteCalls.call}, but falls back to the `rex` server on nodes without
-   * SPAWN_REQUEST.
+   * Calls a function, like `rpc:call/5`. Unlike {@link RemoteCalls.call}, it falls back to the `rex` server if the node
+   * does not support spawn requests.
    */
   rpc(
     node: string | Atom,

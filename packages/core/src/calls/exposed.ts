@@ -29,7 +29,7 @@ export class Exposed {
 
   /**
    * Exposes `functions` to other nodes.
-   * @returns a function that removes them again
+   * @returns a function that removes these functions again
    * @throws IsthmusError `OPTION_INVALID` if a key is not `module:function/arity`, or `NAME_TAKEN` if it is already exposed
    */
   add(functions: Readonly<Record<string, ExposedFunction>>): () => void {
@@ -58,7 +58,7 @@ export class Exposed {
     return this.#functions.has(`${module.text}:${name.text}/${arity}`);
   }
 
-  /** Calls a function. A function that is not exposed gives `error:undef`, as on a BEAM. */
+  /** Calls a function. If the function is not exposed, the outcome is `error:undef`, as on a BEAM. */
   run(module: Atom, name: Atom, args: readonly Term[]): Outcome | Promise<Outcome> {
     const run = this.#functions.get(`${module.text}:${name.text}/${args.length}`);
     if (run === undefined) return { class: "error", reason: UNDEF, stack: [tuple(module, name, args, [])] };
@@ -78,7 +78,7 @@ export class Exposed {
 
   /**
    * Calls a function whose result nobody is waiting for. A failure is logged, as it is on a BEAM.
-   * @returns the exit reason for its process
+   * @returns the exit reason for the process that ran the function
    */
   runUnwatched(logger: Logger, module: Atom, name: Atom, args: readonly Term[]): Term | Promise<Term> {
     const ended = (outcome: Outcome): Term => {

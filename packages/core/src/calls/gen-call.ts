@@ -20,11 +20,14 @@ export interface CallOptions {
 /** The default for {@link CallOptions.timeoutMs}, which is the same as in `gen_server:call/2`. */
 export const DEFAULT_CALL_TIMEOUT_MS = 5000;
 
-/** How often a timed-out call checks whether the large messages that might be its answer have been decoded. */
+/**
+ * A call does not time out while a large message that could be its answer is being decoded. It checks again at this
+ * interval.
+ */
 const DECODING_MS = 10;
 
 /**
- * A call that waits for its answer. It fails after its time limit, when it is aborted, or when the calling process
+ * A call that is waiting for its answer. The call fails when it times out or is aborted, or when the calling process
  * exits.
  */
 export class PendingCall {
@@ -58,13 +61,13 @@ export class PendingCall {
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       const { clock } = host.context;
       const late = (arrived = [...host.decoding]): void => {
-        // A message that arrived in time but is still being decoded may be the answer, so wait for it.
+        // The answer may have arrived in time and still be in the middle of decoding, so wait until it is decoded.
         // Messages that arrive from now on do not extend the wait.
         if (arrived.some((message) => host.decoding.has(message))) {
           this.#timer = clock.after(DECODING_MS, () => late(arrived), { keepAlive: true });
           return;
         }
-        const text = `${what} was not answered within ${timeoutMs} ms. Check that process, or raise timeoutMs.`;
+        const text = `${what} was not answered within ${timeoutMs} ms. Check the called process, or raise timeoutMs.`;
         fail(coreError("CALL_TIMEOUT", text, { context: { timeoutMs } }));
       };
       this.#timer = clock.after(timeoutMs, () => late(), { keepAlive: true });
@@ -78,7 +81,7 @@ export class PendingCall {
             )
           : coreError(
               "PROCESS_DEAD",
-              `${what} failed: the calling process exited before the answer arrived. Keep it alive until the call completes.`,
+              `${what} failed: the calling process exited before the answer arrived. Keep the calling process alive until the call completes.`,
               { context: contextWith({ reason }) },
             ),
       ),
@@ -97,8 +100,8 @@ export class PendingCall {
 }
 
 /**
- * `gen_server:call`. Calls a gen_server, a gen_statem, or any process that answers `$gen_call`. It monitors
- * the process and receives the answer through an alias, so that a late answer is dropped.
+ * Calls a gen_server, a gen_statem, or any process that answers `$gen_call`, like `gen_server:call`. It monitors the
+ * process and receives the answer through an alias, so that a late answer is dropped.
  *
  * Rejects with `CALL_TIMEOUT`, `NO_PROCESS`, `CALL_EXIT` (with the exit reason in `context.reason`),
  * `REPLY_MALFORMED`, `PROCESS_DEAD`, `NODE_CLOSED`, a code of `@isthmus/etf`, or the abort signal's reason.
@@ -170,7 +173,10 @@ export function genCall(
   });
 }
 
-/** `gen_server:cast`: a request without an answer. @throws IsthmusError `PROCESS_DEAD`, a code of `@isthmus/etf` */
+/**
+ * Sends a request that gets no answer, like `gen_server:cast`.
+ * @throws IsthmusError `PROCESS_DEAD`, or an error code of `@isthmus/etf`
+ */
 export function genCast(process: LocalProcess, to: ProcessAddress, message: Term): void {
   process.send(to, tuple(GEN_CAST, message));
 }
@@ -191,7 +197,7 @@ export function downError(what: string, reason: Term, settings: ErrorSettings): 
   }
   return coreError(
     "CALL_EXIT",
-    `${what} failed: the process exited: ${describeSafely(reason, settings)}. Look for the cause in that node's log.`,
+    `${what} failed: the process exited: ${describeSafely(reason, settings)}. Look for the cause in the log of the node where the process ran.`,
     { context: contextWith({ reason }) },
   );
 }

@@ -72,8 +72,9 @@ export class EventManagers {
   }
 
   /**
-   * Makes a `gen:call` with the caller's pid as the label. Each request uses its own process, so that a late
-   * answer is dropped. The tag is a plain reference, which every release supports.
+   * Sends a request in the format of `gen_event`, `{Pid, {Pid, Ref}, Request}`. Each request is sent by a temporary
+   * process, so that a late answer is dropped. `Ref` is a plain reference rather than an alias, because that works with
+   * every OTP release.
    */
   async #request(manager: ProcessAddress, request: Term, options: CallOptions = {}): Promise<Term> {
     const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS, signal } = options;
@@ -115,7 +116,7 @@ function failure(error: unknown, what: string, caller: Process, timeoutMs: numbe
   if (error.code === "RECEIVE_TIMEOUT") {
     return coreError(
       "CALL_TIMEOUT",
-      `${what} was not answered within ${timeoutMs} ms. Check that process, or raise timeoutMs.`,
+      `${what} was not answered within ${timeoutMs} ms. Check the event manager, or raise timeoutMs.`,
       { context: { timeoutMs } },
     );
   }

@@ -6,7 +6,7 @@ import { flatText, prettyText } from "./pretty-print.ts";
 // An implementation of `io_lib:format/2` (see `io_lib_format.erl` in stdlib). We need it because a BEAM sends
 // the format and its arguments, rather than the finished text, to a group leader on another node.
 
-/** The maximum field width and precision. They need a limit because the peer chooses them. */
+/** The maximum field width and precision. The format string comes from the peer, so both values need a limit. */
 const MAX_FIELD = 100_000;
 
 const DIRECTIVE = /~(?:(-?\d+|\*)?)(?:\.(\d+|\*)?)?(?:\.(\*|[\s\S]))?([tlkK]*)([\s\S]?)/gu;
@@ -120,7 +120,8 @@ function directive(control: string, field: Field, next: () => Term): string {
       const value = next();
       const text =
         value instanceof Atom || typeof value === "boolean" ? textOf(value) : charsText(value, !unicode);
-      if (!unicode && /[^\0-\u00ff]/.test(text)) throw formatError("text for ~s is not Latin-1");
+      if (!unicode && /[^\0-\u00ff]/.test(text))
+        throw formatError("the argument of ~s has characters outside Latin-1, which need ~ts");
       return string(text, field);
     }
     case "w":
@@ -177,7 +178,12 @@ export function charsText(chars: Term, latin1: boolean): string {
     else if (Array.isArray(item) || item instanceof ImproperList) {
       const items = item instanceof ImproperList ? [...item.elements, item.tail] : (item as readonly Term[]);
       for (let i = items.length - 1; i >= 0; i--) pending.push(items[i] as Term);
-    } else throw formatError(item instanceof BitString ? "a bit string is not text" : "a term is not text");
+    } else
+      throw formatError(
+        item instanceof BitString
+          ? "expected text, but got a bit string"
+          : "expected text, but got another kind of term",
+      );
   }
   return parts.join("");
 }
@@ -191,7 +197,7 @@ function codePoint(value: Term): string {
 function integer(value: Term, base: number, control: string): string {
   if (typeof value !== "number" && typeof value !== "bigint") throw formatError("expected an integer");
   if (typeof value === "number" && !Number.isInteger(value)) throw formatError("expected an integer");
-  if (base < 2 || base > 36) throw formatError("the base is not from 2 to 36");
+  if (base < 2 || base > 36) throw formatError("the base must be from 2 to 36");
   const text = value.toString(base);
   const upper = control === "B" || control === "#" ? text.toUpperCase() : text;
   if (control !== "#" && control !== "+") return upper;
@@ -204,7 +210,7 @@ function real(value: Term): number {
   throw formatError("expected a float");
 }
 
-/** OTP starts from this many significant digits when it rounds, and pads with zeros after them. */
+/** When OTP rounds a float, it starts from this many significant digits. Any further digits are printed as zeros. */
 const SIGNIFICANT = 21;
 
 function signOf(value: number): string {
@@ -217,8 +223,8 @@ function fixed(value: number, decimals: number): string {
     .split("e");
   const shift = Number(exponent) - (SIGNIFICANT - 1) + decimals;
   const [all, scale] = [BigInt(mantissa.replace(".", "")), 10n ** BigInt(Math.max(0, -shift))];
-  // Append the zeros as text. The peer chooses how many there are, and such a large bigint would be slow to
-  // print.
+  // Append the zeros as a string instead of multiplying. The peer chooses the number of zeros, and a huge bigint would
+  // be slow to print.
   const text = `${(all + scale / 2n) / scale}${"0".repeat(Math.max(0, shift))}`.padStart(decimals + 1, "0");
   return `${signOf(value)}${text.slice(0, -decimals)}.${text.slice(-decimals)}`;
 }
@@ -229,8 +235,8 @@ function exponential(value: number, count: number): string {
 }
 
 /**
- * Formats `~g` with `count` significant digits. Values from 0.1 to 10000 use fixed notation if there are
- * enough digits for it.
+ * Formats `~g` with `count` significant digits. Values from 0.1 to 10000 use fixed notation if `count` is large enough
+ * for that.
  */
 function general(value: number, count: number): string {
   const size = Math.abs(value);
@@ -245,20 +251,14 @@ function digits({ precision = 6 }: Field, least: number): number {
   return precision;
 }
 
-/**
- * Formats `~c`. The character is repeated as many times as the precision says, or the width if there is no
- * precision.
- */
+/** Formats `~c`. The precision is the number of times that the character is repeated. It defaults to the width. */
 function character(char: string, { width, precision, pad }: Field): string {
   const count = precision ?? Math.abs(width ?? 1);
-  if (Math.abs(width ?? count) < count) throw formatError("a precision is larger than its width");
+  if (Math.abs(width ?? count) < count) throw formatError("a field's precision is larger than its width");
   return adjusted(char.repeat(count), width, pad);
 }
 
-/**
- * Formats `~w`. Text that is longer than the precision, or the width if there is no precision, is replaced
- * with asterisks.
- */
+/** Formats `~w`. Text that is longer than the precision is replaced with asterisks. The precision defaults to the width. */
 function written(text: string, { width, precision, pad }: Field): string {
   if (precision === undefined) return adjusted(text, width, pad);
   const most = Math.min(precision, Math.abs(width ?? precision));
@@ -283,7 +283,8 @@ function adjusted(text: string, width: number | undefined, pad: string): string 
 function string(text: string, { width, precision, pad }: Field): string {
   if (width === undefined && precision === undefined) return text;
   const size = Math.abs(width ?? (precision as number));
-  if (precision !== undefined && size < precision) throw formatError("a precision is larger than its width");
+  if (precision !== undefined && size < precision)
+    throw formatError("a field's precision is larger than its width");
   const kept = [...text].slice(0, precision ?? size).join("");
   const isFilled = precision !== undefined && (width === undefined || size > precision);
   return adjusted(isFilled ? adjusted(kept, -precision, pad) : kept, width, pad);

@@ -26,9 +26,9 @@ export function startNetKernel(runtime: Runtime): void {
 }
 
 /**
- * Starts `logger_proxy`. When a remote process has our group leader, its node forwards its log events to this
- * server instead of logging them. The same process also stands in for `auth`, which prints why another node
- * has refused one of our requests.
+ * Starts `logger_proxy`. If a process on another node has our group leader, that node sends the process's log events to
+ * this server instead of logging them. This server is also registered as `auth`, where another node reports why it
+ * refused one of our requests.
  */
 export function startLoggerProxy(runtime: Runtime): void {
   const { logger } = runtime.context;

@@ -16,7 +16,7 @@ import {
 
 /** How a term is printed. */
 export interface PrintOptions {
-  /** The maximum depth, or -1 for no limit. Anything beyond it is printed as `...`. */
+  /** The maximum depth, or -1 for no limit. Anything deeper is printed as `...`. */
   readonly depth: number;
   /** Whether printable lists and binaries are shown as strings. */
   readonly strings: boolean;
@@ -49,7 +49,7 @@ interface Parts {
  */
 const TAG_INDENTS = [-1, 4];
 const PAIR_INDENT = 4;
-/** Deeper terms are printed on one line. */
+/** Terms that are nested more deeply than this are printed on one line. */
 const MAX_LEVELS = 500;
 /** When a binary is printed as a string, this many characters count as one element for the depth limit. */
 const CHARS = 4;
@@ -73,7 +73,8 @@ export function prettyText(term: Term, options: PrintOptions, lineLength: number
   try {
     return layOut(print(term, options.depth, options), lineLength, column);
   } catch (error) {
-    // The term is too deep for recursion, and a nice layout would not help a reader anyway.
+    // The term is nested so deeply that the stack overflowed. Print it on one line, because a layout would not help
+    // anyway.
     if (error instanceof RangeError) return inspectTerm(term, { compact: true, numeric: !options.strings });
     throw error;
   }
@@ -256,7 +257,10 @@ function container(parts: Parts, open: string, close: string): Printed {
   return { flat: flat + close, length: length + close.length, parts };
 }
 
-/** @param depth the remaining depth, at least 1. If there is no depth limit, this is negative and counts the levels so far. */
+/**
+ * @param depth the remaining depth, at least 1. Without a depth limit, it is negative and decreases by one for each
+ *   level.
+ */
 function print(term: Term, depth: number, options: PrintOptions): Printed {
   if (depth < -MAX_LEVELS) throw new RangeError("The term is too deep.");
   if (Array.isArray(term)) return printList(term as readonly Term[], undefined, depth, options);
@@ -300,8 +304,8 @@ function floatText(value: number): string {
 }
 
 /**
- * Prints as many elements as the depth allows. As in OTP, each element reduces the depth for those that
- * follow it.
+ * Prints as many elements as the depth allows. As in OTP, each element reduces the depth that is left for the next
+ * elements.
  */
 function elements(
   terms: readonly Term[],
@@ -341,7 +345,7 @@ function printMap(map: TermMap, depth: number, options: PrintOptions): Printed {
   const { order } = options;
   const pairs = order ? [...map].sort(([a], [b]) => order * compareTermsExact(a, b)) : [...map];
   const count = depth < 0 ? pairs.length : Math.min(pairs.length, depth - 1);
-  // `io_lib:write` prints the dots without checking whether there are more entries.
+  // For `~W`, OTP prints `...` at the depth limit even if the map has no more entries, so we do the same.
   const hasMore = count < pairs.length || (!options.strings && count === depth - 1);
   const items = pairs.slice(0, count).map((pair): Printed => {
     const [key, value] = pair.map((part) => print(part, depth - 1, options)) as [Printed, Printed];

@@ -30,10 +30,10 @@ export interface ProcessTableOptions extends Partial<ProcessLimits> {
   readonly io?: IoSink;
 }
 
-/** {@link CallOptions}, and which local process makes the call. */
+/** {@link CallOptions}, plus the local process that makes the call. */
 export interface TableCallOptions extends CallOptions {
   /**
-   * The calling process. Its messages and calls to any one process arrive in order.
+   * The calling process. Messages and calls from the same process to the same receiver arrive in order.
    * @default an internal process
    */
   readonly as?: Process;
@@ -93,17 +93,17 @@ export class ProcessTable {
 
   /**
    * Delivers a signal to a local process, synchronously.
-   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal
-   *   violates the protocol, in which case the connection must be closed. If a term only exceeds a limit, the
-   *   code ends in `_LIMIT`.
+   * @throws IsthmusError `CONTROL_MALFORMED`, `RELATION_LIMIT` or a code of `@isthmus/etf` if the signal violates the
+   *   protocol, in which case the connection must be closed. If a term is valid but exceeds a limit, the error code
+   *   ends in `_LIMIT`.
    */
   signal(connection: Connection, signal: Signal): void {
     this.#runtime.signal(connection, signal);
   }
 
   /**
-   * Handles an `error` that {@link ProcessTable.signal} threw. If the signal only exceeded a limit, it is
-   * dropped and its sender's call fails.
+   * Handles an `error` that {@link ProcessTable.signal} threw. If the signal is valid but exceeds a limit, the signal
+   * is dropped and the sender's call fails.
    * @throws `error` if the connection must be closed
    * @internal
    */
@@ -112,8 +112,8 @@ export class ProcessTable {
   }
 
   /**
-   * Handles the disconnection of `node`. All links, monitors, calls and spawn requests that involve it end
-   * with `noconnection`. Then the processes that monitor the node get `nodedown`.
+   * Handles the disconnection of `node`. All links, monitors, calls and spawn requests that involve that node end with
+   * `noconnection`. Then the processes that monitor the node get `nodedown`.
    */
   connectionLost(node: Atom, reason: IsthmusError): void {
     this.#runtime.connectionLost(node, reason);
@@ -217,10 +217,10 @@ export class ProcessTable {
   }
 
   /**
-   * Allows other nodes to call functions of this program, with `erpc:call`, `rpc:call` or `spawn/4`. All other
-   * functions are `undef` for them.
+   * Allows other nodes to call functions of this program, with `erpc:call`, `rpc:call` or `spawn/4`. A call to any
+   * other function fails with `undef`.
    * @example `table.expose({ "math:add/2": (a, b) => Number(a) + Number(b) })`
-   * @returns a function that removes them
+   * @returns a function that removes these functions again
    * @throws IsthmusError `OPTION_INVALID`, `NAME_TAKEN`
    */
   expose(functions: Readonly<Record<string, ExposedFunction>>): () => void {
@@ -247,7 +247,7 @@ export class ProcessTable {
   }
 
   /**
-   * The internal process that makes calls by default. It ignores all messages, which can only be late
+   * Returns the internal process that makes calls by default. It ignores all messages, because it can receive only late
    * replies.
    */
   #defaultCaller(): LocalProcess {

@@ -2,21 +2,21 @@ import { atom } from "@isthmus/etf";
 import type { Connection } from "../net/connection.ts";
 import type { RemoteCalls } from "./erpc.ts";
 
-/** For each major version of `erts` that has a bug, the first version with the fix. */
+/** Describes the fix for a bug in `erts`. Each entry is the first fixed version of one major version. */
 type Fix = readonly (readonly number[])[];
 
-/** The versions that can safely receive fragments for an inactive alias: OTP 25.3.2.8 and 26.2. */
+/** The first versions that can safely receive a fragmented message for an inactive alias, OTP 25.3.2.8 and 26.2. */
 const ALIASES: Fix = [
   [13, 2, 2, 5],
   [14, 2],
 ];
-/** The version that can safely receive a fragmented priority message: OTP 29.0.6. */
+/** The first version that can safely receive a fragmented priority message, OTP 29.0.6. */
 export const PRIORITIES: Fix = [[17, 0, 6]];
 
 /**
- * Finds out whether a BEAM can safely receive fragmented messages for aliases (see
- * `SignalWriter.fragmentsAliases` and `SignalWriter.fragmentsPriorities`). The handshake does not reveal its
- * version, so we ask for it the first time that a large message is sent unfragmented.
+ * Finds out whether a BEAM can safely receive fragmented messages for aliases (see `SignalWriter.fragmentsAliases` and
+ * `SignalWriter.fragmentsPriorities`). The handshake does not reveal the peer's version, so we ask the peer the first
+ * time that a large message is sent unfragmented.
  */
 export function learnRelease(connection: Connection, calls: RemoteCalls): void {
   const { signals, peer } = connection;

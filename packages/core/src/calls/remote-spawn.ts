@@ -13,11 +13,11 @@ const LINK_FLAG = 1;
 
 /** Whether to link to or monitor a process that `ProcessTable.spawnOn` starts. */
 export interface RemoteSpawnOptions extends CallOptions {
-  /** Links the new process to ours before it starts. @default false */
+  /** Links the new process to the calling process, before the new process starts to run. @default false */
   readonly link?: boolean;
   /**
-   * Monitors the new process from its start. With `true`, a `'DOWN'` message is sent when it exits. With a
-   * function, that function is called instead.
+   * Monitors the new process from its start. With `true`, the calling process gets a `'DOWN'` message when the new
+   * process exits. If you pass a function, it is called instead.
    * @default no monitor
    */
   readonly monitor?: true | ((down: Down) => void);
@@ -85,7 +85,7 @@ export function spawnOn(
 }
 
 function refused(what: string, reason: Atom): Error {
-  const advice = "Check the options, and that node's process limit.";
+  const advice = "Check the spawn options, and whether the other node has reached its process limit.";
   return coreError("SPAWN_REFUSED", `${what} was refused: ${describe(reason)}. ${advice}`, {
     context: { reason },
   });

@@ -80,7 +80,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
   };
 }
 
-/** Parses `{Kind, Module, Function, Args, GroupLeader}`, where `Kind` must be `kind` or `other`. */
+/** Parses `{Kind, Module, Function, Args, GroupLeader}`, where `Kind` must equal the parameter `kind` or `other`. */
 function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
   if (!(request instanceof Tuple) || request.size !== 5) return undefined;
   const [found, module, name, args] = request.elements;
@@ -104,7 +104,7 @@ function replyOf(outcome: Outcome): Term {
   }
 }
 
-/** Sends a result, or `badrpc` if the result cannot be encoded, so that a bad result does not crash the server. */
+/** Sends a result. If the result cannot be encoded, sends `badrpc` instead of crashing the server. */
 function answerSafely(value: Term, send: (value: Term) => void): void {
   try {
     send(value);

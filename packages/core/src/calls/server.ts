@@ -63,20 +63,23 @@ export function serve(
     if (!server.alive) return;
     if (value === undefined)
       throw coreError("REPLY_MALFORMED", "The handler returned nothing. Return a term, or a promise of one.");
-    // Local replies are not encoded, so check this one here. A local caller then gets the same error as a
-    // remote one if the value is not a term.
+    // A reply to a local caller is never encoded, so nothing would notice a value that is not a term. Encode it here,
+    // so that local and remote callers get the same error.
     if (from.pid.node === node.self) encode(value as Term);
     reply(server, outbound, from, value as Term);
   };
   /**
-   * Replies with the caller's own trace token, rather than the token of a message that arrived in the
+   * Replies with the trace token that came with the call. Other messages may have changed the server's token in the
    * meantime.
    */
   const answerLater = (from: CallFrom, value: unknown, token: Tuple | undefined): void => {
     server.traceToken = token;
     answer(from, value);
   };
-  /** Logs a handler's error. If it was handling a call, the caller sees the same DOWN as if the server had crashed. */
+  /**
+   * Logs a handler's error. If the handler was answering a call, the caller sees the same DOWN as if the server had
+   * crashed.
+   */
   const failed = (from: CallFrom | undefined, error: unknown): void => {
     if (!server.alive) return;
     const reason = crashReason(error);
@@ -120,7 +123,8 @@ export function serve(
     resume: () => {
       const messages = held ?? [];
       held = undefined;
-      // Deliver through the loop, because one message may stop or suspend the server before the next.
+      // Deliver the messages one at a time through the local loop, because each message may stop or suspend the server
+      // again.
       for (const [message, token] of messages)
         runtime.loop.push(() => server.alive && server.deliver(message, token));
     },

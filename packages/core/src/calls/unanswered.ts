@@ -18,8 +18,8 @@ export function unanswered(runtime: Runtime, server: LocalProcess, message: Term
     return;
   }
   const { pid, ref } = call;
-  // A router may have intercepted the monitor, in which case we have no record of it and send the DOWN
-  // directly.
+  // If a `SignalRouter` has intercepted the caller's monitor, we have no record of that monitor and must send the DOWN
+  // ourselves.
   if (runtime.registry.relations.watcher(pid.node, ref) !== undefined) server.endWatch(ref, pid, NOPROC);
   else {
     const [name = server.pid] = server.names;

@@ -3,7 +3,10 @@ import { atomFromUtf8 } from "@isthmus/etf/raw";
 import { coreError } from "../errors.ts";
 import { atomBytes } from "./fragments.ts";
 
-/** The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). Each direction has its own cache. */
+/**
+ * The number of slots in an atom cache (ERTS_ATOM_CACHE_SIZE in erts `external.h`). A connection has one cache for each
+ * direction.
+ */
 const SLOTS = 2048;
 const NO_ATOMS: readonly Atom[] = [];
 /** Atom lists are reused only for headers with fewer atoms than this. */
@@ -14,7 +17,10 @@ export class DistHeaderReader {
   readonly #slots: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #hold: (bytes: number) => void;
   #refs: readonly Atom[] = NO_ATOMS;
-  /** The most recent atom list of each length, for reuse. Signals of the same kind tend to repeat the same list. */
+  /**
+   * The most recent atom list of each length. Signals of the same kind tend to have the same list, so we can often
+   * reuse it.
+   */
   readonly #lists: (readonly Atom[])[] = new Array(SHORT).fill(NO_ATOMS);
 
   /** @param hold called with the change in bytes whenever the atom cache grows or shrinks */
@@ -46,7 +52,7 @@ export class DistHeaderReader {
     let offset = flags + (count >> 1) + 1;
     if (offset > end) throw malformed("is incomplete");
     const long = (nibble(bytes, flags, count) & 1) !== 0;
-    // Most headers list the same atoms as an earlier one, so try to reuse that list.
+    // Most headers list the same atoms as an earlier header, so try to reuse that header's list.
     const list = count < SHORT ? count : 0;
     const last = this.#lists[list] as readonly Atom[];
     let refs: Atom[] | undefined = last.length === count ? undefined : [];

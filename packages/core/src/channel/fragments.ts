@@ -1,5 +1,5 @@
-// Reassembles fragmented messages, and limits the memory that they use. `Fragments` enforces the limits of one connection.
-// `FragmentRoom` (`room` in options and fields) is a memory budget that several connections share.
+// Reassembles fragmented messages, and limits the memory that they use. `Fragments` enforces the limits of one
+// connection. `FragmentRoom` is a memory budget that several connections share. Options and fields call it `room`.
 
 import type { Atom } from "@isthmus/etf";
 import { OVERSIZED_HEAD_BYTES } from "@isthmus/wire";
@@ -38,10 +38,9 @@ interface Holder {
  * A memory budget that several connections share. It covers either their incomplete messages and large atom
  * caches, or the data waiting to be sent to slow peers.
  *
- * When the budget is exceeded, we take memory back from the address that uses the most, by refusing its
- * message that has waited longest for a fragment. If none of its messages can be refused, one of its
- * connections is closed. Usage is tracked by address rather than by node name, because a peer can make up
- * node names.
+ * When the budget is exceeded, we find the IP address that uses the most memory. Of that address's messages, we refuse
+ * the one that has waited longest for its next fragment. If no message can be refused, we close one of the address's
+ * connections. Usage is tracked by address rather than by node name, because a peer can make up node names.
  */
 export class FragmentRoom {
   /** The total budget in bytes. */
@@ -96,8 +95,8 @@ export class FragmentRoom {
   }
 
   /**
-   * Records a complete message of size `bytes` that takes a while to process. Call it again with `-bytes`
-   * when processing is done.
+   * Records that a complete message of `bytes` bytes is being processed over several turns of the event loop. Call this
+   * again with `-bytes` when processing is done.
    */
   countBusy(bytes: number): void {
     this.#busy += bytes;
@@ -117,42 +116,42 @@ export const DEFAULT_FRAGMENT_LIMITS: FragmentLimits = {
 };
 
 /**
- * The minimum charge for a fragment, and the fixed charge for an incomplete message. A BEAM sends fragments
- * of 64 KiB, so these matter only with abusive peers.
+ * The minimum number of bytes that a fragment counts against the limits, and the fixed overhead of an incomplete
+ * message. A BEAM sends fragments of 64 KiB, so these values matter only with abusive peers.
  */
 const MIN_CHARGE = 256;
 const MESSAGE_CHARGE = 4096;
 
 /**
- * An atom cache is charged to the shared budget only for what it uses beyond this size, which is enough for
- * 2048 atoms of 64 characters.
+ * An atom cache may use this much memory before it counts against the shared budget. This is enough for 2048 atoms of
+ * 64 characters.
  */
 const FREE_ATOM_BYTES = 512 * 1024;
 
 /**
- * Estimates the memory used by a peer's atom as two bytes per character, plus the same again for its entry in
- * the atom table.
+ * Estimates the memory that a peer's atom uses. Its text takes two bytes per character, and its entry in the atom table
+ * takes as much again.
  */
 export function atomBytes(atom: Atom | undefined): number {
   return atom === undefined ? 0 : atom.text.length * 4;
 }
 
 /**
- * The factor by which a message's buffer grows, up to the announced size. With few incomplete messages it
- * grows fast to avoid copying, and with many it grows slowly to save memory.
+ * The factor by which a message's buffer grows, up to the announced size. While few messages are incomplete, buffers
+ * grow fast to avoid copying. While many are incomplete, buffers grow slowly to save memory.
  */
 const GROWTH = { few: 64, many: 4 };
 const FEW = 16;
 /**
- * A complete message that fills less than this fraction of its buffer is moved to a smaller one, because it
- * may have to wait for a slow receiver.
+ * If a complete message fills less than this fraction of its buffer, it is moved to a smaller buffer. This saves memory
+ * while the message waits for a slow receiver.
  */
 const MIN_USED = 0.75;
 const EMPTY = Buffer.alloc(0);
 
 /** A reassembled message. */
 export interface WholeMessage {
-  /** Control term and body. */
+  /** The encoded control term, followed by the body. */
   readonly bytes: Buffer;
   readonly atomRefs: readonly Atom[];
   /**
@@ -169,10 +168,10 @@ interface Sequence {
   /** The buffer for the message. Its first `size` bytes have arrived. */
   bytes: Buffer;
   size: number;
-  /** The expected size of the message, estimated as the number of fragments times the size of the first. */
+  /** The expected size of the message, estimated as the number of fragments times the size of the first fragment. */
   readonly announced: number;
   readonly atomRefs: readonly Atom[];
-  /** The memory used by `atomRefs`, which is kept even if the message is skipped. */
+  /** The memory that `atomRefs` uses. The atoms stay in memory even if the message is skipped. */
   readonly atomBytes: number;
   /** The number of bytes skipped so far, or -1 if the message is not being skipped. */
   skipped: number;
@@ -194,10 +193,10 @@ export class Fragments {
   /** The incomplete messages, keyed by {@link keyOf}. */
   #open = new Map<string, Sequence>();
   #held = 0;
-  /** The memory used by the atom cache, and how much of it is charged to the shared budget. */
+  /** `#cached` is the memory that the atom cache uses. The next field is the part that counts against the shared budget. */
   #cached = 0;
   #cachedInBudget = 0;
-  /** The message whose fragment is being streamed. */
+  /** The message whose next fragment is currently arriving in several chunks. */
   #current: Sequence | undefined;
   readonly #address: unknown;
   readonly #refuse: Refuse;
@@ -324,7 +323,7 @@ export class Fragments {
     sequence.size = size;
   }
 
-  /** Charges for a fragment of `size` bytes, or skips the message if it is too large. */
+  /** Counts a fragment of `size` bytes against the limits, or skips the message if it is too large. */
   #hold(sequence: Sequence, size: number, atoms = 0): void {
     if (sequence.skipped >= 0) {
       this.#charge(sequence, 0);
@@ -333,7 +332,8 @@ export class Fragments {
     const charge = Math.max(size, MIN_CHARGE) + atoms;
     const { maxFragmentBytes } = this.#limits;
     const most = this.#maxMessageBytes;
-    // If this is the only incomplete message, its payload may use the whole limit without counting overhead.
+    // If this is the only incomplete message, ignore its overhead, so that a message of exactly `maxFragmentBytes`
+    // still fits.
     const held = this.#open.size === 1 && size >= MIN_CHARGE ? sequence.size + size : this.#held + charge;
     if (held <= maxFragmentBytes && (most === undefined || sequence.size + size <= most)) {
       this.#charge(sequence, charge);
@@ -344,7 +344,8 @@ export class Fragments {
   }
 
   /**
-   * Whether the charged memory is mostly real data, rather than the overhead of many nearly empty fragments.
+   * Whether most of the counted memory is message data. A peer that sends many nearly empty fragments causes mostly
+   * overhead.
    */
   get #holdsData(): boolean {
     let bytes = 0;
@@ -352,7 +353,7 @@ export class Fragments {
     return bytes > this.#held / 2;
   }
 
-  /** Gives up on a message. Only its first bytes are kept, so that the sender can still be answered. */
+  /** Gives up on a message. We keep only its first bytes, which are enough to tell the sender that its call failed. */
   #skip(sequence: Sequence): void {
     const head = Buffer.from(sequence.bytes.subarray(0, Math.min(sequence.size, OVERSIZED_HEAD_BYTES)));
     sequence.skipped = sequence.size - head.length;
@@ -369,9 +370,9 @@ export class Fragments {
 }
 
 /**
- * Removes an entry from a map, and returns a new map if it was the last entry. Emptying a `Map` allocates a
- * new table, which V8 keeps alive until the next full garbage collection. With a few thousand of those, large
- * messages would trigger a full collection every 200 MB.
+ * Removes an entry from a map, and returns the map to use from now on. If this was the last entry, the result is a new
+ * map. Emptying a `Map` would allocate a new hash table, which V8 keeps until the next full garbage collection. With
+ * large messages, those tables would cause a full collection for every 200 MB received.
  */
 export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
   if (map.size === 1 && map.has(key)) return new Map();
@@ -380,14 +381,14 @@ export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
 }
 
 /**
- * Makes a key that is not numeric. V8 hashes numbers predictably, so a peer could otherwise choose sequence
- * IDs that all collide.
+ * Converts a sequence ID to a string that does not look like a number. V8 hashes numbers predictably, so a peer could
+ * otherwise choose sequence IDs that all collide.
  */
 function keyOf(id: bigint): string {
   return `#${id}`;
 }
 
-/** Returns the first `size` bytes, and moves them to a smaller buffer if much of this one would be wasted. */
+/** Returns the first `size` bytes of a buffer. If they fill too little of it, they are moved to a smaller buffer. */
 function fitted(bytes: Buffer, size: number): Buffer {
   if (size > bytes.length * MIN_USED) return bytes.subarray(0, size);
   const copy = Buffer.allocUnsafeSlow(size);
@@ -411,7 +412,7 @@ function malformed(what: string): Error {
 function exceeded(limit: keyof FragmentLimits, value: number): Error {
   return coreError(
     "FRAGMENT_LIMIT",
-    `The peer's partly received messages exceed ${limit} (${value}). Raise the limit if you expect such messages.`,
+    `The peer's partly received messages exceed ${limit} (${value}). Raise the limit if you expect this much data at once.`,
     { context: { limit } },
   );
 }

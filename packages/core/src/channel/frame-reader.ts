@@ -12,7 +12,10 @@ const FIRST_FRAGMENT = 69;
 const NEXT_FRAGMENT = 70;
 /** The size of a fragment's fixed fields: the version, tag, sequence ID and fragment number. */
 const FRAGMENT_START = 18;
-/** The maximum size of one atom in a distribution header, which is its slot, its length and 255 characters of UTF-8. */
+/**
+ * The maximum size of one atom in a distribution header. An entry consists of the slot, the length, and up to 255
+ * characters of UTF-8.
+ */
 const HEADER_ATOM_BYTES = 1 + 2 + 255 * 4;
 
 /** Whether a connection with these flags uses distribution headers. If not, it uses the older pass-through framing. */
@@ -84,7 +87,8 @@ export class FrameReader {
    * @throws IsthmusError with the same codes as `read`
    */
   readHead(head: Buffer, length: number): Signal {
-    // An oversized fragment is a protocol error, because a BEAM sends fragments of 64 KiB.
+    // Only an unfragmented message may be oversized. A BEAM's fragments are 64 KiB, so an oversized fragment is a
+    // protocol error.
     if (this.#header !== undefined && head[1] !== HEADER) throw malformed(head, 0);
     const signal = this.read(head, 0, head.length) as Signal;
     signal.missingBytes += length - head.length;
@@ -92,8 +96,8 @@ export class FrameReader {
   }
 
   /**
-   * Offers the first bytes `[start, end)` of an incomplete frame of `length` bytes. Fragments are streamed
-   * into their message, because buffering the whole frame first would cost an extra copy.
+   * Called with the first bytes `[start, end)` of an incomplete frame of `length` bytes. A fragment is copied straight
+   * into its message as it arrives, because buffering the whole frame first would cost an extra copy.
    * @returns true if the rest must be passed to {@link FrameReader.readStreamed}, or false if the whole frame
    *   must be passed to `read`
    */
@@ -121,7 +125,7 @@ export class FrameReader {
     if (message === undefined) return undefined;
     const signal = this.#signals.read(message.bytes, 0, message.bytes.length, false, message.atomRefs);
     signal.missingBytes += message.missingBytes;
-    // The start of a skipped message may share its buffer with other data.
+    // If the message was skipped, its first bytes may be in a pooled buffer that also holds other data.
     signal.isGathered = message.bytes.byteOffset === 0;
     return signal;
   }

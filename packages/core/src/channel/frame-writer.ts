@@ -7,8 +7,8 @@ import { SenderQueues } from "./sender-queues.ts";
 import { SIZES } from "./sizes.ts";
 
 /**
- * The body of a signal: a term to encode, or bytes to rewrite. These objects are reused, so that the message path does
- * not allocate.
+ * Writes the body of a signal, either by encoding a term or by rewriting encoded bytes. Callers reuse these objects to
+ * avoid an allocation for each message.
  */
 export interface BodySource {
   /** Writes exactly one term, without a version byte. If it throws, the partly written frame is discarded. */
@@ -30,8 +30,8 @@ const FRAME_START = 6;
 /**
  * The sender of a signal. A signal must not overtake earlier signals from the same sender.
  *
- * - A pid is that process.
- * - A number is an unknown process on the node with that creation.
+ * - A pid means that the sender is known.
+ * - A number is a node's creation, and means that the sender is an unknown process on that node.
  * - 0 means that no process sent the signal.
  * - Undefined means that the sender could be any process on any node.
  */
@@ -41,7 +41,7 @@ export type Sender = Pid | number | undefined;
 interface Frame {
   /** The atoms for the frame's distribution header. */
   readonly atoms: readonly (Atom | undefined)[];
-  /** The bytes that have not been sent yet, and their total length. */
+  /** `terms` holds the bytes that have not been sent yet, and `bytes` is their total length. */
   readonly terms: Buffer[];
   bytes: number;
   /** The size of the control tuple, which must fit entirely in the first fragment. */
@@ -67,7 +67,7 @@ export class FrameWriter {
   /** Whether frames have a distribution header. `#cache` is undefined if the peer has no atom cache. */
   readonly #hasHeader: boolean;
   readonly #cache: DistHeaderWriter | undefined;
-  /** Collects the atoms of a frame whose body has no list of its own. */
+  /** Collects the atoms of a frame if its body does not provide `atomReferences`. */
   readonly #references = new AtomReferences();
   readonly #fragments: boolean;
   /** Bytes that must be sent before those in `out`. */
@@ -80,14 +80,14 @@ export class FrameWriter {
   #pendingBytes = 0;
   #mark = 0;
   /**
-   * How many bytes to reserve for the distribution header, by opcode. This is the size of the last header with that opcode,
-   * which is usually right for the next one too.
+   * How many bytes to reserve for the distribution header, by opcode. We reserve the size of the last header with that
+   * opcode, because the next header usually has the same size.
    */
   readonly #headerSizes = new Uint32Array(64).fill(1);
   #op = 0;
   #headerBytes = 1;
   /**
-   * Where the body starts in the current frame, or -1 if it has none. A frame without a body is never
+   * Where the body starts in the current frame, or -1 if the frame has no body. A frame without a body is never
    * fragmented.
    */
   #bodyAt = -1;
@@ -108,12 +108,12 @@ export class FrameWriter {
     this.#fragments = (flags & FLAG.FRAGMENTS) !== 0n;
   }
 
-  /** Whether any large message, or a frame behind one, is still queued. */
+  /** Whether any frames are still queued, either large messages or frames that must wait for them. */
   get pending(): boolean {
     return !this.#queues.isEmpty;
   }
 
-  /** The frame that was queued last. Its `bytes` become 0 when all of it is ready to send. */
+  /** The frame that was queued last. Its `bytes` field drops to 0 when the whole frame is ready to send. */
   get newest(): { readonly bytes: number } | undefined {
     return this.#newest;
   }
@@ -128,7 +128,7 @@ export class FrameWriter {
     return this.out.length + this.#readyBytes;
   }
 
-  /** Whether all unsent bytes are in the buffer of `out`, so that {@link TermWriter.take} returns them in one piece. */
+  /** Whether all unsent bytes are in the buffer of `out`. If so, {@link TermWriter.take} returns them in one piece. */
   get isPlain(): boolean {
     return this.#readyBytes === 0 && this.#queues.isEmpty && !this.out.attached;
   }
@@ -146,7 +146,7 @@ export class FrameWriter {
   /**
    * Starts a frame, and writes the first elements of its control tuple.
    * @param body the body that will follow
-   * @param last true if later signals do not have to wait for this one
+   * @param last true if later signals do not have to wait for this signal
    */
   begin(op: number, arity: number, from: Sender, body?: BodySource, last = false): void {
     const out = this.out;
@@ -224,8 +224,8 @@ export class FrameWriter {
   }
 
   /**
-   * Makes the next fragment of a large message ready to send, or about the same amount of the frames queued
-   * behind it. Senders are served round-robin.
+   * Makes about one fragment's worth of queued data ready to send. This is either the next fragment of a large message,
+   * or several small frames that were waiting for such a message. Senders are served round-robin.
    */
   nextFragment(): void {
     let frame = this.#queues.next();
@@ -249,14 +249,15 @@ export class FrameWriter {
   }
 
   /**
-   * Whether the current frame may be fragmented. It must have a body, and its sender must be known or have exited, because
-   * all other frames would have to wait for a frame from an unknown sender.
+   * Whether the current frame may be fragmented. The frame must have a body, and its sender must be known or have
+   * exited. If the sender could be any live process, all later frames would have to wait anyway, so fragmenting would
+   * gain nothing.
    */
   get #isFragmented(): boolean {
     return this.#fragments && this.#bodyAt >= 0 && (this.#from !== undefined || this.#isLast);
   }
 
-  /** Queues the current frame if it is large or must follow a queued one. @returns whether it was queued */
+  /** Queues the current frame if it is large or must wait for a queued frame. @returns whether it was queued */
   #enqueue(references: AtomReferences | undefined, isLarge: boolean): boolean {
     const from = this.#from;
     const node = from instanceof Pid ? from.creation : from;
@@ -312,8 +313,8 @@ export class FrameWriter {
   }
 
   /**
-   * Writes the header into the space reserved before the terms, and moves the terms if the header has a
-   * different size.
+   * Writes the distribution header into the space reserved before the terms. If the header's size differs from the
+   * reserved size, the terms are moved.
    */
   #fitHeader({ atoms, length }: AtomReferences): void {
     const out = this.out;
@@ -346,7 +347,10 @@ export class FrameWriter {
   }
 }
 
-/** The key of a process's send queue. It omits the node name, because a bridge may send for one process under two names. */
+/**
+ * The key of a process's send queue. It omits the node name, because a bridge may send one process's signals under two
+ * node names.
+ */
 function queueKeyOf({ id, serial, creation }: Pid): string {
   return `${id}.${serial}.${creation}`;
 }

@@ -48,7 +48,7 @@ export const SIGNAL = {
   /** An exit signal from `exit/2`, sent to a pid or (since OTP 28) to a name or an alias. The body is the exit reason. */
   EXIT2: 6,
   GROUP_LEADER: 7,
-  /** `monitor/2` of a pid or a registered name. */
+  /** A process starts to monitor a pid or a registered name, as with `monitor/2`. */
   MONITOR: 8,
   DEMONITOR: 9,
   /** A monitored process has exited. The body is the exit reason. */

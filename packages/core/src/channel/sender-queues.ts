@@ -1,8 +1,8 @@
 import { without } from "./fragments.ts";
 
 /**
- * A queued signal. `process` is the sender's `pidKey` if the sender is known. It is "any" if the sender could
- * be any process on `node`, and "exited" if that unknown sender will send nothing more.
+ * A queued signal. If the sender is known, `process` is a key made from its pid. Otherwise `process` is "any", which
+ * means any process on `node`, or "exited", which means an unknown process that has exited and will send nothing more.
  */
 interface Waiting<T> {
   readonly item: T;
@@ -14,8 +14,8 @@ interface Waiting<T> {
 }
 
 /**
- * Signals that must be sent in order. A queue normally holds the signals of one process. A signal from "any" process starts a
- * queue for its whole node, which also takes that node's later signals.
+ * Signals that must be sent in order. A queue normally holds the signals of one process. A signal whose sender is
+ * unknown ("any") starts a queue for its whole node, and that node's later signals join this queue.
  */
 interface Queue<T> {
   first: Waiting<T>;
@@ -25,10 +25,10 @@ interface Queue<T> {
 /**
  * Holds waiting signals in one queue per sender, and serves the queues round-robin.
  *
- * OTP guarantees the order of signals between two processes, which we must preserve even if the sender is
- * unknown. A signal from "any" process is therefore sent after all earlier signals of its node, and later
- * signals of that node wait for it. A signal from an "exited" process is also sent after the earlier ones,
- * but nothing waits for it.
+ * OTP guarantees the order of signals between two processes, which we must preserve even if the sender is unknown. A
+ * signal from "any" process is therefore sent after all earlier signals of its node, and later signals of that node
+ * wait until it has been sent. A signal from an "exited" process is also sent after all earlier signals, but later
+ * signals do not wait for it.
  *
  * A signal moves to another queue at most once, so the work per signal does not grow with the number of large
  * messages.
@@ -40,7 +40,8 @@ export class SenderQueues<T> {
   #count = 0;
   readonly #isReady: (item: T) => boolean;
   /**
-   * The queue being served, and the number of the earliest signal in another queue that it must not overtake.
+   * `#turn` is the queue being served. It may send only signals whose number is below `#end`, because later signals
+   * must wait for another queue.
    */
   #turn: [string | number, Queue<T>] | undefined;
   #end = 0;
@@ -55,7 +56,7 @@ export class SenderQueues<T> {
   }
 
   /**
-   * Whether a new signal has to wait for a queued one.
+   * Whether a new signal has to wait for a queued signal.
    * @param node the creation of the sender's node. If `process` is "exited", undefined means any node.
    */
   delays(node: number | undefined, process: string): boolean {
@@ -94,8 +95,8 @@ export class SenderQueues<T> {
   }
 
   /**
-   * Removes the signal that was returned last.
-   * @returns the next signal that can be sent in the same turn, if any
+   * Removes the signal that the last call to `next` or `shift` returned.
+   * @returns the next signal that can be sent without moving on to another sender, if there is one
    */
   shift(): T | undefined {
     const [key, queue] = this.#turn!;
@@ -106,13 +107,13 @@ export class SenderQueues<T> {
     }
     this.#queues = without(this.#queues, key);
     if (this.isEmpty) this.#turns = this.#queues.entries();
-    // The next signal may be waiting in the node's queue.
+    // This process's queue is now empty, but its next signal may be in the queue of its node.
     const others = this.#queues.get(node!);
     this.#end = 0;
     return others && this.#start([node!, others]);
   }
 
-  /** @returns the first signal of a queue if it need not wait for others */
+  /** Starts serving a queue. @returns the queue's first signal, or undefined if that signal has to wait */
   #start(turn: [string | number, Queue<T>]): T | undefined {
     const [key, queue] = turn;
     while (this.#isReady(queue.first.item)) {
@@ -122,8 +123,8 @@ export class SenderQueues<T> {
         this.#turn = turn;
         return first.number < this.#end ? first.item : undefined;
       }
-      // The signal from "any" process has been sent, so move this signal to its sender's own queue. From now
-      // on it waits only for that sender's signals, and does not block other processes.
+      // This signal was in the node's queue only to wait for a signal from an unknown sender, which has now been sent.
+      // Move it to its own sender's queue, where it does not block other processes.
       first.next = undefined;
       if (next === undefined) this.#queues.delete(key);
       else queue.first = next;

@@ -15,14 +15,14 @@ const NEW_PID = 88;
 const PID = 103;
 const ATOM_CACHE_REF = 82;
 /**
- * The maximum number of elements in a term that we skip, such as a trace label, spawn options or an unused
- * field. Real ones are small, but any term can be a label, and skipping this many elements takes two
- * milliseconds. The limit does not apply to exit reasons, which are read as a body.
+ * The maximum number of elements in a term that we skip, such as a trace label, spawn options or an unused field. Such
+ * terms are normally small, but a label can be any term. Skipping this many elements takes two milliseconds. The limit
+ * does not apply to exit reasons, which are read as a body.
  */
 const MAX_ELEMENTS = 2 ** 16;
 /**
- * When a trace label exceeds `MAX_ELEMENTS`, we still scan up to this many elements to find the body behind it, so that the
- * sender can be told that its signal was refused.
+ * If a trace label has more than `MAX_ELEMENTS` elements, its signal is refused. We still scan up to this many elements
+ * to find the body, which we need in order to tell the sender.
  */
 const MAX_REFUSED_ELEMENTS = 2 ** 20;
 
@@ -36,9 +36,9 @@ export class SignalReader {
   readonly signal = new Signal();
   readonly #reader = new TermReader({ maxElements: MAX_ELEMENTS });
   readonly #peer: Atom;
-  /** The offset of a term that was too large even to skip, or 0 if the current signal has none. */
+  /** The offset of a term that was too large even to skip, or 0 if the current signal has no such term. */
   #cutAt = 0;
-  /** The total size of the current signal's terms that had too many elements, and were skipped. */
+  /** The total size in bytes of the terms in the current signal that were skipped for having too many elements. */
   #refusedBytes = 0;
 
   /** @param peer the node at the other end. Only its own pids may send links, monitors and exit signals. */
@@ -211,10 +211,14 @@ export class SignalReader {
     return signal;
   }
 
-  /** Records the rest of the frame as the signal's body. This is the payload, or an exit reason that ends the control message. */
+  /**
+   * Records the rest of the frame as the signal's body. The body is either the payload, or an exit reason at the end of
+   * the control message.
+   */
   #body(bytes: Buffer, end: number, versioned: boolean): void {
     if (this.#cutAt > 0) {
-      // We gave up on an oversized term before the body, so report the rest of the frame as missing.
+      // A term before the body was too large to skip, so we do not know where the body starts. Report the rest of the
+      // frame as missing.
       this.signal.bodyStart = this.#cutAt;
       this.signal.bodyEnd = this.#cutAt + 1;
       this.signal.missingBytes = end - this.signal.bodyEnd;
@@ -226,7 +230,7 @@ export class SignalReader {
     if (at >= end) {
       throw coreError(
         "CONTROL_MALFORMED",
-        "The peer sent a control message without its payload. Check its distribution library.",
+        "The peer sent a control message without its payload. Check the peer's distribution library.",
         { context: { op: this.signal.op } },
       );
     }
@@ -240,8 +244,8 @@ export class SignalReader {
   }
 
   /**
-   * Reads a trace token. It is validated strictly, because a BEAM forwards tokens unchecked and crashes on an
-   * invalid one.
+   * Reads a trace token. We validate it strictly, because a BEAM does not check the tokens that it receives, and an
+   * invalid token can crash it.
    */
   #token(): void {
     const reader = this.#reader;
@@ -262,7 +266,7 @@ export class SignalReader {
     signal.smallLabel = isSmallLabel(signal.bytes, reader.offset);
     if (!this.#skipped("A trace label")) return;
     const serial = reader.integer();
-    // When a spawn fails, there is no process that could be the sender, and a BEAM puts an atom there.
+    // When a spawn fails, there is no new process, so a BEAM puts an atom in place of the token's sender.
     if (signal.kind === SIGNAL.SPAWN_REPLY && !(signal.result instanceof Pid)) this.#pidOrAtom();
     else reader.pid();
     const previous = reader.integer();
@@ -285,7 +289,7 @@ export class SignalReader {
       return true;
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "ETF_ELEMENTS_LIMIT") throw error;
-      const text = `${what} has more than ${MAX_ELEMENTS} elements, so the signal was dropped. Make it smaller in the sending process.`;
+      const text = `${what} has more than ${MAX_ELEMENTS} elements, so the signal was dropped. Change the sending process to use a smaller term.`;
       this.signal.refusal = new IsthmusError(error.code, text);
     }
     try {
@@ -376,8 +380,8 @@ export class SignalReader {
   }
 
   /**
-   * Skips the unused field that held the cookie in early OTP releases, and may now be any term. If it is an atom cache
-   * reference, we still resolve it, because an invalid reference shows that the peer's atom cache is broken.
+   * Skips the unused field that held the cookie in early OTP releases. The field may now hold any term. We still
+   * resolve an atom cache reference in it, because an invalid reference shows that the peer's atom cache is broken.
    */
   #unused(): void {
     const reader = this.#reader;
@@ -387,8 +391,8 @@ export class SignalReader {
 }
 
 /**
- * Whether `serial` is a small integer on a 64-bit BEAM. Each spawn multiplies a process's serial by 16, so
- * the whole range occurs in practice.
+ * Whether a trace token's `serial` is a small integer on a 64-bit BEAM. Very large serials do occur, because each spawn
+ * multiplies the serial by 16.
  */
 function isSerial(serial: number | bigint): boolean {
   return typeof serial === "number" || BigInt.asIntN(60, serial) === serial;
@@ -404,7 +408,7 @@ function isSmallLabel(bytes: Buffer, at: number): boolean {
 function malformed(op: number, arity: number): Error {
   return coreError(
     "CONTROL_MALFORMED",
-    "The peer sent an invalid control message. Check its distribution library.",
+    "The peer sent an invalid control message. Check the peer's distribution library.",
     { context: { op, arity } },
   );
 }

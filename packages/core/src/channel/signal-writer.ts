@@ -28,9 +28,9 @@ export class SignalWriter {
   /** The buffer of frames that have not been sent yet. */
   readonly frames: FrameWriter;
   /**
-   * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and
-   * {@link SignalWriter.demonitor} write nothing, as on a BEAM, because C and Java nodes would close the
-   * connection. A monitor then fires only when the node disconnects.
+   * Whether the peer supports monitors. If it does not, {@link SignalWriter.monitor} and {@link SignalWriter.demonitor}
+   * write nothing, because a C or Java node would close the connection. A BEAM behaves the same way. A monitor then
+   * fires only when the node disconnects.
    */
   readonly monitors: boolean;
   /** Whether the peer accepts any term as a trace label. If not, it accepts only small integers ({@link Signal.smallLabel}). */
@@ -40,8 +40,8 @@ export class SignalWriter {
   /** Whether the peer can receive messages sent to an alias. Some nodes that are not BEAMs cannot. */
   readonly aliases: boolean;
   /**
-   * Whether large messages to aliases are fragmented, so that other signals need not wait for them. This is
-   * unsafe with some releases. If the alias is no longer active, for example after a call has timed out, the
+   * Whether large messages to aliases are fragmented. Fragmenting lets other signals pass a large message, but is
+   * unsafe with some OTP releases. If the alias is no longer active, for example after a call has timed out, the
    * fragments leak memory in OTP 25 up to 25.3.2.7, and can crash OTP 26.0 and 26.1.
    */
   fragmentsAliases: boolean;
@@ -51,8 +51,9 @@ export class SignalWriter {
    */
   fragmentsPriorities = false;
   /**
-   * Called the first time that a large message is sent unfragmented because of the OTP bugs above. The callback can then
-   * check the peer's exact release, and enable fragments if it has the fixes.
+   * Called the first time that a large message is sent unfragmented because `fragmentsAliases` or `fragmentsPriorities`
+   * is false. The callback can then check the peer's exact release, and enable fragments if that release handles them
+   * safely.
    */
   onWholeMessage: (() => void) | undefined;
   readonly #exitPayload: boolean;
@@ -78,7 +79,10 @@ export class SignalWriter {
     this.fragmentsAliases = this.priorities;
   }
 
-  /** Whether the peer acknowledges UNLINK. Some nodes that are not BEAMs do not, so links to them are removed immediately. */
+  /**
+   * Whether the peer acknowledges UNLINK. Some nodes that are not BEAMs do not, so we remove a link to such a node
+   * without waiting.
+   */
   get acknowledgesUnlink(): boolean {
     return this.#unlinkId;
   }
@@ -177,7 +181,7 @@ export class SignalWriter {
 
   /**
    * Monitors a process on the peer by pid or by name (see {@link SignalWriter.monitors}).
-   * @param afterAll whether to send the monitor after the earlier signals of all processes. An answer to it
+   * @param afterAll whether to send the monitor after the earlier signals of all processes. An answer to the monitor
    *   then confirms that those signals have arrived.
    */
   monitor(from: Pid, target: Pid | Atom, ref: Reference, afterAll = false): void {
@@ -191,8 +195,8 @@ export class SignalWriter {
 
   /**
    * Reports that a monitored process has exited. If it was monitored by name, `from` is that name.
-   * @param sender the monitored process, so that its earlier messages are sent before the DOWN. Pass undefined to wait for
-   *   the messages of all processes, or 0 to wait for none because the name was not registered.
+   * @param sender the monitored process. Its earlier messages are sent before the DOWN. With undefined, the earlier
+   *   messages of all processes are sent first. Pass 0 if the name was not registered, and the DOWN waits for nothing.
    * @param hasExited false if the process may still be alive, in which case its later signals wait for the DOWN
    */
   down(
@@ -205,7 +209,7 @@ export class SignalWriter {
   ): void {
     const { out } = this.frames;
     try {
-      // A process that has exited sends nothing more, so no later signal has to wait for this one.
+      // A process that has exited sends nothing more, so no later signal has to wait for the DOWN.
       this.frames.begin(
         this.#exitPayload ? OP.PAYLOAD_MONITOR_P_EXIT : OP.MONITOR_P_EXIT,
         this.#exitPayload ? 4 : 5,

@@ -3,8 +3,8 @@ import type { IsthmusError } from "@isthmus/wire";
 import { SIGNAL, type SignalKind } from "./opcodes.ts";
 
 /**
- * A signal from a peer. **Each connection reuses one object**, so it is valid only during the callback. Use {@link
- * Signal.detach} to keep it.
+ * A signal from a peer. **Each connection reuses one object**, so a signal is valid only during the callback that
+ * receives it. Use {@link Signal.detach} to keep it.
  *
  * {@link Signal.kind} determines which fields are set. The other fields hold stale values from earlier signals.
  */
@@ -12,7 +12,10 @@ export class Signal {
   kind: SignalKind = SIGNAL.SEND;
   /** The opcode of the control message, for logs. */
   op = 0;
-  /** The sending process. It is undefined if a SEND does not name its sender, and an atom in the DOWN for a monitored name. */
+  /**
+   * The sending process. It is undefined in a SEND that does not name its sender. In the DOWN for a monitor by name, it
+   * is that name.
+   */
   from: Pid | Atom | undefined = undefined;
   /** The receiving process: a pid, a registered name, or an alias. */
   to: Pid | Atom | Reference | undefined = undefined;
@@ -26,16 +29,22 @@ export class Signal {
   module: Atom | undefined = undefined;
   function: Atom | undefined = undefined;
   arity = 0;
-  /** Whether a SEND or EXIT2 is received before ordinary signals, provided that its alias allows this (OTP 28+). */
+  /**
+   * Whether a SEND or EXIT2 is a priority signal (OTP 28+). If it is sent to a priority alias, it is received before
+   * ordinary signals.
+   */
   priority = false;
-  /** The flags of a SPAWN_REPLY. Bit value 1 means that a link was set up, and 2 that a monitor was. */
+  /**
+   * The flags of a SPAWN_REPLY. The flag 1 means that a link was set up, and the flag 2 means that a monitor was set
+   * up.
+   */
   flags = 0;
   /** The result of a SPAWN_REPLY, which is the new pid or an error atom. */
   result: Pid | Atom | undefined = undefined;
 
   /**
-   * The number of bytes that were skipped because the message is too large, and otherwise 0. Such a message
-   * has an incomplete body, so it can be answered but not delivered.
+   * The number of bytes that were skipped because the message is too large, or 0 if the message is complete. An
+   * incomplete message cannot be delivered, but its sender can be told that it was refused.
    */
   missingBytes = 0;
   /** The error to report if the signal was refused because its trace label or spawn options have too many elements. */
@@ -48,8 +57,8 @@ export class Signal {
   bodyStart = 0;
   bodyEnd = 0;
   /**
-   * Returns the body of a large signal that was decoded ahead of its delivery. If decoding failed, it throws
-   * that error.
+   * Set if the body is large and was decoded before the signal's delivery. The function returns the decoded body, or
+   * throws the decoding error.
    */
   body: (() => Term) | undefined = undefined;
   /**
@@ -63,7 +72,10 @@ export class Signal {
   optionsEnd = 0;
   /** Whether the token's label is a small integer, which every node can read (see `SignalWriter.traceLabels`). */
   smallLabel = false;
-  /** The atoms that cache references in the body and token refer to. Undefined if the frame has no distribution header. */
+  /**
+   * The atoms from the frame's distribution header, which the body and the token refer to by index. Undefined if the
+   * frame has no such header.
+   */
   atomRefs: readonly Atom[] | undefined = undefined;
 
   /** Returns a copy that stays valid after the callback. */

@@ -2,18 +2,21 @@
 export interface Sizes {
   /** Terms larger than this are copied in slices, over several turns of the event loop. */
   largeTermBytes: number;
-  /** How many units of work a slice does before it checks the clock. */
+  /** How many units of work are done between two checks of the clock. */
   stepUnits: number;
   /** Messages larger than this are sent in fragments of this size, as a BEAM does. */
   fragmentBytes: number;
   /**
-   * The maximum number of bytes written to a stream at once. Small writes let us see that a slow peer is
-   * still reading, and other signals have to wait for only one write of a large message.
+   * The maximum number of bytes written to a stream at once. Small writes let us see that a slow peer is still reading.
+   * They also shorten the time that other signals wait behind a large message.
    */
   writeBytes: number;
 }
 
-/** Only the bridge's simulator changes these sizes, so that messages of a few hundred bytes exercise the code for large ones. */
+/**
+ * The sizes in use. They never change in production. The bridge's simulator lowers them to test the code for large
+ * messages with messages of a few hundred bytes.
+ */
 export const SIZES: Sizes = {
   largeTermBytes: 64 * 1024,
   stepUnits: 16 * 1024,

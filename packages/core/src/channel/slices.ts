@@ -1,9 +1,9 @@
 /**
- * Splits work on a large message into slices for the scheduler in wire's `turns.ts`. Callers try `runSlice` first, because most
- * messages finish within one turn, and pass the rest to `addJob`.
+ * Splits work on a large message into slices for the scheduler in wire's `turns.ts`. Most messages are finished within
+ * one turn of the event loop, so callers try `runSlice` first and call `addJob` only if work remains.
  *
- * A message that is being processed still occupies memory. Its size therefore counts in its cluster's `FragmentRoom`, which stops
- * reading further large messages from that cluster while too many are unfinished.
+ * A message that is being processed still occupies memory. Its size therefore counts against its cluster's memory
+ * budget (`FragmentRoom`). While too much data is unfinished, we stop reading large messages from that cluster.
  */
 import { runInTurns, runNow } from "@isthmus/wire/internal";
 import type { FragmentRoom } from "./fragments.ts";
@@ -32,7 +32,10 @@ export function runSlice(step: SlicedWork["step"]): boolean {
   return runNow({ step: () => step(SIZES.stepUnits) });
 }
 
-/** Runs a job in slices, so that other signals are not delayed. Each cluster gets equal time, however many jobs it has. */
+/**
+ * Queues a job that runs in slices, so that it does not delay other signals. Each cluster gets equal time, however many
+ * jobs it has.
+ */
 export function addJob(job: SlicedWork): void {
   const { bytes, room } = job;
   room?.countBusy(bytes);

@@ -28,22 +28,24 @@ export interface ConnectionLimits {
   /** The size of the largest frame that is accepted. @default 128 MiB */
   readonly maxFrameBytes: number;
   /**
-   * What to do with a frame over `maxFrameBytes`. "close" closes the connection. "skip" skips the frame and
-   * reports only its first bytes (see {@link Signal.missingBytes}). It also skips a fragmented message that
-   * is too large in total or exceeds `fragments.maxFragmentBytes`.
+   * What to do with a frame that is larger than `maxFrameBytes`. With "close", the connection is closed. With "skip",
+   * the frame is skipped and only its first bytes are reported (see {@link Signal.missingBytes}). "skip" also applies
+   * to a fragmented message whose total size exceeds `maxFrameBytes` or `fragments.maxFragmentBytes`.
    * @default "close"
    */
   readonly oversized?: "close" | "skip";
   /** The connection is `blocked` while more than this many bytes are waiting to be sent. @default 1 MiB */
   readonly highWaterBytes: number;
   /**
-   * The connection is closed (`BACKLOG_EXCEEDED`) if the backlog exceeds this when a new message is written. The new message and the
-   * largest waiting one are not counted, so a single message may have any size. @default 512 MiB
+   * The maximum number of bytes that may be waiting to be sent. If more are waiting when a new message is written, the
+   * connection is closed with `BACKLOG_EXCEEDED`. The new message and the largest waiting message are not counted, so a
+   * single message may have any size.
+   * @default 512 MiB
    */
   readonly maxBacklogBytes: number;
   /**
-   * A shared limit on the backlogs of several connections. When it is exceeded, a connection from the address
-   * with the largest share is closed.
+   * A shared limit on the backlogs of several connections. When it is exceeded, we close a connection of the IP address
+   * that has the most data waiting.
    * @default none
    */
   readonly backlogs?: FragmentRoom;
@@ -72,7 +74,7 @@ export const DEFAULT_CONNECTION_LIMITS: ConnectionLimits = {
   gatherMs: 1,
 };
 
-/** The objects that both sides of a connection, {@link Incoming} and {@link Outgoing}, need. */
+/** The objects that {@link Incoming} and {@link Outgoing} share. */
 export interface ConnectionParts {
   readonly connection: Connection;
   readonly stream: Duplex;
@@ -100,11 +102,14 @@ export class Connection {
   target: TermTarget | undefined;
   /** Whether the peer is a hidden node. */
   readonly hidden: boolean;
-  /** Whether the peer is a bridge. The pids of a bridge have many different creations. */
+  /** Whether the peer is a bridge. Unlike other nodes, a bridge uses many different creations in its pids. */
   readonly peerIsBridge: boolean;
   /** The peer's IP address, or undefined if the stream is not a socket. */
   readonly remoteAddress: string | undefined;
-  /** Whether the peer is a BEAM. Other nodes do not answer monitors of missing names, and cannot run functions. */
+  /**
+   * Whether the peer is a BEAM. Other kinds of node cannot run functions, and do not answer a monitor for a name that
+   * is not registered.
+   */
   readonly isBeam: boolean;
   /** Our name and creation on this connection. */
   readonly localName: string;
@@ -163,7 +168,7 @@ export class Connection {
     stream.on("end", () => this.close(closedByPeer(text)));
   }
 
-  /** Starts reading. `rest` are the bytes that arrived after the last handshake message. */
+  /** Starts reading. `rest` holds the bytes that arrived after the last handshake message. */
   start(rest: Buffer): void {
     this.#incoming.start(rest);
   }
@@ -215,7 +220,7 @@ export class Connection {
 
   /**
    * Stops reading until each `pause` has been matched by a {@link Connection.resume}. Ticks are still sent.
-   * @param atOnce whether to also hold back signals that have already arrived
+   * @param atOnce whether to also delay the signals that have been read but not yet delivered
    */
   pause(atOnce = true): void {
     this.#incoming.pause(atOnce);
@@ -235,8 +240,8 @@ export class Connection {
   }
 
   /**
-   * Call this `intensity` times per `net_ticktime`. It sends a keep-alive tick if nothing else was sent since the last call,
-   * and closes the connection if the peer has been silent for `intensity` calls.
+   * Sends a keep-alive tick if nothing else was sent since the last call, and closes the connection if the peer has
+   * been silent for `intensity` calls. Call this `intensity` times per `net_ticktime`.
    */
   tick(intensity: number): void {
     this.#outgoing.free();

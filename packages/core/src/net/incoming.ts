@@ -10,7 +10,10 @@ import { Turns } from "./turns.ts";
 
 /** The receiving side of a connection. It turns bytes into signals, unless the connection is paused. */
 export class Incoming {
-  /** Changes whenever bytes arrive. Counted here because TLS and trunks bypass `Connection.receive`. */
+  /**
+   * Counts the chunks that arrive. `Connection.receive` cannot count them, because data from TLS sockets and trunks
+   * does not pass through it.
+   */
   chunks = 0;
   readonly #parts: ConnectionParts;
   readonly #reader: FrameReader;
@@ -21,7 +24,10 @@ export class Incoming {
   /** The number of signals in the current chunk, and whether the chunk contained a tick. */
   #signals = 0;
   #ticked = false;
-  /** The current chunk if its memory will be reused, and a copy that the receivers of its signals can keep. */
+  /**
+   * `#shared` is the current chunk, if it is in the read buffer that all sockets share. That buffer is reused, so
+   * signals refer to `#copy` instead.
+   */
   #shared: Buffer | undefined;
   #copy: Buffer | undefined;
   /** The bytes of an incomplete frame that count against the memory limit that connections share. */
@@ -74,7 +80,7 @@ export class Incoming {
    */
   receiveShared(bytes: Buffer): boolean {
     const { stream } = this.#parts;
-    // These bytes must queue behind the bytes that are already waiting.
+    // Earlier bytes are still waiting in the stream, so queue these bytes behind them.
     if (this.#pauses > 0 || stream.readableLength > 0) return stream.push(Buffer.from(bytes));
     this.#shared = bytes;
     this.#receive(bytes);
@@ -83,7 +89,7 @@ export class Incoming {
     return true;
   }
 
-  /** @param atOnce whether to also hold back signals that have already arrived */
+  /** @param atOnce whether to also delay the signals that have been read but not yet delivered */
   pause(atOnce = true): void {
     // Set this even if we are already paused, because the earlier call may have had `atOnce` false.
     if (atOnce) this.#splitter.paused = true;
@@ -132,7 +138,7 @@ export class Incoming {
     this.#turns.end(length);
     if (this.#polls) stayAwake();
     const { gatherMs = 0 } = limits;
-    // A chunk without a complete signal is part of a large message, which gains nothing from a pause.
+    // A chunk without a complete signal is part of a large message. Pausing helps only to batch small messages.
     if (gatherMs === 0 || this.#signals === 0 || !oneWay.received(length)) return;
     if (connection.closeReason !== undefined) return;
     this.pause();
@@ -148,7 +154,8 @@ export class Incoming {
     const signal = this.#reader.read(bytes, start, end);
     if (signal === undefined) return;
     this.#signals++;
-    // A call starts with a monitor and its reply goes to an alias, so either one shows that the traffic is not one-way.
+    // A call starts with a monitor, and its reply goes to an alias. So anything but a plain message shows that the
+    // traffic is not one-way.
     if (signal.kind !== SIGNAL.SEND || signal.to instanceof Reference) this.#parts.oneWay.answered = true;
     if (signal.bytes === this.#shared) signal.bytes = this.#copy ??= Buffer.from(bytes);
     this.#emit(signal);
@@ -161,8 +168,8 @@ export class Incoming {
   }
 
   /**
-   * Charges a large incomplete frame to the shared memory budget (`FragmentRoom`). Pauses reading a large message while too
-   * many earlier ones are still being processed.
+   * Counts a large incomplete frame against the shared memory budget (`FragmentRoom`). Also pauses in the middle of a
+   * large message while too many earlier large messages are still being processed.
    */
   #hold(): void {
     const { connection } = this.#parts;
@@ -178,8 +185,8 @@ export class Incoming {
   }
 
   /**
-   * Called when the shared budget needs our memory back. Skips the incomplete frame if possible, and
-   * otherwise closes the connection.
+   * Called when the shared memory budget is exceeded and this connection must release memory. Skips the incomplete
+   * frame if possible, and otherwise closes the connection.
    */
   readonly #refuse = (_: object, mayClose: boolean): boolean => {
     try {

@@ -7,9 +7,9 @@
 // Everything that is encoded in one turn of the event loop is flushed together with `process.nextTick`, so a burst of messages costs
 // one system call. Small messages usually skip the queue.
 //
-// The stream is given only `SIZES.writeBytes` at a time, and more when it emits "drain". Large messages stay in the FrameWriter until
-// then, so that signals of other processes can be sent between their fragments. Small writes also tell a slow peer, which still makes
-// progress, from a stalled one (`stall-watch.ts`).
+// We write only `SIZES.writeBytes` to the stream at a time, and then wait for "drain". Meanwhile the rest of a large
+// message stays in the FrameWriter, so that signals of other processes can be sent between their fragments. Small
+// writes also let us distinguish a slow peer from a peer that has stopped reading (`stall-watch.ts`).
 //
 // The three buffers together are the backlog. Above `highWaterBytes` the connection is `blocked`, which asks senders to wait. Above
 // `maxBacklogBytes` it is closed, so that one peer cannot exhaust our memory.
@@ -25,7 +25,7 @@ import type { ConnectionParts } from "./connection.ts";
 import { backlogExceeded, closedByPeer, stalled } from "./connection-errors.ts";
 import { StallWatch } from "./stall-watch.ts";
 
-/** Byte ranges of this size or more are not copied into the output buffer. */
+/** Byte ranges of this size or more are sent from their own buffer, instead of being copied into the output buffer. */
 const ATTACH_BYTES = 32 * 1024;
 const NOTHING = Buffer.alloc(0);
 const TICK = Buffer.alloc(4);
@@ -34,21 +34,21 @@ const TICK = Buffer.alloc(4);
  * immediately.
  */
 const TURN_STEPS = 2;
-/** The queue is compacted after this many sent parts. */
+/** Sent parts are removed from the front of the queue once there are this many. */
 const MAX_SENT_PARTS = 1024;
 /**
- * The maximum number of bytes that wait to be freed explicitly. The rest is left to the garbage collector,
- * because the backlog may never become empty.
+ * The buffers of sent messages are freed when the backlog is empty, which may never happen. So we keep at most this
+ * many bytes for freeing, and leave the rest to the garbage collector.
  */
 const MAX_SPENT_BYTES = 16 * 1024 * 1024;
 
 /** A caller that waits until a signal has been handed to the operating system. */
 interface Receipt {
-  /** The queued frame that must leave the frame writer first, if there is one. */
+  /** The queued frame that holds the signal. Undefined if no frame was queued. */
   readonly frame: { readonly bytes: number } | undefined;
   /**
-   * The total number of bytes that must have been written to the stream. It is unknown while `frame` is still
-   * queued.
+   * The signal has been written once this many bytes in total have been written to the stream. Undefined while `frame`
+   * is still queued.
    */
   end: number | undefined;
   readonly done: (error?: IsthmusError) => void;
@@ -101,7 +101,8 @@ export class Outgoing {
     this.signals = new SignalWriter(this.#out, flags, (bytes) => {
       if (!this.#flushing) {
         this.#flushing = true;
-        // Check the limit only for the first message of a turn, because the others have had no chance to be sent yet.
+        // Check the limit only for the first message of a turn, because no data can be sent between the messages of one
+        // turn.
         const waiting = this.backlog - bytes;
         if (waiting <= limits.highWaterBytes) this.#largest = 0;
         else if (waiting > limits.maxBacklogBytes + this.#largest) this.#isFull = true;
@@ -217,7 +218,8 @@ export class Outgoing {
     if (connection.blocked) this.#countWaiting();
     this.#watch?.start();
     if (this.#receipts.length > 0) this.#confirm();
-    // If the stream took the rest of the backlog without filling up, it will not emit "drain" again.
+    // Unblock here if the stream accepted the rest of the backlog without filling up, because no "drain" event will
+    // follow.
     if (connection.blocked && !stream.writableNeedDrain) this.#unblock();
   }
 
@@ -231,8 +233,8 @@ export class Outgoing {
   }
 
   /**
-   * Finds the receipts whose bytes have been written to the stream, and calls them back once the stream has
-   * passed those bytes to the operating system.
+   * Finds the `whenWritten` callers whose bytes have been written to the stream, and calls them back once the stream
+   * has passed those bytes to the operating system.
    */
   #confirm(): void {
     const { connection, stream } = this.#parts;
@@ -305,7 +307,7 @@ export class Outgoing {
     this.#parts.stream.write(bytes);
   }
 
-  /** Charges this connection's backlog to the memory budget that connections share. */
+  /** Counts this connection's backlog against the memory budget that connections share. */
   #countWaiting(): void {
     const { connection, limits } = this.#parts;
     const waiting = connection.blocked ? this.backlog - this.#largest : 0;

@@ -37,7 +37,7 @@ export function openSocket(target: DialTarget): Promise<Socket> {
           ? error
           : coreError(
               "NO_CONNECTION",
-              `${node} cannot be reached at ${host}:${port}. ${limitAdvice(error) ?? "Check that it is running, and that the port is open."}`,
+              `${node} cannot be reached at ${host}:${port}. ${limitAdvice(error) ?? "Check that the node is running, and that the port is open."}`,
               { cause: error, context: { node, host, port } },
             ),
       );
@@ -95,7 +95,8 @@ export function listen(
         ),
       );
     server.once("error", onError);
-    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each gets the others' connections.
+    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each worker would get connections
+    // that are meant for the others.
     server.listen({ port: target.port, host: target.host, exclusive: true }, () => {
       server.removeListener("error", onError);
       warnOfLimits(server, logger);
@@ -108,7 +109,10 @@ export function listen(
   });
 }
 
-/** The read buffer that all sockets share. A larger one is no faster, because it does not fit in the CPU cache. */
+/**
+ * The read buffer that all sockets share. A larger buffer would be no faster, because it would not fit in the CPU
+ * cache.
+ */
 const received = Buffer.allocUnsafeSlow(256 * 1024);
 
 /**
@@ -116,8 +120,8 @@ const received = Buffer.allocUnsafeSlow(256 * 1024);
  * and for large messages those allocations cost more than copying the data. `onread` can only be set when a socket is
  * created, so we move the handle to a new `Socket`.
  * @param receive gets bytes that are valid only during the call
- * @returns the stream to use from now on. This is `stream` itself if it is not plain TCP, if it has buffered data, or if the
- *   runtime is not Node.js.
+ * @returns the stream to use from now on. `stream` is returned unchanged if it is not plain TCP, if it has buffered
+ *   data, or if the runtime is not Node.js.
  */
 export function readShared(stream: Duplex, receive: (bytes: Buffer) => boolean): Duplex {
   const old = stream as Duplex & { _handle?: object | null; connecting?: boolean };

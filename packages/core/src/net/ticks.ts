@@ -1,6 +1,6 @@
 /** Sends keep-alive ticks on an idle connection, and notices when the peer goes silent. */
 export class Ticks {
-  /** Whether we have written anything, and read anything, since the last call to `next`. */
+  /** Whether we have written (`wrote`) or read (`read`) anything since the last call to `next`. */
   wrote = false;
   read = false;
   #silentRounds = 0;
@@ -12,8 +12,8 @@ export class Ticks {
   }
 
   /**
-   * Must be called several times per tick time.
-   * @returns the number of consecutive rounds in which the peer was silent
+   * Sends a tick if the connection is idle. Call it several times per `net_ticktime`.
+   * @returns for how many calls in a row the peer has been silent
    */
   next(isReading: boolean): number {
     if (!this.wrote) this.#send();
@@ -26,7 +26,8 @@ export class Ticks {
 
   /** Answers a tick. Otherwise a peer with a shorter tick time than ours would conclude that we are down. */
   answer(): void {
-    // Answer only every other tick, or two nodes would keep answering each other forever.
+    // Do not answer if we have written since the last tick, or two nodes would keep answering each other's ticks
+    // forever.
     if (this.wrote) this.wrote = false;
     else this.#send();
   }

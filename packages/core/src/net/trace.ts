@@ -14,13 +14,13 @@ const LENGTH = 400;
 /** Larger bodies are not decoded. */
 const MAX_BODY_BYTES = 64 * 1024;
 /**
- * How many characters to format beyond `LENGTH`, so that a cookie that is cut off at the end of the line can still be
- * recognized and redacted. A cookie can be 255 bytes, printed as comma-separated numbers.
+ * The maximum printed length of a cookie, which is 255 bytes as comma-separated numbers. We format this many characters
+ * beyond `LENGTH`, so that a cookie is still recognized and redacted if the line ends in the middle of it.
  */
 const COOKIE_LENGTH = 255 * 5;
 
 /**
- * The cookies of all traced connections. All of them are redacted everywhere, because a bridge forwards
+ * The cookies of all traced connections. Every cookie is redacted on every connection, because a bridge forwards
  * messages between clusters.
  */
 const cookies = new Set<Cookie>();

@@ -15,8 +15,9 @@ export function randomCreation(): number {
 }
 
 /**
- * The names that this node assigns to nodes that ask for one (`NAME_ME`). Every BEAM that sees a name keeps
- * it as an atom forever, so after a node disconnects we reuse its name with the next creation.
+ * The names that this node assigns to nodes that ask for a dynamic name (`NAME_ME`). After such a node disconnects, we
+ * reuse its name with the next creation. We do this because a BEAM keeps every node name that it sees as an atom
+ * forever.
  */
 export class AssignedNames {
   /** The free names, by host. The most recently released name is reused first. */
@@ -24,7 +25,7 @@ export class AssignedNames {
   /** The names of connected nodes. */
   readonly #connected = new Map<string, AssignedName>();
 
-  /** Takes a free name on `host`, or a new one. */
+  /** Reuses a free name on `host`, or generates a new name. */
   take(host: string, isTaken: (name: string) => boolean): AssignedName {
     const free = this.#free.get(host) ?? [];
     const at = free.findLastIndex(({ named }) => !isTaken(named));
@@ -40,7 +41,7 @@ export class AssignedNames {
   }
 
   /**
-   * Call this when the handshake has failed. A name that no node has ever had is discarded rather than kept for reuse,
+   * Call this when the handshake has failed. If the name was new, we discard it instead of keeping it for reuse,
    * because unauthenticated peers can ask for any number of names.
    */
   refused(name: AssignedName): void {

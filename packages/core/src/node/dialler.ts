@@ -4,7 +4,10 @@ import { coreError } from "../errors.ts";
 import { type Attempt, type Dialled, type DialOptions, dialNode } from "./dial.ts";
 import type { DynamicName } from "./options.ts";
 
-/** Our node's name, and the callbacks that {@link Dialler} uses to get a name and to detect a duplicate. */
+/**
+ * Our node's name, and the callbacks that {@link Dialler} uses to receive a dynamic name and to detect another node
+ * with our name.
+ */
 export interface DiallerOptions extends DialOptions {
   /** Our current name. */
   readonly name: string;
@@ -13,8 +16,8 @@ export interface DiallerOptions extends DialOptions {
   /** Called when another node has assigned us a name. */
   readonly onNamed: (name: string, creation: number) => void;
   /**
-   * Checks whether another running node is connected to `peer` under our name. If `warns` is set, that node
-   * is told to log a warning.
+   * Checks whether another running node is connected to `peer` under our name. If `warns` is set, the other node is
+   * also asked to log a warning.
    */
   readonly hasTwin: (
     peer: string,
@@ -24,16 +27,14 @@ export interface DiallerOptions extends DialOptions {
   ) => Promise<boolean>;
 }
 
-/** The minimum time between two warnings to another node that has our name. */
+/** The minimum time between two warnings that we send to another node with the same name as ours. */
 const WARNING_MS = 600_000;
 
 /** Connects to other nodes, without taking over the connection of another node that has our name. */
 export class Dialler {
   readonly #options: () => DiallerOptions;
   readonly #local: () => LocalSide;
-  /**
-   * The node that assigned our name. Once we are disconnected from it, it may give the name to another node.
-   */
+  /** The node that assigned our name. After we disconnect from that node, it may give our name to another node. */
   #namer: string | undefined;
   #naming: Promise<unknown> | undefined;
   /** When we last warned another node that uses our name. */
@@ -60,7 +61,7 @@ export class Dialler {
 
   /**
    * Call this when `peer` has disconnected.
-   * @returns whether `peer` had assigned our name, which we can then no longer use
+   * @returns whether `peer` had assigned our name. If so, we can no longer use the name.
    */
   lost(peer: string): boolean {
     if (peer !== this.#namer) return false;
@@ -82,8 +83,8 @@ export class Dialler {
   }
 
   /**
-   * Connects under our current name. If the peer still has a connection under that name, we replace it only if it is stale,
-   * and not if another running node is using it.
+   * Connects under our current name. The peer may already have a connection under that name. We replace that connection
+   * if it is stale, but not if another running node is using it.
    */
   async #dialNamed(peer: string, attempt: Attempt): Promise<Dialled> {
     const options = this.#options();
@@ -102,7 +103,7 @@ export class Dialler {
       if (warns) this.#warnedAt = now;
       throw coreError(
         "NODE_NAME_TAKEN",
-        `${peer} is already connected to another node named ${options.name}. Stop that node, or give one of the two a different name.`,
+        `${peer} is already connected to another node named ${options.name}. Stop the other node with that name, or rename this node.`,
         { context: { node: peer, name: options.name } },
       );
     }

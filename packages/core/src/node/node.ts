@@ -60,7 +60,7 @@ export async function startNode(options: NodeOptions): Promise<HiddenNode> {
   if (((options.flags ?? 0n) & FLAG.PUBLISHED) !== 0n && options.router === undefined)
     throw coreError(
       "OPTION_INVALID",
-      "`flags` must not include PUBLISHED, because `global` on other nodes would wait forever for this node to answer. Remove the flag to run as a hidden node.",
+      "`flags` must not include PUBLISHED, because the `global` name server on other nodes would wait forever for this node to answer. Remove the flag to run as a hidden node.",
     );
   if (typeof options.name !== "string") return startDynamicNode(options, options.name, ticks);
   const name = parseNodeName(options.name);
@@ -88,7 +88,7 @@ export async function startNode(options: NodeOptions): Promise<HiddenNode> {
   return node;
 }
 
-/** If epmd is unreachable, adds advice on how to start one or do without it. */
+/** If epmd is unreachable, adds advice on how to start epmd or run without it. */
 function withEpmdAdvice(error: unknown): unknown {
   if (!isIsthmusError(error) || error.code !== "EPMD_UNREACHABLE") return error;
   const { code, context } = error;
@@ -212,8 +212,8 @@ export class HiddenNode implements AsyncDisposable {
       whenConnected: (node, run) => {
         const before = this.#self;
         this.#peers.whenConnected(node, (connection, error) => {
-          // If we were renamed meanwhile, queued signals carry our old pids, which would make the peer close
-          // the connection.
+          // Skip the connection if this node was renamed in the meantime. The queued signals carry our old pids, which
+          // would make the peer close the connection.
           if (before === this.#self) run(connection, error);
           else run(undefined, error ?? renamed(before.text, this.name));
         });
@@ -239,9 +239,7 @@ export class HiddenNode implements AsyncDisposable {
     this.#peers.configure(connectionOptions({ ...this.#options, ...options }, this.#endpoints));
   }
 
-  /**
-   * Our node name. A {@link DynamicName} may change when we reconnect after losing the node that assigned it.
-   */
+  /** Our node name. A {@link DynamicName} may change if the node that assigned it disconnects and we connect again. */
   get name(): string {
     return this.#self.text;
   }
@@ -282,7 +280,7 @@ export class HiddenNode implements AsyncDisposable {
     }
   }
 
-  /** Closes the connection to `node`. @returns whether there was one */
+  /** Closes the connection to `node`. @returns whether `node` was connected */
   disconnect(node: string): boolean {
     return this.#peers.disconnect(
       node,
@@ -323,7 +321,7 @@ export class HiddenNode implements AsyncDisposable {
     }));
   }
 
-  /** The error code of the last connection attempt to each node, if that attempt failed. Holds at most 100 nodes. */
+  /** For each node that we failed to connect to on the last attempt, the error code. It holds at most 100 nodes. */
   get failed(): ReadonlyMap<string, string> {
     return this.#peers.failed;
   }
@@ -354,9 +352,9 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Resolves when `node` is connected and less than `ConnectionLimits.highWaterBytes` are waiting to be sent
-   * to it. If you send a lot, await it regularly to get backpressure. It also resolves if the node is neither
-   * connected nor being connected, and when the node disconnects.
+   * Resolves when `node` is connected and the data waiting to be sent to it is below `ConnectionLimits.highWaterBytes`.
+   * If you send a lot, await this method regularly to get backpressure. It also resolves when the node disconnects, or
+   * if there is no connection and no connection attempt.
    */
   async writable(node: string): Promise<void> {
     const name = internWeakly(node);
@@ -419,8 +417,8 @@ export class HiddenNode implements AsyncDisposable {
   /**
    * Resolves when all messages have been handed to the operating system, including messages for nodes that we
    * are still connecting to. Await it before `process.exit()`.
-   * @throws IsthmusError `CALL_TIMEOUT` if data is still waiting after `timeoutMs`. If messages were lost
-   *   since the last call, it throws the cause, which is an error from {@link HiddenNode.connect},
+   * @throws IsthmusError `CALL_TIMEOUT` if data is still waiting after `timeoutMs`. If messages were lost since the
+   *   last call, it throws the error that caused the loss. That is an error from {@link HiddenNode.connect},
    *   `BACKLOG_EXCEEDED`, or the reason why a connection closed with unsent data.
    */
   async flushed(timeoutMs = 5000): Promise<void> {
@@ -480,8 +478,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Adopts a name that was assigned to us. If the name is unchanged, we keep our creation and our pids stay
-   * valid, because no other node has had that creation.
+   * Adopts a name that was assigned to us. If the name is unchanged, we keep our old creation, which no other node has
+   * used. Our pids then stay valid.
    */
   #named(name: string, creation: number): void {
     const before = this.#self;
@@ -517,7 +515,7 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Warns when the event loop was blocked. That delays our ticks, and peers close the connection if ticks
+   * Warns when the event loop was blocked. A blocked loop delays our ticks, and peers close the connection if ticks
    * stop arriving.
    */
   #checkLate(lateMs: number): void {

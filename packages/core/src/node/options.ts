@@ -28,16 +28,16 @@ export interface SignalRouter {
   route(connection: Connection, signal: Signal): boolean;
   /** Called when a node has connected, before its first signal. */
   up(connection: Connection): void;
-  /** The connection is closed. Nothing more can be sent or received on it. */
+  /** Called when a connection has closed. Nothing more can be sent or received on it. */
   down(connection: Connection, reason: IsthmusError): void;
   /** Called when the peer is reading again after {@link Connection.blocked} was true. */
   writable(connection: Connection): void;
 }
 
 /**
- * A name that another node assigns, as with `erl -sname undefined`. The name is valid only while we are
- * connected to that node. If it disconnects, our other connections are closed, and the next node that we
- * connect to assigns a new name.
+ * A name that another node assigns, as with `erl -sname undefined`. The name is valid only while we are connected to
+ * that node. If that node disconnects, our other connections are closed, and the next node that we connect to assigns a
+ * new name.
  */
 export interface DynamicName {
   /** The node that assigns the name, `name@host`. */
@@ -49,27 +49,30 @@ export interface DynamicName {
 /** A node's name and cookie, how it connects to others, and its limits. */
 export interface NodeOptions {
   /**
-   * The node name, `name@host`. If the host contains a dot, this is a long name, and all nodes in a cluster
-   * must use the same kind of name.
+   * The node name, `name@host`. If the host contains a dot, the name is a long name (`-name`), and otherwise a short
+   * name (`-sname`). All nodes in a cluster must use the same kind.
    *
    * Alternatively, pass a {@link DynamicName} to have another node assign the name when we connect to it.
    * Other nodes then cannot connect to us, and `listen`, `epmd` and `creation` do not apply.
    */
   readonly name: string | DynamicName;
   /**
-   * The cluster's cookie, as a string or a {@link Cookie}. To rotate the cookie node by node, pass several.
-   * The first is used for outgoing connections, and all are accepted. You can also pass a function that
-   * returns the cookies for a peer's name.
+   * The cluster's cookie, as a string or a {@link Cookie}. To rotate the cookie node by node, pass several cookies.
+   * Outgoing connections use the first cookie, and incoming connections may use any of them. You can also pass a
+   * function that returns the cookies for a peer's name.
    */
   readonly cookie: string | Cookie | readonly Cookie[] | ((peer: string) => readonly Cookie[]);
-  /** Where to listen, or `false` if no node needs to connect to this one. @default all addresses, any free port */
+  /** Where to listen, or `false` if no node needs to connect to this node. @default all addresses, any free port */
   readonly listen?: { readonly host?: string; readonly port?: number } | false;
   /**
    * The epmd to register with, or `false` to not register. Without epmd, peers need to know our port.
    * @default 127.0.0.1, on port `ERL_EPMD_PORT` or 4369
    */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
-  /** How to find the ports of other nodes. @default epmd on the node's host, on the same epmd port */
+  /**
+   * How to find the ports of other nodes. @default ask the epmd on the other node's host, on the same port as our own
+   * epmd
+   */
   readonly resolver?: NodeResolver;
   /**
    * Decides which nodes may connect. Refused nodes get `not_allowed`. Return undefined instead of false to
@@ -79,7 +82,8 @@ export interface NodeOptions {
   readonly allow?: (peer: string) => boolean | undefined;
   /**
    * Called when a node that we connect to still has a connection under our name. Return true to replace that
-   * connection. If you return false, it is kept and our attempt fails with `HANDSHAKE_ALREADY_CONNECTED`.
+   * connection. If you return false, the old connection is kept and our attempt fails with
+   * `HANDSHAKE_ALREADY_CONNECTED`.
    * @default the connection is replaced, unless another running node has our name. In that case the attempt
    *   fails with `NODE_NAME_TAKEN`.
    */
@@ -94,7 +98,10 @@ export interface NodeOptions {
   readonly tickIntensity?: number;
   /** The timeout for each step of setting up a connection, in milliseconds. @default 7000 */
   readonly setupTimeoutMs?: number;
-  /** The creation in this node's pids, from 4 to 2^32-1. @default the one that epmd assigns, or a random one without epmd */
+  /**
+   * The creation in this node's pids, from 4 to 2^32-1. @default the creation that epmd assigns, or a random number
+   * without epmd
+   */
   readonly creation?: number;
   /**
    * The capability flags to announce. `PUBLISHED` makes the node visible, and requires a `router` that
@@ -103,12 +110,15 @@ export interface NodeOptions {
    */
   readonly flags?: bigint;
   readonly limits?: Partial<ConnectionLimits>;
-  /** The limit for unauthenticated incoming connections. Beyond it, the oldest is closed. @default 128 */
+  /**
+   * The maximum number of unauthenticated incoming connections. If there are more, the oldest connection is
+   * closed. @default 128
+   */
   readonly maxPendingHandshakes?: number;
   /**
-   * The maximum number of concurrent outgoing connection attempts. A peer can trigger an attempt by sending a
-   * request whose answer goes to a third node. Over the limit, signals fail with `NO_CONNECTION`. The limit
-   * does not apply to `connect`.
+   * The maximum number of concurrent outgoing connection attempts. A peer can trigger an attempt by sending a request
+   * whose answer goes to a third node. A signal that would need an attempt beyond this limit fails with
+   * `NO_CONNECTION`. The limit does not apply to `connect`.
    * @default 1000
    */
   readonly maxDialling?: number;
@@ -117,8 +127,9 @@ export interface NodeOptions {
   /** Limits for this node's processes, and where the output of remote functions goes. */
   readonly processes?: ProcessTableOptions;
   /**
-   * Whether error messages contain the strings and numbers in a term, such as the exit reason of a failed call. By default they
-   * show only its shape, because messages end up in logs and HTTP responses. `error.context.reason` always has the whole term.
+   * Whether error messages contain the strings and numbers in a term, such as the exit reason of a failed call. By
+   * default an error shows only the term's shape, because error messages end up in logs and HTTP responses.
+   * `error.context.reason` always has the whole term.
    * @default false
    */
   readonly showValuesInErrors?: boolean;

@@ -57,14 +57,14 @@ interface Dialing extends OwnAttempt {
 }
 
 /**
- * Keeps at most one connection to each other node. It dials, accepts, and replaces the connection of a node that has restarted.
- * {@link SimultaneousConnects} decides when both nodes connect at the same time.
+ * Keeps at most one connection to each other node. It dials, accepts, and replaces the connection of a node that has
+ * restarted. If both nodes connect at the same time, {@link SimultaneousConnects} decides which attempt wins.
  */
 export class Peers implements ConnectionSink {
   readonly signal: ConnectionSink["signal"];
   #options: PeersOptions;
   readonly #states = new Map<Atom, PeerState>();
-  /** The error code of the last connection attempt to each node, if that attempt failed. */
+  /** For each node that we failed to connect to on the last attempt, the error code. */
   readonly failed = new Map<string, string>();
   readonly handshaking: Strangers<Socket>;
   readonly #simultaneous = new SimultaneousConnects(() => this.#options);
@@ -194,7 +194,8 @@ export class Peers implements ConnectionSink {
               clock: options.clock,
             });
       if (stream !== socket) {
-        // The peer has completed TLS, so move it behind the idle connections, which are evicted first.
+        // The peer has completed TLS, so make its connection the newest. If there are too many handshakes, older idle
+        // connections are then closed first.
         this.handshaking.delete(socket);
         this.handshaking.add(socket);
       }
@@ -249,7 +250,7 @@ export class Peers implements ConnectionSink {
     this.#up(stream, outcome, rest);
   }
 
-  /** Closes the connection to `node`. @returns whether there was one */
+  /** Closes the connection to `node`. @returns whether `node` was connected */
   disconnect(node: string, reason: IsthmusError): boolean {
     const connection = this.get(internWeakly(node));
     connection?.close(reason);
@@ -289,11 +290,11 @@ export class Peers implements ConnectionSink {
   }
 
   /**
-   * Closes all connections after `namer`, which assigned our name, has disconnected, because it may now give the name to
-   * another node. The next node that we connect to assigns us a new name.
+   * Closes all connections because `namer`, the node that assigned our name, has disconnected. `namer` may now give our
+   * name to another node. The next node that we connect to assigns us a new name.
    */
   #nameLost(namer: string): void {
-    const why = `The name ${this.#options.name} is no longer valid, because ${namer}, which assigned it, has disconnected. Connect again to get a new name.`;
+    const why = `The name ${this.#options.name} is no longer valid. It was assigned by ${namer}, and that node has disconnected. Connect again to get a new name.`;
     for (const connection of this.connections())
       connection.close(coreError("CONNECTION_CLOSED", why, { context: { node: connection.peer.text } }));
   }
@@ -302,7 +303,8 @@ export class Peers implements ConnectionSink {
   #decide(peer: string): AcceptDecision {
     const options = this.#options;
     if (peer === options.name || !options.allow(peer)) return "not_allowed";
-    // The cookie has not been verified yet, so a made-up name must not stay in the atom table.
+    // The peer has not authenticated yet and could make up any name. Intern the name weakly, so that it does not stay
+    // in the atom table.
     const node = internWeakly(peer);
     const state = this.#states.get(node);
     if (state?.t === "up") return "alive";
@@ -366,7 +368,7 @@ export class Peers implements ConnectionSink {
           "CONNECTION_REPLACED",
           replaced.connection.peerCreation === outcome.peerCreation
             ? `${node.text} connected again. Use the new connection.`
-            : `${node.text} connected again with another creation: it has restarted, or another node has the same name. Use the new connection.`,
+            : `${node.text} connected again as a different instance. Either the node has restarted, or two nodes have the same name. Use the new connection.`,
           { context: { node: node.text } },
         ),
       );

@@ -1,8 +1,8 @@
 // What happens when two nodes connect to each other at the same time
 //
-// Only one of the two attempts may succeed. As in OTP's `net_kernel`, the attempt of the node whose name sorts last wins, and the other
-// is answered with `nok`. We differ from `net_kernel` so that a peer that can be reached in only one direction, because of NAT or a
-// firewall, still gets connected:
+// Only one of the two attempts may succeed. As in OTP's `net_kernel`, the attempt of the node whose name sorts last
+// wins, and the other attempt is answered with `nok`. NAT or a firewall may allow connections in only one direction. To
+// connect even then, we differ from `net_kernel` in two ways:
 //
 // - Our own attempt counts only once it has reached the peer. Otherwise a node behind NAT, which we keep dialing in vain, could never
 //   connect to us.
@@ -15,11 +15,11 @@ import { type Clock, IsthmusError, type Logger, pause, type Timer } from "@isthm
 /** The delay before we dial again after the peer has answered that its own attempt has priority. */
 const PRIORITY_RETRY_MS = 500;
 /**
- * How long our own attempt waits for an incoming handshake from the same node. The wait is limited because
- * the caller has not authenticated yet, and must not be able to keep us from connecting.
+ * How long our own attempt waits for an incoming handshake from the same node. The wait is limited because that node
+ * has not authenticated yet, and an impostor must not be able to keep us from connecting.
  */
 const GIVE_WAY_MS = 1000;
-/** How many peers we remember having warned about. */
+/** The maximum number of peers for which we remember that a warning was logged. */
 const MAX_WARNED = 100;
 
 interface SimultaneousOptions {
@@ -35,7 +35,10 @@ interface SimultaneousOptions {
 /** Our own attempt to connect to a node, including the pauses between its retries. */
 export interface OwnAttempt {
   readonly abort: AbortController;
-  /** Whether we have reached the peer and sent our name. Until then, the peer's own attempt may be the only one that can succeed. */
+  /**
+   * Whether we have reached the peer and sent our name. Until then, we do not know whether our attempt can succeed, so
+   * we accept the peer's attempt.
+   */
   isHandshaking: boolean;
   retry?: Timer;
 }
@@ -43,7 +46,10 @@ export interface OwnAttempt {
 /** Decides between our attempt to connect to a node and that node's attempt to connect to us. */
 export class SimultaneousConnects {
   readonly #options: () => SimultaneousOptions;
-  /** Incoming handshakes in progress, by the name that the caller claims. Each signal is aborted when its handshake ends. */
+  /**
+   * Incoming handshakes in progress, by the name that the peer claims. Each `AbortSignal` is aborted when its handshake
+   * ends.
+   */
   readonly #incoming = new Map<Atom, AbortSignal>();
   /** The nodes for which "peer cannot connect back" has been logged since they were last connected. */
   readonly #warned = new Set<string>();
@@ -52,7 +58,10 @@ export class SimultaneousConnects {
     this.#options = options;
   }
 
-  /** Chooses the answer to an incoming handshake from `peer`, given our own attempt to connect to it, if there is one. */
+  /**
+   * Chooses the answer to an incoming handshake from `peer`. `own` is our own attempt to connect to `peer`, if we are
+   * making one.
+   */
   decide(peer: string, own: OwnAttempt | undefined): AcceptDecision {
     if (own?.isHandshaking !== true) return "ok";
     // Even if our attempt loses, it is aborted only after the peer has proved that it knows the cookie.
@@ -64,14 +73,14 @@ export class SimultaneousConnects {
     this.#incoming.set(node, ended);
   }
 
-  /** Forgets an incoming handshake, unless a newer one from the same node has replaced it. */
+  /** Forgets an incoming handshake, unless a newer handshake from the same node has replaced it. */
   incomingEnded(node: Atom, ended: AbortSignal): void {
     if (this.#incoming.get(node) === ended) this.#incoming.delete(node);
   }
 
   /**
-   * Lets an incoming handshake from `node` finish before ours starts. Otherwise, if our name has priority, the peer would drop its
-   * attempt for ours just as we drop ours for the peer's, and no connection would remain.
+   * Lets an incoming handshake from `node` finish before our own handshake starts. Otherwise, if our name has priority,
+   * each node could abandon its own attempt in favor of the other's, and no connection would remain.
    */
   async giveWay(node: Atom, own: OwnAttempt): Promise<void> {
     const { name, clock } = this.#options();
@@ -83,9 +92,10 @@ export class SimultaneousConnects {
   }
 
   /**
-   * Schedules `redial` after the peer has answered our attempt with `nok`.
+   * Schedules `redial` after the peer has answered our attempt with `nok`, which means that its own attempt has
+   * priority.
    * @param waitedMs the total delay before the retries so far. `redial` gets the new total.
-   * @returns false if the setup timeout has been reached, so that there is no further retry
+   * @returns false if the setup timeout has been reached, in which case there is no retry
    */
   retry(own: OwnAttempt, waitedMs: number, redial: (waitedMs: number) => void): boolean {
     const { setupTimeoutMs, clock } = this.#options();
@@ -97,10 +107,13 @@ export class SimultaneousConnects {
     return true;
   }
 
-  /** Builds the error for a peer that keeps refusing us in favor of its own attempts, which never arrive. Logs it once per peer. */
+  /**
+   * Builds the error for a peer that keeps refusing our connection because it is trying to connect to us, although its
+   * attempts never arrive. The error is logged once per peer.
+   */
   blockedBy(peer: string, cause: IsthmusError): IsthmusError {
     const { name, listens, logger } = this.#options();
-    const reason = `${peer} refuses our connection because it is trying to connect to ${name} itself, and its attempts do not arrive. When two nodes connect at the same time, the name that sorts last wins. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
+    const reason = `${name} and ${peer} are trying to connect to each other at the same time. The attempt from ${peer} has priority because that name sorts last, but it never arrives. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
     if (this.#warned.size >= MAX_WARNED) this.#warned.clear();
     if (!this.#warned.has(peer)) logger.warn({ node: name, peer, reason }, "peer cannot connect back");
     this.#warned.add(peer);

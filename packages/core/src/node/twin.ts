@@ -6,22 +6,23 @@ import type { HiddenNode } from "./node.ts";
 const ANSWER_TIMEOUT_MS = 2000;
 
 /**
- * Builds a log event for the other node, which cannot find out by itself that its name is being used twice.
+ * Builds a log event that warns the other node with our name. That node has no other way to find out about the
+ * duplicate.
  */
 function warning(name: string, peer: string): Term {
   const format =
-    "Another node with the name ~ts has tried to connect to ~ts. Stop one of them, or give it another name.";
+    "Another node with the name ~ts has tried to connect to ~ts. Stop or rename one of the two nodes that have this name.";
   const args = [atom(name), atom(peer)];
   return tuple(atom("log"), atom("warning"), [...Buffer.from(format)], args, new TermMap([]));
 }
 
 /**
- * Finds out whether another running node is connected to `peer` under our name. Only the peer can reach that
- * node, so we connect under a temporary name and have the peer ask it.
+ * Finds out whether another running node is connected to `peer` under our name. Only the peer can reach that node, so
+ * we connect under a temporary name and have the peer check whether that node answers.
  * @param warns whether the other node should log a warning
  * @param start starts a node with a temporary name
- * @returns whether there is such a node. It is also false if we cannot ask the peer, because it is not a BEAM
- *   or does not allow other names.
+ * @returns whether there is such a node. The result is also false if we cannot ask, because the peer is not a BEAM or
+ *   refuses the temporary name.
  */
 export async function hasTwin(
   peer: string,
@@ -37,7 +38,8 @@ export async function hasTwin(
     // Check first, because calling a node that is not connected would make the peer try to connect to it.
     const connected = await erpc.call(peer, "erlang", "nodes", [atom("connected")], ask);
     if (!Array.isArray(connected) || !connected.includes(twin)) return false;
-    // Avoid `net_adm:ping`. It disconnects the name on failure, which could close our new connection.
+    // Avoid `net_adm:ping`. If the ping fails, the peer disconnects the node with that name, which could by then be our
+    // new connection.
     const question = tuple(atom("is_auth"), internWeakly(peer));
     const called = tuple(atom("net_kernel"), twin);
     const answer = await erpc.call(peer, "gen_server", "call", [called, question, ANSWER_TIMEOUT_MS], ask);

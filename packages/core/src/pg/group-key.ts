@@ -15,9 +15,12 @@ import { coreError } from "../errors.ts";
 const MAX_NESTING = 500;
 /** The approximate memory that one element of a group name takes. */
 const ELEMENT_BYTES = 64;
-/** The size limits for a plain name (see `PgOptions.plainNames`). */
+/** The size limits for a group name when `PgOptions.plainNames` is set. */
 const PLAIN = { maxBytes: 1024, maxElements: 64 };
-/** Tags of the elements of plain names: atoms, tuples, lists, strings, binaries and integers of up to 255 bytes. */
+/**
+ * The tags that a group name may contain when `PgOptions.plainNames` is set. They stand for atoms, tuples, lists,
+ * strings, binaries and integers of up to 255 bytes.
+ */
 const PLAIN_TAGS = new Set([82, 100, 115, 118, 119, 104, 105, 108, 107, 109, 110]);
 
 /**
@@ -42,7 +45,7 @@ export function keyOf(reader: TermReader): string {
   return groupKey(reader.term());
 }
 
-/** Like {@link keyOf}, but returns undefined without decoding the name if it is not plain (see `PgOptions.plainNames`). */
+/** Like {@link keyOf}, but returns undefined without decoding the name if `PgOptions.plainNames` does not allow it. */
 export function plainKeyOf(reader: TermReader): string | undefined {
   const { bytes, offset: start } = reader;
   reader.skip();

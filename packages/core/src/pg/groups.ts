@@ -24,7 +24,7 @@ export function* inSteps(pids: readonly Pid[], act: (some: readonly Pid[]) => vo
   }
 }
 
-/** A member of a group, and how often it has joined. */
+/** A member of a group, and how many times it has joined. */
 interface Membership {
   readonly pid: Pid;
   times: number;
@@ -33,7 +33,7 @@ interface Membership {
 /** The members of one group that one source announced, by pid. */
 type Members = Map<string, Membership>;
 
-/** A source of members: our own node, or the scope process of another node. */
+/** The origin of some group members, which is either our own node or the scope process of another node. */
 export class MemberSource {
   /** The source's members, keyed by group key. */
   readonly groups = new Map<string, Members>();
@@ -41,7 +41,7 @@ export class MemberSource {
   size = 0;
   /** The estimated memory that the names of the source's groups use. */
   nameBytes = 0;
-  /** Whether the source's scope process has exited or disconnected, so that no more members may be added. */
+  /** Whether the source's scope process has exited or disconnected. If so, no more members may be added. */
   isLost = false;
   /** The name of the source's node. */
   readonly node: string;
@@ -54,9 +54,9 @@ export class MemberSource {
 }
 
 /**
- * The limits for each source. Members beyond them are ignored. Once all sources together exceed ten times a
- * limit, each source gets only a hundredth of it, because a peer that knows the cookie can connect under many
- * made-up names.
+ * The limits on the members that one node may announce. Further members are ignored. A peer that knows the cookie can
+ * connect under many made-up names, so the total is limited too. Once all nodes together exceed ten times a limit, the
+ * limit for each node drops to a hundredth.
  */
 export class SourceLimits {
   readonly maxMembers: number;
@@ -94,7 +94,7 @@ interface Group {
 }
 
 /**
- * The members of all groups, and the sources that announced them. It reports each change after making it, and
+ * The members of all groups, and the sources that announced them. This class reports each change after making it, and
  * does no I/O.
  */
 export class Groups {
@@ -184,8 +184,8 @@ export class Groups {
   }
 
   /**
-   * Removes `pids` from several groups. `groups` says how many times to remove them from each. A small message can list many
-   * groups and many pids, so we must not loop over all pids for each group.
+   * Removes `pids` from several groups. `groups` says how many times the pids leave each group. A small message can
+   * list many groups and many pids, so we must not loop over all pids for each group.
    */
   *leave(source: MemberSource, groups: ReadonlyMap<string, number>, pids: readonly Pid[]): Steps {
     const leaving = timesOf(pids);
@@ -241,7 +241,7 @@ function without(pids: readonly Pid[], others: readonly Pid[]): readonly Pid[] {
   });
 }
 
-/** How often each pid is listed. */
+/** Counts how many times each pid is listed. */
 function timesOf(pids: readonly Pid[]): Map<string, number> {
   const times = new Map<string, number>();
   for (const pid of pids) {

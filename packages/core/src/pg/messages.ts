@@ -44,7 +44,7 @@ export type PgMessage =
       readonly type: "leave";
       readonly peer: Pid;
       readonly pids: readonly Pid[];
-      /** For each group key, how many times the group is listed. All `pids` leave it that many times. */
+      /** For each group key, how many times the group is listed. All `pids` leave the group that many times. */
       readonly groups: ReadonlyMap<string, number>;
     };
 
@@ -52,8 +52,8 @@ export type PgMessage =
 export type KeyReader = (reader: TermReader) => string | undefined;
 
 /**
- * Reads a message sent to a scope process. The names of groups without members are not decoded, so that a sender cannot cause
- * decoding work that counts against none of its limits.
+ * Reads a message sent to a scope process. We do not decode the name of a group without members. Such a group counts
+ * against no limit, so a sender could otherwise cause unlimited decoding work.
  * @throws IsthmusError if the message is invalid
  */
 export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMessage> {
@@ -208,6 +208,6 @@ function* elements(reader: TermReader, tag: typeof LIST | typeof MAP, read: () =
 function invalid(): Error {
   return coreError(
     "CONTROL_MALFORMED",
-    "A pg scope received an invalid message. Check the node that sent it.",
+    "A pg scope received an invalid message. Check the node that sent the message.",
   );
 }

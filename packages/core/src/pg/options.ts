@@ -9,9 +9,9 @@ export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
   /**
-   * The maximum number of memberships that another node may announce. Further ones are ignored and logged.
-   * Once all nodes together have announced ten times this many, the limit for each drops to a hundredth. The
-   * same rule applies to `maxNameBytesPerNode`.
+   * The maximum number of memberships that another node may announce. Further memberships are ignored and logged. Once
+   * all nodes together have announced ten times this many, the limit for each node drops to a hundredth. The same rule
+   * applies to `maxNameBytesPerNode`.
    * @default 100000
    */
   readonly maxMembersPerNode?: number;
@@ -22,9 +22,9 @@ export interface PgOptions {
    */
   readonly maxNameBytesPerNode?: number;
   /**
-   * Ignores a group from another node if its name has more than 1024 bytes or 64 elements, or contains
-   * anything other than atoms, integers, binaries, tuples and lists. Use this if you pass groups on to nodes
-   * that do not trust the nodes that announced them.
+   * Ignores a group from another node if its name has more than 1024 bytes or 64 elements, or contains anything other
+   * than atoms, integers, binaries, tuples and lists. Use this if you forward groups from untrusted nodes to other
+   * nodes.
    * @default false
    */
   readonly plainNames?: boolean;

@@ -2,7 +2,7 @@ import { ProcessTable } from "../calls/process-table.ts";
 import { coreError } from "../errors.ts";
 
 /**
- * Refuses a node that was started by another version of this package. Its messages would use that version's
+ * Throws if `node` was started by another version of this package. The node's messages would use that version's
  * classes, and `pg` would silently ignore all of them.
  * @throws IsthmusError `OPTION_INVALID`
  */

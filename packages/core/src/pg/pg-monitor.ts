@@ -8,7 +8,7 @@ import type { KeyedEvent } from "./messages.ts";
 export interface PgMonitorOptions {
   /** Called with each event. If you set this, the monitor cannot be iterated. */
   readonly onEvent?: (event: PgEvent) => void;
-  /** The maximum number of unread events. Beyond it, the monitor fails with `MAILBOX_FULL`. @default 10000 */
+  /** The maximum number of unread events. If there are more, the monitor fails with `MAILBOX_FULL`. @default 10000 */
   readonly maxQueuedEvents?: number;
 }
 
@@ -124,7 +124,10 @@ export class PgMonitors {
     if (this.#monitors.size > 0) this.#events.push([event, key]);
   }
 
-  /** Delivers the queued events. If a listener joins or leaves a group, that change is reported after the current ones. */
+  /**
+   * Delivers the queued events. If a listener joins or leaves a group, that change is reported after the events that
+   * are already queued.
+   */
   notify(): void {
     if (this.#notifying) return;
     this.#notifying = true;

@@ -22,7 +22,7 @@ export type PgMember = Process | Pid;
 interface LocalMember {
   readonly pid: Pid;
   readonly monitor: Reference;
-  /** How many times the process has joined each group, by group key. */
+  /** How many times the process has joined each group, keyed by the group's key. */
   readonly groups: Map<string, number>;
 }
 
@@ -39,8 +39,8 @@ export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
 }
 
 /**
- * A scope of process groups, compatible with `pg` in OTP 25 to 29. Each node announces its own members and
- * keeps a list of everyone's. A process leaves its groups when it exits. A node's members leave when the node
+ * A scope of process groups, compatible with `pg` in OTP 25 to 29. Each node announces its own members and keeps a list
+ * of the members on all nodes. A process leaves its groups when it exits. A node's members leave when the node
  * disconnects or its scope stops.
  *
  * A group name can be any term, nested up to 500 levels deep, and a group exists as long as it has members.
@@ -73,7 +73,8 @@ export class PgScope implements Disposable {
       name: options.scope,
       trapExit: true,
       encoded: true,
-      // Only messages from other nodes arrive encoded. Local messages are ignored, because no local process is a peer.
+      // Messages from other nodes arrive encoded. Ignore all other messages, because the scope talks only to the scopes
+      // of other nodes.
       onMessage: (message: unknown, _process, connection?: Connection) => {
         if (message instanceof TermReader) this.#run(this.#receive(message), message.end, connection);
       },
@@ -132,8 +133,8 @@ export class PgScope implements Disposable {
 
   /**
    * Reverts one {@link PgScope.join} of each process.
-   * @returns false when none of them was a member
-   * @throws IsthmusError as {@link PgScope.join}
+   * @returns false if none of the processes was a member
+   * @throws IsthmusError with the same codes as {@link PgScope.join}
    */
   leave(group: Term, members: PgMember | readonly PgMember[]): boolean {
     const pids = this.#local(members);
@@ -145,12 +146,12 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Adds processes to a group on their behalf. This is for programs such as a bridge, which sit between nodes that are not
-   * connected to each other. The pids may belong to other nodes, or be proxy pids, which have this node's name but a
-   * different creation.
+   * Adds processes to a group on their behalf. Use this in a program, such as a bridge, that relays between nodes that
+   * are not connected to each other. The pids may belong to other nodes, or be proxy pids, which have this node's name
+   * but a different creation.
    *
-   * The scope does not notice when these processes exit, so you must call {@link PgScope.withdraw}. They also leave when the
-   * scope is closed, and another node drops them when it is disconnected from this one.
+   * The scope does not notice when these processes exit, so you must call {@link PgScope.withdraw}. The processes also
+   * leave when the scope is closed. Another node drops them when it disconnects from this node.
    * @throws IsthmusError `OPTION_INVALID` for a local process, which must use `join`, and the errors of {@link PgScope.join}
    */
   announce(group: Term, pids: readonly Pid[]): void {
@@ -163,8 +164,8 @@ export class PgScope implements Disposable {
 
   /**
    * Reverts one {@link PgScope.announce} of each process.
-   * @returns false when none of them was announced
-   * @throws IsthmusError as {@link PgScope.announce}
+   * @returns false if none of the processes was announced
+   * @throws IsthmusError with the same codes as {@link PgScope.announce}
    */
   withdraw(group: Term, pids: readonly Pid[]): boolean {
     this.#checkOpen();
@@ -175,11 +176,11 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Sends `node` all the members that `hides` now allows it to see. If we have not found its scope yet, we look for it
-   * immediately.
-   * @param replaces the scope process on a third node that we are taking over from. `node` drops that scope's members as it
-   *   receives ours. That scope must first stop sending changes to `node` ({@link PgScope.freeze}), because a BEAM's scope
-   *   crashes if an unknown member leaves.
+   * Sends `node` all the members that `hides` now allows it to see. If we have not found the scope on `node` yet, we
+   * look for it immediately.
+   * @param replaces the scope process on a third node that we are taking over from. When `node` receives our members,
+   *   it drops the members of that scope. That scope must first stop sending changes to `node`
+   *   ({@link PgScope.freeze}), because a BEAM's scope crashes if an unknown member leaves.
    */
   refresh(node: Atom, replaces?: Pid): void {
     this.#peers.refresh(node, replaces);
@@ -194,8 +195,8 @@ export class PgScope implements Disposable {
   }
 
   /**
-   * Resolves when all changes to our members have been sent to the other nodes. Changes are delayed only when
-   * there are many.
+   * Resolves when all changes to our members have been sent to the other nodes. Changes are normally sent at once, and
+   * are delayed only during a burst.
    */
   sent(): Promise<void> {
     return this.#peers.sent();
@@ -221,7 +222,7 @@ export class PgScope implements Disposable {
     return Array.from(this.#groups.keys(), (key) => this.#groups.name(key));
   }
 
-  /** Monitors all groups, as `pg:monitor_scope/1`. @throws IsthmusError `PROCESS_DEAD` when the scope is closed */
+  /** Monitors all groups, like `pg:monitor_scope/1`. @throws IsthmusError `PROCESS_DEAD` when the scope is closed */
   monitorScope(options: PgMonitorOptions = {}): PgMonitor {
     this.#checkOpen();
     const members = Array.from(
@@ -231,7 +232,7 @@ export class PgScope implements Disposable {
     return this.#monitors.open(members, undefined, options);
   }
 
-  /** Monitors one group, as `pg:monitor/2`. @throws IsthmusError as {@link PgScope.join} */
+  /** Monitors one group, like `pg:monitor/2`. @throws IsthmusError with the same codes as {@link PgScope.join} */
   monitor(group: Term, options: PgMonitorOptions = {}): PgMonitor {
     this.#checkOpen();
     const key = groupKey(group);
@@ -314,7 +315,7 @@ export class PgScope implements Disposable {
     if (foreign !== undefined) {
       throw coreError(
         "OPTION_INVALID",
-        `Only local processes can join or leave a group, but this one runs on ${foreign.node.text}. Call join or leave on that node.`,
+        `Only local processes can join or leave a group, but this process runs on ${foreign.node.text}. Call join or leave on that node.`,
       );
     }
     return pids;
@@ -325,7 +326,7 @@ export class PgScope implements Disposable {
     if (pids.every((pid) => pid.node.text !== this.#node.name || pid.creation !== creation)) return;
     throw coreError(
       "OPTION_INVALID",
-      "A local process cannot be announced or withdrawn. Call join or leave instead.",
+      "announce() and withdraw() do not accept a local process. Call join() or leave() instead.",
     );
   }
 

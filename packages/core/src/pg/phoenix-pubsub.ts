@@ -21,8 +21,8 @@ export interface PhoenixPubSubOptions extends Omit<PgOptions, "scope"> {
    */
   readonly poolSize?: number;
   /**
-   * An existing `Elixir.Phoenix.PubSub` scope to use, because all PubSub servers on a node share one scope.
-   * It stays open when this server is closed. If you pass it, the other scope options have no effect.
+   * An existing `Elixir.Phoenix.PubSub` scope to use. Pass it to run several PubSub servers on one node, because they
+   * must share a scope. The scope stays open when this server is closed, and the other scope options have no effect.
    * @default a new scope
    */
   readonly pg?: PgScope;
@@ -39,7 +39,10 @@ export interface PhoenixBroadcast {
 
 /** How a broadcast is delivered on the other nodes. */
 export interface PhoenixBroadcastOptions {
-  /** The module that delivers the message on the other nodes, where it must exist. @default Elixir.Phoenix.PubSub */
+  /**
+   * The module that delivers the message on the other nodes. The module must exist on those nodes. @default
+   * Elixir.Phoenix.PubSub
+   */
   readonly dispatcher?: string | Atom;
 }
 
@@ -54,10 +57,10 @@ const FORWARD = atom("forward_to_local");
 const MAX_POOL_SIZE = 1024;
 
 /**
- * Joins the `Phoenix.PubSub` server of the connected nodes. It must be version 2 with the default adapter,
+ * Joins the `Phoenix.PubSub` server of the connected nodes. They must run Phoenix.PubSub 2 with the default adapter,
  * `Phoenix.PubSub.PG2`.
- * @throws IsthmusError `OPTION_INVALID`, or `NAME_TAKEN` if this node already runs the server, or already has
- *   the scope and you did not pass it as `pg`
+ * @throws IsthmusError `OPTION_INVALID`, or `NAME_TAKEN` if this node already runs the server. It also throws
+ *   `NAME_TAKEN` if the scope is already running and you did not pass it as `pg`.
  */
 export function startPhoenixPubSub(node: PgNode, options: PhoenixPubSubOptions): PhoenixPubSub {
   checkOwnNode(node);
@@ -65,7 +68,7 @@ export function startPhoenixPubSub(node: PgNode, options: PhoenixPubSubOptions):
 }
 
 /**
- * A `Phoenix.PubSub` server: programs on any node subscribe to topics and broadcast on them.
+ * A `Phoenix.PubSub` server, through which programs on any node subscribe to topics and broadcast messages.
  *
  * As with the adapter in Elixir, each node has a process that is registered as `Name.Adapter` and is a member of the
  * group of that name. To broadcast, a node sends `{forward_to_local, Topic, Message, Dispatcher}` to all members.
@@ -140,7 +143,7 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Sends a message to the subscribers of a topic on all nodes, as `Phoenix.PubSub.broadcast/4`. Local listeners are
+   * Sends a message to the subscribers of a topic on all nodes, like `Phoenix.PubSub.broadcast/4`. Local listeners are
    * called later in the same turn, with the same term object.
    * @throws IsthmusError `PROCESS_DEAD` when the server is closed, a code of `@isthmus/etf`
    */
@@ -151,9 +154,9 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Sends a message to the subscribers of a topic on one node, as `Phoenix.PubSub.direct_broadcast/5`.
-   * Connects if necessary.
-   * @throws IsthmusError as {@link PhoenixPubSub.broadcast}
+   * Sends a message to the subscribers of a topic on one node, like `Phoenix.PubSub.direct_broadcast/5`. Connects if
+   * necessary.
+   * @throws IsthmusError with the same codes as {@link PhoenixPubSub.broadcast}
    */
   directBroadcast(
     node: string | Atom,
@@ -182,8 +185,8 @@ export class PhoenixPubSub implements Disposable {
   }
 
   /**
-   * Joins a group if it belongs to the pool. We must be in all of the pool's groups, because Phoenix sends each broadcast to
-   * only one of them, chosen by the sender's pid.
+   * Joins a group if it belongs to the pool. We must be in all of the pool's groups, because Phoenix sends each
+   * broadcast to only one group, chosen by the sender's pid.
    */
   #follow(group: Term): void {
     if (!(group instanceof Atom) || this.#joined.has(group) || !this.#process.alive) return;

@@ -40,13 +40,16 @@ interface Peer {
   /** Whether the next message to this peer must be a full sync. */
   needsSync: boolean;
   /**
-   * How many of the pending events to skip, because a sync already covered them. It is infinite until the
-   * first sync, because OTP 25 to 27 crash if an unknown member leaves.
+   * How many of the pending events this peer must not get, because a full sync already included them. Before the first
+   * sync the value is `Infinity`, because OTP 25 to 27 crash if a member that they do not know leaves.
    */
   skips: number;
-  /** Whether changes are withheld from this peer until it is refreshed. */
+  /** Whether changes are withheld from this peer until `PgScope.refresh` is called for its node. */
   isFrozen: boolean;
-  /** Another scope process, whose members the peer must drop when it receives ours. */
+  /**
+   * The scope process that we are taking over from. The peer must drop that scope's members when it receives our
+   * members.
+   */
   replaces: Pid | undefined;
   /** Whether we have already logged that this peer exceeded a limit. */
   logged: boolean;
@@ -60,13 +63,13 @@ export interface ScopePeersOptions extends CompletePgOptions {
   readonly groups: Groups;
   /** The members of this node. */
   readonly own: MemberSource;
-  /** Runs the steps that remove a peer's members after it has exited or disconnected. */
+  /** Runs the steps that remove a peer's members after the peer has exited or disconnected. */
   readonly remove: (steps: Steps<unknown>) => void;
 }
 
 /**
- * Talks to the scope processes of other nodes, to receive their members and announce ours. A BEAM's scope is not told when a
- * hidden node connects, so we contact it first. From then on it treats us like any other peer.
+ * Talks to the scope processes of other nodes, to receive their members and announce ours. A BEAM's scope is not told
+ * when a hidden node connects, so we contact the scope first. From then on the scope treats us like any other peer.
  */
 export class ScopePeers {
   readonly #options: ScopePeersOptions;
@@ -76,7 +79,7 @@ export class ScopePeers {
   #events: KeyedEvent[] = [];
   #isAnnouncing = false;
   readonly #onSent: (() => void)[] = [];
-  /** How many members we have processed for peers since the last pause. It determines the length of the next pause. */
+  /** How many members we have processed for peers since the last pause. The more members, the longer the next pause. */
   #sent = 0;
 
   constructor(options: ScopePeersOptions) {
@@ -89,7 +92,7 @@ export class ScopePeers {
     return [...this.#peers.keys()];
   }
 
-  /** Asks a connected node for its members. It does nothing once we have sent that node our own members. */
+  /** Asks a connected node for its members. Does nothing if we have already sent that node a full sync. */
   discover(node: Atom): void {
     const { process, scope } = this.#options;
     const peer = this.#peers.get(node);
@@ -182,8 +185,8 @@ export class ScopePeers {
       const changes = peer.skips > 0 ? yield* mergeEvents(events.slice(peer.skips)) : all;
       peer.skips = Math.max(0, peer.skips - events.length);
       for (const { group, ...change } of changes) {
-        // The members that the peer may see can change between two steps. It will then get a full sync, so
-        // stop here.
+        // Since the last step, the peer may have been frozen or marked for a full sync. In both cases, stop sending it
+        // changes.
         if (peer.needsSync || peer.isFrozen) break;
         const [add, remove] = [this.#visible(peer, change.add), this.#visible(peer, change.remove)];
         for (const message of changed(process.pid, peer.version, { group, add, remove }))
@@ -217,9 +220,10 @@ export class ScopePeers {
       collect(key);
       yield;
     }
-    // Read again the groups that changed while we were collecting.
+    // Some groups may have changed while we were collecting, so collect those groups again.
     for (const [, key] of this.#events.slice(peer.skips)) collect(key);
-    // Both messages are sent in one write, so the node is without members only for an instant.
+    // First clear the members of the replaced scope, then send ours. Both messages go out in one write, so the groups
+    // are empty only for an instant.
     if (peer.replaces !== undefined) this.#send(peer, allGroups(peer.replaces, peer.version, []));
     peer.replaces = undefined;
     this.#send(peer, allGroups(process.pid, peer.version, [...all.values()]));

@@ -21,8 +21,8 @@ export class ExitReason implements BodySource {
   }
 
   /**
-   * A process must be able to exit with any reason, so a reason that cannot be encoded is replaced with
-   * `{js_error, Message}`.
+   * Encodes the reason. A process must be able to exit with any reason, so a reason that cannot be encoded is replaced
+   * with `{js_error, Message}`.
    */
   #encode(): Buffer {
     try {
@@ -38,7 +38,7 @@ export type RaiseClass = "throw" | "error" | "exit";
 
 /**
  * Raises an exception like Erlang's `throw/1`, `error/1` or `exit/1`. Use it in functions passed to
- * `ProcessTable.expose`, and in the handlers of processes and servers. In a handler, it makes the process
+ * `ProcessTable.expose`, and in the handlers of processes and servers. In a process's handler, it makes the process
  * exit with this reason.
  * @throws IsthmusError `RAISED`, always
  */
@@ -60,7 +60,7 @@ export function raisedBy(error: unknown): { readonly class: RaiseClass; readonly
   return { class: "error", reason: jsError(error) };
 }
 
-/** The exit reason of a process whose code threw `error`, as on a BEAM. */
+/** Returns the exit reason that a BEAM would give a process whose code threw `error`. */
 export function crashReason(error: unknown): Term {
   const raised = raisedBy(error);
   switch (raised.class) {
@@ -75,7 +75,7 @@ export function crashReason(error: unknown): Term {
 
 /** Builds `{js_error, Message}` from the first 1000 characters of an error's message. */
 function jsError(error: unknown): Term {
-  // Do not use `instanceof`, which fails for an error from another realm.
+  // Do not use `instanceof`, which fails for an error from another realm, such as a `vm` context.
   const { message = error } = Object(error) as Partial<Error>;
   return tuple(JS_ERROR, String(message).slice(0, 1000).toWellFormed());
 }

@@ -15,6 +15,6 @@ export interface ProcessHost {
   running: number;
   /** Large messages that have arrived and are being decoded. */
   readonly decoding: ReadonlySet<Signal>;
-  /** Returns the group leader for processes that have not been given their own. */
+  /** Returns the group leader for processes that have not been given their own group leader. */
   defaultGroupLeader(): Pid;
 }

@@ -7,7 +7,7 @@ import type { ProcessContext } from "./context.ts";
  */
 const IDS = 2 ** 15;
 const SERIALS = 2 ** 13;
-/** The first word of a reference must fit in 18 bits for the reference to be usable as an alias. */
+/** A reference can be used as an alias only if its first word fits in 18 bits. */
 const WORD0 = 2 ** 18;
 
 /** Packs a local pid into one number, `id + serial * 2^15`. Returns -1 if the pid cannot be one of ours. */
@@ -48,7 +48,7 @@ export class References {
     return new Reference(self, creation, [number % WORD0, Math.floor(number / WORD0), 0]);
   }
 
-  /** Returns the counter value that one of our references was made from, or 0 for any other reference. */
+  /** Returns the counter value that a reference was made from, or 0 if this node did not create the reference. */
   number(ref: Reference): number {
     const { self, creation } = this.#context;
     const words = ref.words;
@@ -57,7 +57,7 @@ export class References {
   }
 }
 
-/** Returns the counter value that a reference was made from, without checking that the reference is one of ours. */
+/** Returns the counter value that a reference was made from, without checking that this node created the reference. */
 export function referenceNumber(ref: Reference): number {
   return (ref.words[0] as number) + (ref.words[1] as number) * WORD0;
 }

@@ -6,8 +6,8 @@ import { Link, type Owner, type Relations } from "./relations.ts";
  * unknown, linked, or being unlinked with an ID. The methods only update this state, and their results tell the caller which
  * signal to send.
  *
- * Once all signals have arrived, both ends agree on the state. The exception is a peer that uses the old UNLINK without an
- * ID, if both ends act at the same time.
+ * Once all signals have arrived, both processes agree on the state. They can disagree only if the peer uses the old
+ * UNLINK without an ID and both processes act at the same time.
  */
 export class Links {
   readonly #relations: Relations;

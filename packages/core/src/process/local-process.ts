@@ -53,12 +53,15 @@ export class LocalProcess implements Process {
   readonly names = new Set<Atom>();
   /** The reference numbers of the process's active aliases. The registry maintains this set. */
   readonly aliases = new Set<number>();
-  /** The process's links, the monitors that it holds, and the monitors on it. {@link Relations} maintains this map. */
+  /**
+   * The process's links and monitors, including the monitors that other processes hold on it. {@link Relations}
+   * maintains this map.
+   */
   readonly relations = new Map<string | number, Relation>();
   readonly links: Links;
   readonly #host: ProcessHost;
   readonly #onMessage: ((message: Term, process: Process, connection?: Connection) => unknown) | undefined;
-  /** The mailbox. A process with an `onMessage` handler has none. */
+  /** The mailbox. A process with an `onMessage` handler has no mailbox. */
   readonly #inbox: Inbox | undefined;
   /** The `seq_trace` state. It is created when the first token arrives, because few processes need it. */
   #trace: TraceToken | undefined;
@@ -133,7 +136,7 @@ export class LocalProcess implements Process {
     this.#received(token);
   }
 
-  // Actions of the process.
+  // The methods that application code calls.
 
   send(to: Address, message: Term): void {
     this.#checkAlive();
@@ -154,7 +157,7 @@ export class LocalProcess implements Process {
       return Promise.reject(
         coreError(
           "OPTION_INVALID",
-          "A process with onMessage has no mailbox. Spawn it without onMessage to receive messages.",
+          "A process with onMessage has no mailbox. To use receive(), spawn the process without onMessage.",
         ),
       );
     }
@@ -316,7 +319,7 @@ export class LocalProcess implements Process {
     this.#host.registry.relations.add(new Watcher(this, pid, ref, via));
   }
 
-  /** Fires the monitor that `pid` holds on this process with `reason`, as if this process had exited. */
+  /** Sends `pid` a DOWN with `reason` for its monitor on this process, as if this process had exited. */
   endWatch(ref: Reference, pid: Pid, reason: Term): void {
     const { relations } = this.#host.registry;
     const watcher = relations.watcher(pid.node, ref);
@@ -327,8 +330,8 @@ export class LocalProcess implements Process {
 
   /**
    * Handles a DOWN signal.
-   * @param from the sending node. It must be the node of the monitored process, because references can be
-   *   guessed.
+   * @param from the sending node. It must be the node of the monitored process. Otherwise any node could fake a DOWN by
+   *   guessing the reference.
    * @param error why the reason could not be decoded
    */
   downArrived(ref: Reference, reason: Term, from: Atom, error?: IsthmusError): void {
@@ -393,7 +396,10 @@ export class LocalProcess implements Process {
     return this.#exitListeners.add(run);
   }
 
-  /** Routes the reply tagged with `ref` or `[alias | ref]` to `call` instead of the mailbox, if it is sent to our pid. */
+  /**
+   * Makes a reply that is sent to our pid go to `call` instead of the mailbox. The reply's tag must be `ref` or
+   * `[alias | ref]`.
+   */
   expectReply(ref: Reference, call: PendingReply): void {
     this.#replies ??= new Replies(this.#host.registry.references);
     this.#replies.expect(ref, call);
@@ -404,8 +410,9 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * Fails the call that an undeliverable message from `node` belongs to. `ref` is a reference near the start of the message.
-   * If the message is a reply, our own call fails. If it is a request, the sender's call fails.
+   * Handles a message from `node` that cannot be delivered, by failing the call that it belongs to. `ref` is a
+   * reference near the start of the message. If the message is a reply, our own call fails. If it is a request, the
+   * sender's call fails.
    * @returns false if the message is neither
    */
   refuse(ref: Reference, node: Atom, error: IsthmusError): boolean {
@@ -416,8 +423,8 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * Makes a call to this process fail with `reason`. The caller is the process on `node` that monitors this
-   * one with `ref`.
+   * Makes a call to this process fail with `reason`. The caller is the process on `node` that monitors this process
+   * with `ref`.
    * @returns false if there is no such caller
    */
   endCall(ref: Reference, node: Atom, reason: Term): boolean {
@@ -484,8 +491,8 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * The process does not wait for a promise that its handler returns, but it exits if that promise is
-   * rejected.
+   * Makes the process exit if its handler returned a promise and that promise is rejected. The process does not wait
+   * for the promise.
    */
   #crashOnRejection(result: unknown): void {
     promiseOf(result)?.catch((error: unknown) => this.#crash(error));
@@ -509,7 +516,7 @@ export class LocalProcess implements Process {
 
   #deadError(): Error {
     const reason = this.exitReason as Term;
-    const text = `The process ${describe(this.pid)} has exited with reason ${describeSafely(reason, this.#host.context)}. Spawn a new one.`;
+    const text = `The process ${describe(this.pid)} has exited with reason ${describeSafely(reason, this.#host.context)}. Spawn a new process.`;
     return coreError("PROCESS_DEAD", text, { context: contextWith({ reason }) });
   }
 }

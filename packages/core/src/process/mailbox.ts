@@ -165,7 +165,7 @@ export class Mailbox {
     try {
       return waiter.match(message);
     } catch (error) {
-      // Only the `receive` whose `match` threw fails. The message is offered to the next one.
+      // Only the `receive` whose `match` threw fails. The message is offered to the next waiting `receive`.
       waiter.reject(error);
       return false;
     }

@@ -59,7 +59,7 @@ interface Queue {
   messages: number;
   /** The number of messages that were dropped because the queue was full. */
   dropped: number;
-  /** How many of the messages are calls. Their loss is not logged, because the caller gets an error. */
+  /** How many of the messages are calls. A dropped call is not logged, because its caller gets an error. */
   calls: number;
 }
 
@@ -92,13 +92,12 @@ class MessageBody extends TermBody {
 }
 
 /**
- * Sends the signals of local processes. A signal for a connected node is written immediately, a signal for
- * another node is queued in order until that node is connected, and a signal for a local process goes through
- * the local loop.
+ * Sends the signals of local processes. A signal for a connected node is written immediately, and a signal for an
+ * unconnected node is queued in order until that node is connected. A signal for a local process goes through
+ * `LocalLoop`.
  *
- * Answers, and signals that end links and monitors, never open a connection. We also drop signals that a BEAM
- * would treat as a protocol error, which are EXIT, UNLINK, UNLINK_ID and its acknowledgement when they are
- * addressed to a pid with an old creation.
+ * We never open a connection just to send an answer, or to end a link or monitor. We also drop EXIT, UNLINK, UNLINK_ID
+ * and UNLINK_ID_ACK if the receiving pid has an old creation, because a BEAM would treat them as a protocol error.
  */
 export class Outbound {
   readonly #context: ProcessContext;
@@ -128,7 +127,10 @@ export class Outbound {
     return this.#queues.size > 0;
   }
 
-  /** Returns why messages were lost since the last call of this method, or undefined if none were. */
+  /**
+   * Returns the error that caused messages to be lost since the last call of this method, or undefined if no message
+   * was lost.
+   */
   takeLoss(): IsthmusError | undefined {
     const loss = this.#loss;
     this.#loss = undefined;
@@ -136,8 +138,8 @@ export class Outbound {
   }
 
   /**
-   * Marks the last spawn request to `node` as one that expects no answer. No caller would notice if it were dropped, so that
-   * is then logged, as it is for a message.
+   * Marks the last spawn request to `node` as fire-and-forget. If such a request is dropped, no caller gets an error,
+   * so we log it as a lost message.
    */
   unanswered(node: Atom): void {
     const queue = this.#queues.get(node);
@@ -208,8 +210,8 @@ export class Outbound {
   }
 
   /**
-   * Whether `node` can receive messages sent to an alias. It is false only for a connected node that is known
-   * not to support them.
+   * Whether `node` can receive messages sent to an alias. The result is false only if the node is connected and does
+   * not support aliases.
    */
   supportsAliases(node: Atom): boolean {
     const connection = node === this.#self ? undefined : this.#context.connection(node);
@@ -235,8 +237,8 @@ export class Outbound {
   }
 
   /**
-   * @param settled called if no acknowledgement will come, because the peer does not send any or because `to`
-   *   belongs to an old incarnation of its node
+   * @param settled called if no acknowledgement will come, because the peer never acknowledges an unlink or because the
+   *   node of `to` has restarted
    */
   unlink(id: number, from: Pid, to: Pid, settled: () => void): void {
     if (to.node === this.#self) {
@@ -273,8 +275,8 @@ export class Outbound {
   }
 
   /**
-   * Tells `watcher` that a process that it monitors has exited.
-   * @param from the pid, or the name that was used to monitor it
+   * Tells `watcher` that a monitored process has exited.
+   * @param from the pid or name by which the process was monitored
    * @param sender the process that exited, or undefined if the name was not registered
    */
   down(from: Pid | Atom, watcher: Pid, ref: Reference, reason: ExitReason, sender?: Pid): void {
@@ -302,7 +304,8 @@ export class Outbound {
       return;
     }
     const { ref, from, groupLeader, module, function: name, args, options } = request;
-    // Copy the array, because an array from @isthmus/client may represent a tuple.
+    // Copy into a plain array so that the arguments are encoded as a list. An array from @isthmus/client may be marked
+    // as a tuple.
     const body = new EncodedBody([...args]);
     const mfa = { module, function: name, arity: args.length };
     this.#whenConnected(node, (connection) => {
@@ -338,7 +341,7 @@ export class Outbound {
     return this.#token.of(token);
   }
 
-  /** Writes a signal only if `to` belongs to the current incarnation of its node. */
+  /** Writes a signal only if `to` has its node's current creation. */
   #ifCurrent(to: Pid, write: Write): void {
     this.#ifConnected(to.node, (connection) => {
       if (connection.hasCreation(to.creation)) write(connection);
@@ -346,7 +349,8 @@ export class Outbound {
   }
 
   /**
-   * Returns the open connection, or undefined while earlier signals are still queued and must be sent first.
+   * Returns the open connection to `node`. Returns undefined if there is none, or if earlier signals are still queued
+   * and must be sent first.
    */
   #open(node: Atom): Connection | undefined {
     return this.#queues.size > 0 && this.#queues.has(node) ? undefined : this.#context.connection(node);
@@ -358,7 +362,10 @@ export class Outbound {
     else this.#enqueue(node, write);
   }
 
-  /** Writes a signal only if the node is connected, or is already being connected for earlier signals. */
+  /**
+   * Writes a signal only if the node is connected, or earlier signals are already waiting for the connection. It never
+   * opens a connection.
+   */
   #ifConnected(node: Atom, write: Write): void {
     const queue = this.#queues.get(node);
     if (queue !== undefined) {
@@ -415,7 +422,7 @@ export class Outbound {
 }
 
 function queueFull(node: Atom, limit: number): IsthmusError {
-  const text = `More than ${limit} messages were queued while connecting to ${node.text}, so the rest were dropped. Await \`writable\` for backpressure, or raise maxQueuedPerNode.`;
+  const text = `More than ${limit} messages were queued while connecting to ${node.text}, so the rest were dropped. Await node.writable() between messages, or raise maxQueuedPerNode.`;
   return coreError("BACKLOG_EXCEEDED", text, { context: { node: node.text, limit } });
 }
 

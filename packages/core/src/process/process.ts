@@ -19,7 +19,7 @@ export type MailboxOverflow =
   /** The process exits with reason `mailbox_full`. */
   | "exit";
 
-/** A new process's name, its handler or mailbox, and how it treats exits. */
+/** The options for a new process, such as its name, its handler or mailbox, and how it treats exit signals. */
 export interface SpawnOptions {
   /**
    * Called synchronously for each message, in order. A process with this handler has no mailbox and cannot
@@ -63,8 +63,8 @@ export interface Down {
   readonly target: Pid | { readonly name: Atom; readonly node: Atom };
   readonly reason: Term;
   /**
-   * If `reason` is `noconnection`, this says why there is no connection. If it is `unknown`, this says why
-   * the real reason could not be decoded.
+   * If `reason` is `noconnection`, this error says why there is no connection. If `reason` is `unknown`, this error
+   * says why the real reason could not be decoded.
    */
   readonly error?: IsthmusError | undefined;
 }
@@ -72,7 +72,7 @@ export interface Down {
 /**
  * How long a monitor's alias stays active:
  * - `explicit`: until you call {@link Process.unalias}.
- * - `demonitor`: also ends when the monitor is removed or fires.
+ * - `demonitor`: until you call `unalias`, or the monitor is removed or fires.
  * - `reply`: like `demonitor`, but the first message to the alias also removes both the alias and the
  *   monitor.
  */
@@ -88,7 +88,7 @@ export interface MonitorOptions {
   readonly onMessage?: (message: Term) => void;
 }
 
-/** How long an alias is active, and who gets its messages. */
+/** How long an alias is active, and which handler receives its messages. */
 export interface AliasOptions {
   /** Deactivate the alias after its first message. @default false */
   readonly once?: boolean;
@@ -100,12 +100,12 @@ export interface AliasOptions {
  * A local process with a pid, which other processes can send to, link to and monitor. Create one with
  * `ProcessTable.spawn`.
  *
- * It follows Erlang's rules. Signals from one process to another arrive in order, even while the connection
- * is still being made, and delivery is not confirmed. Signals between local processes arrive later in the
- * same turn of the event loop. Their terms are not copied, so do not change a term after sending it.
+ * A process follows Erlang's rules. Signals from one process to another arrive in order, even while the connection is
+ * still being made, and delivery is not confirmed. Signals between local processes arrive later in the same turn of the
+ * event loop. Their terms are not copied, so do not change a term after sending it.
  *
- * `for await` receives messages until the process exits. It throws if messages were lost because the loop was
- * too slow. After the process has exited, its methods throw `PROCESS_DEAD`.
+ * `for await` receives messages until the process exits. The loop throws if messages were lost because it was too slow.
+ * After the process has exited, its methods throw `PROCESS_DEAD`.
  */
 export interface Process extends AsyncIterable<Term> {
   readonly pid: Pid;
@@ -130,9 +130,10 @@ export interface Process extends AsyncIterable<Term> {
   readonly dropped: number;
 
   /**
-   * Sends a message. If its node is not connected, the message is queued until it is. If connecting fails, the message is lost,
-   * which the log and `node.flushed()` report. Sending never blocks, so data for a slow peer piles up in memory until
-   * `ConnectionLimits.maxBacklogBytes` closes the connection. When you send a lot, await `node.writable()` regularly.
+   * Sends a message. If the receiver's node is not connected, the message is queued while we connect. If connecting
+   * fails, the message is lost. The loss is logged, and `node.flushed()` throws. Sending never blocks, so data for a
+   * slow peer piles up in memory until `ConnectionLimits.maxBacklogBytes` closes the connection. When you send a lot,
+   * await `node.writable()` regularly.
    * @throws IsthmusError a code of `@isthmus/etf` when `message` cannot be encoded
    */
   send(to: Address, message: Term): void;
@@ -146,11 +147,11 @@ export interface Process extends AsyncIterable<Term> {
   receive<T extends Term = Term>(options?: ReceiveOptions<T>): Promise<T>;
 
   /**
-   * Links this process to another. When one of them exits, the other gets an exit signal with its reason. If
+   * Links this process to another. When either process exits, the other process gets an exit signal with its reason. If
    * `to` does not exist, the reason is `noproc`.
    */
   link(to: Pid): void;
-  /** Removes a link. After this call, the other process's exit no longer affects this one. */
+  /** Removes a link. After this call, the other process's exit no longer affects this process. */
   unlink(from: Pid): void;
 
   /**
@@ -162,8 +163,8 @@ export interface Process extends AsyncIterable<Term> {
   demonitor(ref: Reference, options?: { readonly flush?: boolean }): void;
 
   /**
-   * Sends this process `{nodedown, Node}` when `node` disconnects or cannot be reached. Each call results in
-   * one such message.
+   * Monitors a node. This process gets the message `{nodedown, Node}` when `node` disconnects or cannot be reached.
+   * Each call results in one such message.
    */
   monitorNode(node: string | Atom): void;
   /** Reverts one {@link Process.monitorNode}. */
@@ -175,7 +176,7 @@ export interface Process extends AsyncIterable<Term> {
   unalias(alias: Reference): boolean;
 
   /**
-   * Exits the process. Linked and monitoring processes get `reason`. Linked processes do not exit if it is
+   * Exits the process. Linked and monitoring processes get `reason`. Linked processes do not exit if the reason is
    * `normal`.
    * @default normal
    */

@@ -19,8 +19,8 @@ export class Registry {
   readonly references: References;
   readonly relations: Relations;
   /**
-   * Built-in versions of the OTP servers that every node has. An application can replace one by registering
-   * its name.
+   * Built-in versions of the OTP servers that every node has. An application can replace a built-in server by
+   * registering its name.
    */
   readonly standIns = new Map<Atom, () => LocalProcess>();
   readonly #context: ProcessContext;
@@ -53,7 +53,7 @@ export class Registry {
     if (this.#processes.size >= this.#maxProcesses) {
       throw coreError(
         "PROCESS_LIMIT",
-        `This node has reached its limit of ${this.#maxProcesses} processes. Raise maxProcesses, or find the code that spawns so many.`,
+        `This node has reached its limit of ${this.#maxProcesses} processes. Raise maxProcesses, or find the code that spawns so many processes.`,
         { context: { limit: this.#maxProcesses } },
       );
     }
@@ -91,7 +91,7 @@ export class Registry {
     if (holder !== undefined) {
       throw coreError(
         "NAME_TAKEN",
-        `The name ${name.text} is already registered to another process. Unregister it first, or choose a different name.`,
+        `The name ${name.text} is already registered to another process. Unregister the name first, or choose a different name.`,
         { context: { name: name.text } },
       );
     }

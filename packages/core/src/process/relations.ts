@@ -17,9 +17,7 @@ type Key = string | number;
 /** The local end of a relation. */
 export type Owner = Pick<LocalProcess, "number" | "relations" | "relationLost">;
 
-/**
- * A link. It is active if `unlinking` is 0, and otherwise is waiting for the peer to acknowledge its removal.
- */
+/** A link. It is active if `unlinking` is 0. Otherwise we have unlinked, and are waiting for the peer's acknowledgement. */
 export class Link {
   readonly owner: Owner;
   readonly peer: Pid;
@@ -119,8 +117,7 @@ export class NodeMonitor {
 
 /**
  * Holds all the links and monitors of local processes. Each is indexed twice, by its process (in
- * `LocalProcess.relations`) and by the other node. Only this class changes the two indexes, so that they stay
- * consistent.
+ * `LocalProcess.relations`) and by the other node. To keep the two indexes consistent, only this class changes them.
  */
 export class Relations {
   readonly #context: Pick<ProcessContext, "self">;
@@ -141,7 +138,7 @@ export class Relations {
     return this.#nodes.get(node)?.size ?? 0;
   }
 
-  /** Finds the monitor with this reference that a process on `node` holds. */
+  /** Finds a monitor on a local process by its reference. `node` is the node of the monitoring process. */
   watcher(node: Atom, ref: Reference): Watcher | undefined {
     const found = this.#nodes.get(node)?.get(referenceKey(ref));
     return found instanceof Watcher ? found : undefined;

@@ -11,7 +11,10 @@ export function tagAlias(tag: Term): Reference | undefined {
   return head instanceof ImproperList ? tagAlias(head) : undefined;
 }
 
-/** Returns the number of our reference in a reply's tag (`Ref` or `[alias | Ref]`), or 0 if the tag has none of ours. */
+/**
+ * Returns the number of our reference in a reply's tag (`Ref` or `[alias | Ref]`), or 0 if the tag has no reference
+ * from this node.
+ */
 export function replyTagNumber(tag: Term, references: References): number {
   const ref = tag instanceof Reference ? tag : tagAlias(tag);
   return ref === undefined ? 0 : references.number(ref);

@@ -21,8 +21,8 @@ import { Registry } from "./registry.ts";
 import { Link, Monitor, NodeMonitor } from "./relations.ts";
 
 /**
- * The default limits for terms in messages. The depth limit is the deepest nesting that `@isthmus/etf` can encode again.
- * `decode` has a lower default, to protect programs that walk terms recursively.
+ * The default limits for terms in messages. We accept the deepest nesting that `@isthmus/etf` can encode. The default
+ * of `decode` is lower, to protect programs that walk terms recursively.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
 
@@ -32,7 +32,7 @@ const BINARY_HEADER_BYTES = 5;
 /** Replaces an exit reason that cannot be decoded. */
 const UNKNOWN = atom("unknown");
 
-/** Limits on a node's processes, and on the resources that other nodes can make them use. */
+/** Limits on a node's processes, and on the resources that other nodes can make this node use. */
 export interface ProcessLimits {
   /**
    * The maximum number of live processes, including those that peers spawn, like a BEAM's `+P` flag.
@@ -42,17 +42,17 @@ export interface ProcessLimits {
   /** The maximum number of messages that may wait for one node while it is being connected. @default 10000 */
   readonly maxQueuedPerNode: number;
   /**
-   * The maximum number of links and monitors, in both directions, between local processes and one node. If a
-   * node exceeds it, its connection is closed with `RELATION_LIMIT`. Once all nodes together have ten times
-   * this many, the limit for each node drops to a hundredth.
+   * The maximum number of links and monitors, in both directions, between local processes and one node. If a node
+   * exceeds the limit, its connection is closed with `RELATION_LIMIT`. Once all nodes together have ten times this
+   * many, the limit for each node drops to a hundredth.
    * @default 1000000
    */
   readonly maxRelationsPerNode: number;
   /**
-   * Limits for the terms in messages, exit reasons and arguments. A signal that exceeds them is refused, and
+   * Limits for the terms in messages, exit reasons and arguments. A signal that exceeds these limits is refused, and
    * the connection stays open.
-   * @default `DEFAULT_TERM_LIMITS` from `@isthmus/etf`, except that the depth may be 1000000 and integers may
-   *   have 16 MiB
+   * @default `DEFAULT_TERM_LIMITS` from `@isthmus/etf`, except that the maximum depth is 1000000 and the maximum size
+   *   of an integer is 16 MiB
    */
   readonly terms?: TermReaderOptions;
 }
@@ -72,7 +72,7 @@ export interface RuntimeServices {
   readonly spawnRequested: (request: SpawnRequest) => void;
 }
 
-/** An exit reason, with the error if the real reason could not be decoded. */
+/** An exit reason. If the real reason could not be decoded, this also holds the decoding error. */
 interface ExitedWith {
   readonly reason: Term;
   readonly error?: IsthmusError;
@@ -127,7 +127,7 @@ export class Runtime implements ProcessHost {
     return new LocalProcess(this, options);
   }
 
-  /** Sends a spawn request. `waiter` is called with the reply, or if the node disconnects first. */
+  /** Sends a spawn request. `waiter` is called with the reply, or with an error if the node disconnects first. */
   requestSpawn(node: Atom, request: SpawnRequest, waiter: SpawnWaiter, unsupported: () => void): void {
     this.#inbound.spawning.set(referenceNumber(request.ref), waiter);
     try {
@@ -162,8 +162,8 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Handles a signal that could not be delivered because of `error`. If its term is valid, only this signal
-   * is dropped, and a waiting caller is told.
+   * Handles a signal that could not be delivered because of `error`. If the signal's term is valid, we drop only this
+   * signal, and fail any call that it belongs to.
    * @throws `error` if the term is invalid, in which case the connection must be closed
    */
   refuse(connection: Connection, signal: Signal, error: unknown): void {
@@ -256,8 +256,8 @@ export class Runtime implements ProcessHost {
       context: { node: node.text },
     });
     for (const notify of this.#dropNode(node, error)) {
-      // If a handler closed the connection, defer the notification so that other handlers do not run inside
-      // it.
+      // If a handler is running, it may have closed the connection itself. Defer the notification, so that other
+      // handlers do not run inside that handler.
       if (this.running > 0) this.loop.push(notify);
       else notify();
     }
@@ -295,7 +295,10 @@ export class Runtime implements ProcessHost {
     return process;
   }
 
-  /** The receiver of a message, or of an exit signal, which may be addressed to a name or alias since OTP 28. */
+  /**
+   * Finds the receiver of a message or an exit signal. Since OTP 28, exit signals can also be addressed to a name or an
+   * alias.
+   */
   #receiverOf(signal: Signal): LocalProcess | undefined {
     const to = signal.to;
     if (to instanceof Pid) return this.registry.find(to);
@@ -344,9 +347,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time
-   * depends on the number of terms rather than the number of bytes, so a message that is mostly one binary is
-   * decoded immediately, like a small one.
+   * Whether the body may take so long to decode that it needs {@link Runtime.#decodeInTurns}. The time depends on the
+   * number of terms rather than the number of bytes, so a message that is mostly one binary is decoded immediately,
+   * like a small message.
    */
   #needsTurns({ body, bytes, bodyStart, bodyEnd, missingBytes }: Signal): boolean {
     if (body !== undefined || missingBytes > 0 || bodyEnd - bodyStart <= LONG_TERM_BYTES) return false;
@@ -398,9 +401,9 @@ export class Runtime implements ProcessHost {
   }
 
   /**
-   * Whether to drop a message whose connection closed while it was being decoded. Normally we still deliver the message,
-   * because a node may send something and then disconnect. But if the node has already reconnected, the message could arrive
-   * after newer ones.
+   * Whether to drop a message whose connection closed while it was being decoded. Normally we still deliver the
+   * message, because a node may send something and then disconnect. But if the node has already reconnected, the
+   * message could arrive after newer messages.
    */
   #isStale({ peer }: Connection): boolean {
     return this.#closed || this.context.connection(peer) !== undefined;
@@ -438,7 +441,7 @@ export class Runtime implements ProcessHost {
     );
   }
 
-  /** Returns the receiving pid after checking that it belongs to this node. It may have an old creation. */
+  /** Returns the receiving pid after checking that it has this node's name. The pid may have an old creation. */
   #checkLocal(signal: Signal): Pid {
     const to = signal.to as Pid;
     if (to.node !== this.context.self)
@@ -461,7 +464,8 @@ export class Runtime implements ProcessHost {
 
   #dropNode(node: Atom, error: IsthmusError): (() => void)[] {
     const lost = this.registry.relations.dropNode(node);
-    // Links come first, because a broken link may end its process. `nodedown` comes last.
+    // Notify about links first, because a broken link may end its process. Monitors come next, and `nodedown` comes
+    // last.
     const notifications = [Link, Monitor, NodeMonitor]
       .flatMap((kind) => lost.filter((relation) => relation instanceof kind))
       .map((relation) => relation.owner.relationLost(relation, error));
@@ -474,7 +478,10 @@ export class Runtime implements ProcessHost {
   }
 }
 
-/** Whether an encoded term consists mostly of binaries. Those are decoded as views, so their size does not affect the time. */
+/**
+ * Whether an encoded term consists mostly of binaries. Binaries are decoded without copying, so their size does not
+ * affect the decoding time.
+ */
 function isMostlyBinaries(bytes: Buffer, start: number, end: number): boolean {
   let left = LONG_TERM_BYTES / 16;
   let at = start;
@@ -488,7 +495,7 @@ function isMostlyBinaries(bytes: Buffer, start: number, end: number): boolean {
 }
 
 function malformed(signal: Signal, what: string): Error {
-  const text = `The peer sent an invalid signal: ${what}. Check its distribution library.`;
+  const text = `The peer sent an invalid signal: ${what}. Check the peer's distribution library.`;
   return coreError("CONTROL_MALFORMED", text, {
     context: { op: signal.op },
   });

@@ -38,8 +38,8 @@ function contexts(): ContextManager | undefined {
 let label: Tuple | undefined;
 
 /**
- * Runs `send`, and attaches the program's active span, if there is one, to the messages and spawn requests
- * that it sends synchronously.
+ * Runs `send`. If the program has an active OpenTelemetry span, the span is attached to the messages and spawn requests
+ * that `send` sends synchronously.
  */
 export function withActiveSpan<T>(send: () => T): T {
   const span = contexts()?.active().getValue(SPAN) as { spanContext(): SpanContext } | undefined;
@@ -68,8 +68,8 @@ export function hasSpans(): boolean {
 }
 
 /**
- * Runs a handler with the sender's span as the active span. If the sender has none, the active span is
- * cleared, because it would otherwise be the span in which the socket was opened.
+ * Runs a handler with the sender's span as the active span. If the sender has no span, the handler runs without one. It
+ * would otherwise inherit the span in which the socket was opened.
  * @param serials how far the signal advances the token's serial. A BEAM counts a spawn request twice.
  */
 export function withSpanOf(token: Term | undefined, run: () => void, serials = 1): void {
@@ -84,10 +84,10 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 }
 
 /**
- * Returns the sender's span, if the token can be trusted to identify it. A process keeps a token that it has received, and
- * passes it on with unrelated messages. So we use the label only if the sender set the token itself, which shows as a serial
- * of 1 and a previous serial of 0. (A process that saves and restores a received token also sends a previous serial of 0, but
- * with a higher serial.)
+ * Returns the sender's span, if the token can be trusted to identify it. A process keeps a token that it has received,
+ * and passes it on with unrelated messages. So we use the label only if the sender set the token itself, in which case
+ * the serial is 1 and the previous serial is 0. Both must be checked, because a process that saves and restores a
+ * received token also sends a previous serial of 0.
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];

@@ -9,17 +9,20 @@ const STRUCT = atom("__struct__");
 const CHANGESET = atom("Elixir.Ecto.Changeset");
 const ERRORS = atom("errors");
 const CHANGES = atom("changes");
-/** Limits for printing a changeset's errors, because the other node controls its size. */
+/**
+ * Limits on how much of an `Ecto.Changeset`'s errors is printed. The changeset comes from another node, and can have
+ * any size.
+ */
 const MAX_ERRORS = 20;
 const MAX_NESTING = 5;
 const MAX_ERROR_LENGTH = 120;
 
-/** Returns the placeholder that an error shows instead of a string or number, or undefined if the term needs none. */
+/** Returns the placeholder that an error shows instead of a string or number, or undefined if the term can be shown. */
 export function placeholder(term: Term): string | undefined {
   const kind = kindOf(term);
   if (kind === "binary") return "<string>";
   if (kind === "integer" || kind === "float" || kind === "bitstring") return `<${kind}>`;
-  // Collapse a charlist, because even its length would reveal something about it.
+  // Replace a charlist with one placeholder, because a placeholder for each character would reveal its length.
   return Array.isArray(term) && term.length > 0 && term.every(Number.isInteger)
     ? "[<integer>, ...]"
     : undefined;
@@ -34,8 +37,8 @@ export function isJsError(term: Term): boolean {
 }
 
 /**
- * Builds the `context` of an error that carries terms. Every term can be read, but only atoms are enumerable,
- * so `JSON.stringify`, `util.inspect` and loggers leave the others out.
+ * Builds the `context` of an error that carries terms. A term that is not an atom may hold user data, so its property
+ * is not enumerable. Code can still read the property, but `JSON.stringify`, `util.inspect` and loggers leave it out.
  */
 export function contextWith(
   terms: Readonly<Record<string, unknown>>,
