@@ -12,13 +12,13 @@ function textsOf(node: ts.Node): string[] {
   return ts.isConditionalExpression(node) ? [...textsOf(node.whenTrue), ...textsOf(node.whenFalse)] : [];
 }
 
-/** Calls `found` for each `logger.LEVEL(fields, "text")` and each `{ level: "LEVEL", message: "text" }`. */
+/** Calls `found` for each `logger.LEVEL(fields, "text")`, `log(fields, "text")` and `{ level: "LEVEL", message: "text" }`. */
 function visit(node: ts.Node, found: (level: string, message: string) => void): void {
   if (ts.isCallExpression(node) && node.arguments.length === 2) {
     const { expression: callee, arguments: given } = node;
     const isAccess = ts.isPropertyAccessExpression(callee) || ts.isElementAccessExpression(callee);
-    if (isAccess && /logger$/i.test(callee.expression.getText())) {
-      // the level of `logger[level]` is known only at run time
+    if (isAccess ? /logger$/i.test(callee.expression.getText()) : callee.getText() === "log") {
+      // The level of `logger[level]` and of `log` is known only at run time.
       const level = ts.isPropertyAccessExpression(callee) ? callee.name.text : "varies";
       for (const text of textsOf(given[1]!)) found(level, text);
     }

@@ -62,6 +62,10 @@ export const CORE_LOG = {
     meaning: "A handler threw an error, so its process ended.",
     cure: "Fix the handler. The logged error includes its stack trace.",
   },
+  "remote function logged": {
+    meaning:
+      "Another node forwarded a log message to this node, usually from a function that this node called there. The `text` field holds the message.",
+  },
   "remote function output": {
     meaning:
       "This node called a function on another node, and the function printed the output in the `text` field.",
