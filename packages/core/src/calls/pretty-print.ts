@@ -23,7 +23,8 @@ export interface PrintOptions {
   /** Whether characters beyond Latin-1 are printed. */
   readonly unicode: boolean;
   /**
-   * The order of map keys: 1 for ascending, -1 for descending. @default the order in which they were received
+   * The order of map keys: 1 for ascending, -1 for descending.
+   * @default the order in which they were received
    */
   readonly order?: number;
 }

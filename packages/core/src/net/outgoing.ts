@@ -8,7 +8,7 @@
 // one system call. Small messages usually skip the queue.
 //
 // We write only `SIZES.writeBytes` to the stream at a time, and then wait for "drain". Meanwhile the rest of a large
-// message stays in the FrameWriter, so that signals of other processes can be sent between their fragments. Small
+// message stays in the FrameWriter, so that signals of other processes can be sent between its fragments. Small
 // writes also let us distinguish a slow peer from a peer that has stopped reading (`stall-watch.ts`).
 //
 // The three buffers together are the backlog. Above `highWaterBytes` the connection is `blocked`, which asks senders to wait. Above

@@ -70,8 +70,8 @@ export interface NodeOptions {
    */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
   /**
-   * How to find the ports of other nodes. @default ask the epmd on the other node's host, on the same port as our own
-   * epmd
+   * How to find the ports of other nodes.
+   * @default ask the epmd on the other node's host, on the same port as our own epmd
    */
   readonly resolver?: NodeResolver;
   /**
@@ -99,8 +99,8 @@ export interface NodeOptions {
   /** The timeout for each step of setting up a connection, in milliseconds. @default 7000 */
   readonly setupTimeoutMs?: number;
   /**
-   * The creation in this node's pids, from 4 to 2^32-1. @default the creation that epmd assigns, or a random number
-   * without epmd
+   * The creation in this node's pids, from 4 to 2^32-1.
+   * @default the creation that epmd assigns, or a random number without epmd
    */
   readonly creation?: number;
   /**
@@ -111,8 +111,8 @@ export interface NodeOptions {
   readonly flags?: bigint;
   readonly limits?: Partial<ConnectionLimits>;
   /**
-   * The maximum number of unauthenticated incoming connections. If there are more, the oldest connection is
-   * closed. @default 128
+   * The maximum number of unauthenticated incoming connections. If there are more, the oldest connection is closed.
+   * @default 128
    */
   readonly maxPendingHandshakes?: number;
   /**

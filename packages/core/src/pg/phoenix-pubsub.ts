@@ -40,8 +40,8 @@ export interface PhoenixBroadcast {
 /** How a broadcast is delivered on the other nodes. */
 export interface PhoenixBroadcastOptions {
   /**
-   * The module that delivers the message on the other nodes. The module must exist on those nodes. @default
-   * Elixir.Phoenix.PubSub
+   * The module that delivers the message on the other nodes. The module must exist on those nodes.
+   * @default Elixir.Phoenix.PubSub
    */
   readonly dispatcher?: string | Atom;
 }
