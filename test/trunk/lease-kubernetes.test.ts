@@ -204,7 +204,7 @@ describe.skipIf(kubernetesMissing)(
         "without rights",
         403,
         async () => options("denied", { namespace: "kube-system" }),
-        "a Role with get, create and update",
+        "a Role that allows get, create and update",
       ],
       ["that is wrong", 401, async () => options("denied", { token: "s3cret.s3cret" }), "Check the token"],
     ])("a token %s is named as the reason, and not shown", async (_what, status, given, said) => {

@@ -1,5 +1,5 @@
-// The process behind `isthmus run`. It starts the admin server and the bridge, applies reloads, and shuts down in
-// order. With `high_availability`, it starts the bridge only after it has acquired the lease.
+// The process behind `isthmus run`. It starts the admin server and the bridge, applies reloads, and shuts everything
+// down. With `high_availability`, it starts the bridge only after it has acquired the lease.
 
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -40,7 +40,7 @@ export interface Daemon {
 
 export interface DaemonOptions {
   readonly logger: Logger;
-  /** Reads the configuration again. @default from its file */
+  /** Reads the configuration again. @default reads the same file as at the start */
   readonly load?: (options: Pick<LoadOptions, "onRead">) => Promise<BridgeConfig>;
   /** Called after each successful reload. */
   readonly onReload?: (config: BridgeConfig) => void;
@@ -49,7 +49,7 @@ export interface DaemonOptions {
   readonly clock?: Clock;
 }
 
-/** The name that the status uses for each standby state. */
+/** Maps each state of a `Standby` to the name that `isthmus status` shows. */
 const STATES = {
   standby: "standby",
   starting: "starting",
@@ -83,8 +83,8 @@ function countsOf({ routes, mirrors, groups, policy }: BridgeConfig): Readonly<R
 function bridgeOptions(config: BridgeConfig) {
   const { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile } = config;
   const all = { clusters, routes, mirrors, groups, pairs, policy, policyMode, limits, trunk, stateFile };
-  // `reload` keeps the old value of an omitted option, so a key that was removed from the file must be reset to its
-  // default here.
+  // `bridge.reload` keeps the old value of an omitted option. Pass the defaults explicitly, so that removing a key from
+  // the file resets the option.
   const { tracing, pool, silentAfterMs = DEFAULT_SILENT_AFTER_MS } = config;
   return { ...all, tracing, pool, silentAfterMs } satisfies {
     readonly [Key in keyof AnyBridgeOptions]: AnyBridgeOptions[Key] | undefined;
@@ -185,7 +185,7 @@ class RunningDaemon implements Daemon {
     });
     this.#bridge = bridge;
     try {
-      // the configuration may have been reloaded during the start
+      // Apply any reload that happened while the bridge was starting.
       if (this.#config !== config) await bridge.reload(bridgeOptions(this.#config));
     } catch (error) {
       await bridge.close();
@@ -220,7 +220,8 @@ class RunningDaemon implements Daemon {
     const before = this.#config;
     const config = await this.#options.load({ onRead });
     const { availability } = before;
-    // Parsing a large file and applying it both block the event loop, so let the bridge forward messages in between.
+    // Parsing a large file blocks the event loop, and so does applying it. Yield between the two steps to let the
+    // bridge forward messages.
     await setImmediate();
     try {
       await this.#serve(config.admin);

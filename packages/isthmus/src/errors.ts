@@ -5,20 +5,20 @@ import { codesOf, type ErrorFacts, WIRE_ERRORS } from "@isthmus/wire/internal";
 export const ISTHMUS_ERRORS = {
   CONFIG_INVALID: {
     meaning:
-      "The configuration file has errors. `context.problems` lists each with its line, column, key and message.",
+      "The configuration file has errors. `context.problems` lists each error with its line, column, key and message.",
     cure: "Fix each problem that the message lists.",
   },
   CONFIG_UNREADABLE: {
     meaning: "The configuration file is missing, unreadable or too large.",
-    cure: "Correct its path or its permissions.",
+    cure: "Correct the file's path or permissions.",
   },
   ADMIN_LISTEN_FAILED: {
     meaning: "The admin server cannot listen on its address.",
-    cure: "Set `admin.listen` to a free port and an address of this host.",
+    cure: "Set `admin.listen` to an address of this host, with a free port.",
   },
   STATUS_UNREACHABLE: {
     meaning: "`isthmus status` got no answer from the bridge.",
-    cure: "Check that the bridge is running and has `admin` in its configuration. Pass a non-default address with `--url`.",
+    cure: "Check that the bridge is running and has `admin` in its configuration. If the admin server is not at the default address, pass `--url`.",
   },
   TAP_INVALID: {
     meaning: "`isthmus tap` was given a route that the bridge does not have.",
@@ -50,7 +50,7 @@ export const ISTHMUS_ERRORS = {
   },
   LEASE_FAILED: {
     meaning: "Consul, Kubernetes or PostgreSQL did not answer a request for the lease.",
-    cure: "Check the service's address and the bridge's permissions there. `cause` has the service's answer.",
+    cure: "Check the service's address and the bridge's permissions in that service. `cause` contains the service's answer.",
   },
   LEASE_LOST: {
     meaning: "The lease was not renewed in time, or another process has taken it.",
@@ -66,7 +66,7 @@ export const ISTHMUS_ERRORS = {
   },
   ELIXIR_FAILED: {
     meaning: "`isthmus convert`: `elixir` failed, or took too long.",
-    cure: "Pass the environment variables that the configuration depends on with `--env`, or ask a running node with `--node`.",
+    cure: "Use `--env` to set the environment variables that the configuration needs, or use `--node` to read the configuration from a running node.",
   },
   TOPOLOGIES_MISSING: {
     meaning: "`isthmus convert`: the file has no topologies.",
@@ -82,12 +82,12 @@ export const ISTHMUS_ERRORS = {
   },
   CLUSTERS_MISSING: {
     meaning: "`isthmus init`: all the given nodes belong to one cluster.",
-    cure: "Give nodes of two clusters. If the node names are similar, write each as `CLUSTER=NODE`.",
+    cure: "Add a node of the other cluster. Clusters are guessed from the node names, so if the guess is wrong, write each node as `CLUSTER=NODE`.",
   },
   CONFORM_UNREACHABLE: {
     meaning:
       "`isthmus conform`: the first connection to the node failed, or its echo process does not answer.",
-    cure: "Follow the advice in the message. The bytes that were exchanged are printed above it.",
+    cure: "Follow the advice in the message. The bytes that were exchanged are printed above the message.",
   },
   PEER_DEPENDENCY_MISSING: WIRE_ERRORS.PEER_DEPENDENCY_MISSING,
 } satisfies ErrorFacts;

@@ -24,12 +24,12 @@ export const ISTHMUS_LOG = {
   },
   "discovered port or address not used": {
     meaning:
-      "Discovery returned a port or an address, but `isthmus form` cannot pass it on. A BEAM always connects to the host in the node's name and asks epmd for the port.",
+      "Discovery returned a port or an address, but `isthmus form` cannot use that information. A BEAM always connects to the host in the node's name and asks epmd for the port.",
     cure: "Run epmd on each host, or start all nodes with the same `-erl_epmd_port`. Then remove `use_port`, `port_path` or `address_path`.",
   },
   "cluster formation failed": {
     meaning: "`isthmus form` could not start its topologies.",
-    cure: "Correct the topology that `err` names, then restart.",
+    cure: "Correct the topology that is named in `err`, then restart `isthmus form`.",
   },
   "configuration not reloaded": {
     meaning: "The old configuration stays active. `reason` lists the problems.",
@@ -63,12 +63,13 @@ export const ISTHMUS_LOG = {
   },
   "lease state not read": {
     meaning:
-      "The database refused to return the state that the previously active bridge saved, so that bridge's proxy pids no longer work. The lease itself is valid.",
+      "This bridge could not read the previous bridge's state from the database. The proxy pids that the previous bridge created no longer work. The lease itself is valid.",
     cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user.",
   },
   "lease state not saved": {
-    meaning: "The database refused to store the state that a takeover needs. The lease itself stays valid.",
-    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user, or let it create the table.",
+    meaning:
+      "The database refused to store the state that a standby needs in order to take over. The lease itself stays valid.",
+    cure: "Run `GRANT SELECT, INSERT, UPDATE ON isthmus_lease` for the bridge's database user, or allow that user to create the table.",
   },
   "local node connected": {
     meaning: "`isthmus form` is connected to the local BEAM node.",
@@ -91,14 +92,15 @@ export const ISTHMUS_LOG = {
   },
   "node disconnected": {
     meaning: "The connection to a node has closed. Its links and monitors ended with `noconnection`.",
-    cure: "`reason` says why. If the node should be running, check it. The bridge reconnects by itself.",
+    cure: "`reason` says why the connection closed. If you did not stop the node, check that it is running. The bridge reconnects by itself.",
   },
   "node event subscription lost": {
     meaning:
-      "`isthmus form` no longer gets node events, and polls the local node until it can subscribe again.",
+      "`isthmus form` lost its subscription to `nodeup` and `nodedown` events. It polls the local node until the subscription works again.",
   },
   "node events not available": {
-    meaning: "The local node cannot report node events. `isthmus form` polls it.",
+    meaning:
+      "The local node cannot report `nodeup` and `nodedown` events, so `isthmus form` polls the node instead.",
   },
   "node list request failed": {
     meaning: "The local node did not return its list of connected nodes. `isthmus form` will ask again.",
@@ -110,8 +112,8 @@ export const ISTHMUS_LOG = {
     cure: "Stop the removed node.",
   },
   "policy not enforced": {
-    meaning: "`policy_mode: log` forwards signals that the policy denies.",
-    cure: "Set `policy_mode: enforce` when the log shows no more `signal would be denied`.",
+    meaning: "`policy_mode` is `log`, so the bridge forwards even the signals that the policy denies.",
+    cure: "Set `policy_mode: enforce` once the message `signal would be denied` no longer appears in the log.",
   },
   "reload requested": {
     meaning: "The process received SIGHUP.",
@@ -124,7 +126,7 @@ export const ISTHMUS_LOG = {
     cure: "Report the error in `err`.",
   },
   "shutdown forced": {
-    meaning: "A second signal has ended the process without draining.",
+    meaning: "A second SIGTERM or SIGINT ended the process before the shutdown had finished.",
   },
   "shutting down": {
     meaning: "The process received SIGTERM or SIGINT.",
@@ -135,7 +137,7 @@ export const ISTHMUS_LOG = {
   },
   "unexpected error": {
     meaning: "An uncaught error has ended the process.",
-    cure: "Restart the process, and report the error in `err`.",
+    cure: "Restart the process, and file a bug report that includes the `err` field.",
   },
   "waiting for lease": {
     meaning: "Another bridge is active, or the lease service has not answered yet.",

@@ -2,7 +2,10 @@ import { closeSync, constants, openSync } from "node:fs";
 import { isatty } from "node:tty";
 import sonic from "sonic-boom";
 
-/** How much is buffered for a full disk or a stalled reader. Further lines are dropped. */
+/**
+ * The size of the buffer that holds log lines while the disk is full or the reader has stalled. Further lines are
+ * dropped.
+ */
 const MAX_WAITING_BYTES = 2 ** 20;
 const RETRY_MS = 1000;
 
@@ -60,7 +63,7 @@ export class LogOutput {
     if (this.#reopened !== undefined) closeSync(this.#reopened);
   }
 
-  /** After a failed write, the stream retries only when it gets another line. An empty write triggers that. */
+  /** Schedules a retry after a failed write. The stream retries only on the next write, so we write an empty string. */
   #retryLater(): void {
     this.#retry ??= setTimeout(() => {
       this.#retry = undefined;
@@ -78,7 +81,10 @@ export class LogOutput {
   }
 }
 
-/** Opens the terminal again in non-blocking mode. Node.js's own descriptor blocks when the user presses Ctrl+S. */
+/**
+ * Opens the terminal again in non-blocking mode. With the descriptor that Node.js provides, pressing Ctrl+S would block
+ * the whole process.
+ */
 function reopened(fd: number): number | undefined {
   try {
     return openSync(`/dev/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);

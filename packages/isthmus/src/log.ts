@@ -71,7 +71,10 @@ export function printable(text: string): string {
   );
 }
 
-/** Prints a multi-line reason below its log line. It is indented, so that a peer's text cannot pass for a log line of its own. */
+/**
+ * Formats a multi-line reason to go below its log line. The indentation keeps text from a peer from looking like a
+ * separate log line.
+ */
 function indented(reason: unknown): string {
   if (typeof reason !== "string" || !reason.includes("\n")) return shown(reason);
   return ["", ...reason.split("\n")].map(printable).join("\n    ");

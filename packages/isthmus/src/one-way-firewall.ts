@@ -1,6 +1,7 @@
 // When two nodes connect to each other at the same time, the node whose name sorts last wins. A BEAM starts a
 // connection attempt for every call to a node that is not connected. If a firewall silently drops these attempts, each
-// one hangs for seconds. A bridge whose name sorts first is then refused for as long as the calls keep coming.
+// attempt hangs for seconds. During that time, the BEAM refuses connections from a bridge whose name sorts first. So
+// the bridge cannot reconnect while the calls keep coming.
 import type { OwnClusterOptions } from "@isthmus/bridge";
 import { simultaneousDecision } from "@isthmus/dist-handshake";
 import { DEFAULT_EPMD_PORT } from "@isthmus/epmd-client";
@@ -15,7 +16,10 @@ function sortsAfter(name: string, node: string): boolean {
   return simultaneousDecision(name, node) === "nok";
 }
 
-/** Returns `name`, the part of a node name before the `@`, with a prefix if it needs one to sort after all of `nodes`. */
+/**
+ * Adds a prefix to `name` if necessary, so that the name sorts after all of `nodes`.
+ * @param name the part of a node name before the `@`
+ */
 export function nameAfter(name: string, nodes: readonly string[]): string {
   const candidates = PREFIXES.map((prefix) => prefix + name);
   return candidates.find((one) => nodes.every((node) => sortsAfter(`${one}@`, node))) ?? name;
@@ -34,7 +38,7 @@ export async function firewallProblem(
   if (sortsAfter(cluster.node, node)) return undefined;
   const { name, host } = parseNodeName(cluster.node);
   const isDropped = async (port: number): Promise<boolean> => {
-    // the socket closes with the process that runs this call
+    // There is no need to close the socket. It closes when the remote process that runs this call exits.
     const answer = await call("gen_tcp", "connect", [[...Buffer.from(host)], port, [], PROBE_MS]);
     return answer instanceof Tuple && answer.elements[1] === atom("timeout");
   };
@@ -42,7 +46,7 @@ export async function firewallProblem(
     const ports = await dialledPorts(cluster, call);
     const port = ports[(await Promise.all(ports.map(isDropped))).indexOf(true)];
     if (port === undefined) return undefined;
-    return `Connections from ${node} to ${host}:${port} get no answer, and the bridge's name sorts before the node's. As long as processes on that node keep calling the bridge, the node's hanging attempts win over the bridge's, so the bridge cannot reconnect. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
+    return `Connections from ${node} to ${host}:${port} get no answer, probably because a firewall drops them. This can keep the bridge from reconnecting. When both sides connect at once, Erlang keeps the attempt of the node whose name sorts last, and here that is the attempt that hangs. Rename the bridge to ${nameAfter(name, [node])}@${host}, or make the firewall reject these connections instead of dropping them.`;
   } catch {
     return undefined;
   }

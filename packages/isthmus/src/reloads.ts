@@ -1,8 +1,9 @@
-// Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its files changes.
+// Decides when a configuration is reloaded: on SIGHUP, on request, and, with `watch_config`, when one of its files
+// changes.
 //
 // The watcher polls instead of using file system events, which miss replaced files and the symbolic links that
-// Kubernetes swaps. It records each file's metadata just before the file is read. After a failed reload, it also
-// watches the files that the reload tried to read, so fixing or creating any of them triggers another attempt.
+// Kubernetes swaps. The watcher records each file's metadata just before the file is read. After a failed reload, it
+// also watches the files that the reload tried to read. Fixing or creating one of those files triggers another attempt.
 import { statSync } from "node:fs";
 import { type Clock, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
 
@@ -19,7 +20,7 @@ export interface ReloadsOptions {
 
 /** A reload that failed, and so changed nothing. */
 export interface RefusedReload {
-  /** ISO 8601, UTC. */
+  /** The time of the reload, in ISO 8601 and UTC. */
   readonly at: string;
   readonly code: string;
   readonly reason: string;
@@ -27,8 +28,8 @@ export interface RefusedReload {
 
 const POLL_MS = 1000;
 /**
- * A file may be missing for a moment while it is replaced, so it must be missing for this many polls to trigger a
- * reload.
+ * A missing file triggers a reload only after this many polls, because a file can disappear for a moment while it is
+ * being replaced.
  */
 const MISSING_POLLS = 10;
 const MISSING = "missing";
@@ -53,7 +54,7 @@ export class Reloads {
     process.on("SIGHUP", this.#onHangup);
   }
 
-  /** The last reload, if it failed. */
+  /** The most recent reload if it failed, and otherwise undefined. */
   get refused(): RefusedReload | undefined {
     return this.#refused;
   }
@@ -65,7 +66,7 @@ export class Reloads {
     return done;
   }
 
-  /** Sets the files of the active configuration. An empty list turns watching off. */
+  /** Sets the files to watch. An empty list turns watching off. */
   watch(files: readonly string[]): void {
     this.#active = files;
     for (const file of files) if (!this.#watched.has(file)) this.#remember(file);
@@ -73,8 +74,8 @@ export class Reloads {
   }
 
   /**
-   * Waits for any reload in progress, blocks new ones, and runs `shutDown`. Until that is done, SIGHUP does not end the
-   * process.
+   * Waits for any reload in progress, blocks further reloads, and runs `shutDown`. SIGHUP is ignored until `shutDown`
+   * has finished.
    */
   async stop(shutDown: () => Promise<void>): Promise<void> {
     this.#stopped = true;
@@ -133,8 +134,8 @@ export class Reloads {
 }
 
 /**
- * Returns a string that changes whenever the file does. It includes ctime, because a secret file's owner and
- * permissions decide whether the file is accepted.
+ * Returns a string that changes whenever the file does. The string includes ctime, so that fixing the owner or
+ * permissions of a secret file also triggers a reload.
  */
 function versionOf(file: string): string {
   try {

@@ -10,8 +10,8 @@ import { isMissing, readCookie } from "./config/cookie.ts";
 export type CallNode = (module: string, name: string, args: readonly Term[]) => Promise<Term>;
 
 /**
- * The environment variable that holds the cookie. There is no flag for it, because all local users can see a command
- * line.
+ * The environment variable that holds the cookie. There is no flag for the cookie, because all local users can see a
+ * command line.
  */
 export const COOKIE_VARIABLE = "ISTHMUS_COOKIE";
 
@@ -36,7 +36,7 @@ export function userCookie(file?: string, variable = COOKIE_VARIABLE): Cookie {
 
 /**
  * Connects to a running node, runs `use`, and disconnects. Our node is hidden, and the other node assigns its name.
- * @throws IsthmusError the codes of connections, and what `use` throws
+ * @throws IsthmusError if the connection fails. Errors from `use` are passed on.
  */
 export async function withNode<T>(
   name: string,
@@ -55,7 +55,7 @@ export async function withNode<T>(
 /**
  * Connects to a running node, runs `ask`, and disconnects again.
  * @param cookieFile the file that holds the node's cookie. See {@link userCookie} for the default.
- * @throws IsthmusError the codes of connections and calls
+ * @throws IsthmusError if the connection or a call fails
  */
 export async function askNode<T>(
   name: string,

@@ -12,16 +12,20 @@ import {
 import type { Lease } from "./lease/lease.ts";
 
 /**
- * `standby`: waits for the lease. `starting`: holds the lease and starts. `active`: runs. `stopping`: shuts down, because the
- * lease was lost or {@link Standby.stop} was called. `stopped`: does not start again.
+ * - `standby`: waiting for the lease.
+ * - `starting`: the lease is held, and the service is starting.
+ * - `active`: the service is running.
+ * - `stopping`: the service is shutting down, because the lease was lost or {@link Standby.stop} was called.
+ * - `stopped`: the service has stopped for good.
  */
 export type StandbyState = "standby" | "starting" | "active" | "stopping" | "stopped";
 
 /** A service that runs while the lease is held. */
 export interface Active {
   /**
-   * Stops the service. Unless `lost` is given, it may drain first.
-   * @param lost why the lease was lost. If given, connections must be closed before the call returns, even during a drain
+   * Stops the service. In a normal shutdown, the service may first finish its work in progress (drain).
+   * @param lost given if the lease was lost, and says why. The service must then close its connections before this call
+   * returns, even if it is already draining.
    */
   close(lost?: IsthmusError): Promise<void>;
 }
@@ -42,8 +46,8 @@ export interface StandbyOptions<T extends Active> {
 export interface StandbyStatus {
   readonly state: StandbyState;
   /**
-   * False until the lease service has accepted this process as a contender, and whenever the service rejects it or does
-   * not answer.
+   * Whether the lease service answered this process's last request for the lease without an error. False until the
+   * first answer.
    */
   readonly accepted?: boolean;
   /** How many times this process has become active. */
@@ -51,8 +55,8 @@ export interface StandbyStatus {
   /** How many times this process has lost the lease. */
   readonly losses: number;
   /**
-   * The error that currently prevents acquiring the lease. Without one, the reason for the last lost lease or failed
-   * start.
+   * The most recent problem. If the lease cannot be acquired because of an error, this is that error. Otherwise it says
+   * why the lease was last lost, or why the service last failed to start.
    */
   readonly lastReason: { readonly code: string; readonly message: string } | undefined;
 }
@@ -84,7 +88,7 @@ export class Standby<T extends Active> {
     this.#options = options;
     this.#logger = options.logger ?? silentLogger;
     this.#clock = options.clock ?? systemClock;
-    // a waiting standby may have no open handle, so Node.js would exit
+    // Keep the process alive. While a standby waits, it may have no open handle, and Node.js would exit.
     const keepAlive = setInterval(() => undefined, 2 ** 30);
     this.#running = this.#run().finally(() => clearInterval(keepAlive));
   }
@@ -111,7 +115,7 @@ export class Standby<T extends Active> {
     };
   }
 
-  /** Stops the service, which may drain, and releases the lease. It is safe to call this more than once. */
+  /** Stops the service gracefully, and then releases the lease. It is safe to call this more than once. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#running;

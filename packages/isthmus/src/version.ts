@@ -1,4 +1,6 @@
-/** The version in package.json. It is repeated here because the standalone binary has no package.json to read. */
+/**
+ * The version in package.json. The number is repeated here because the standalone binary has no package.json to read.
+ */
 export function version(): string {
   return "0.3.0";
 }

@@ -112,7 +112,7 @@ it("a proposed route has the nodes of the other cluster", () => {
   });
 });
 
-it("a rule is proposed for an Elixir application's functions, but not for functions that can run arbitrary code", () => {
+it("a route is proposed for an Elixir application's functions, but not for functions that can run arbitrary code", () => {
   const clusters = [
     { id: "billing", port: 1, connected: [{ node: "b1@h", hidden: false }] },
     { id: "shop", port: 2, connected: [] },
@@ -120,9 +120,8 @@ it("a rule is proposed for an Elixir application's functions, but not for functi
   const allow = (target: string, operation = "call") =>
     advise({ cluster: "shop", node: "s@h", count: 1, secondsAgo: 0, operation, target }, clusters).allow;
   expect(allow("Elixir.Billing.Report:get/1")).toEqual({
-    under: "policy",
-    entry:
-      '  - action: allow\n    from: shop\n    to: billing\n    rpc: ["Billing.Report:get/1"]\n    nodes: [b1@h]',
+    under: "routes",
+    entry: '  - from: shop\n    to: billing\n    function: "Billing.Report:get/1"\n    nodes: [b1@h]',
   });
   expect(allow("Elixir.Billing.Report:get/1", "spawn")).toBeUndefined();
   for (const name of ["os:cmd/1", "erlang:apply/3", "Elixir.Code:eval_string/1", "Elixir.System:cmd/2"])

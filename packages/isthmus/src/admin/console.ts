@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The console's files, by URL path. Their folder is next to `src` and `dist`. */
+/** The console's files, by URL path. They are in the `console` folder, next to `src` and `dist`. */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   "/": ["index.html", "text/html; charset=utf-8"],
   "/console.css": ["console.css", "text/css; charset=utf-8"],
@@ -11,8 +11,8 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
 };
 
 /**
- * The Content Security Policy. Node and process names come from peers, so if a bug ever rendered a name as HTML, this
- * policy would stop it from running scripts or loading anything.
+ * The Content Security Policy. Node and process names come from peers. If a bug ever rendered such a name as HTML, this
+ * policy would stop the HTML from running scripts or loading resources.
  */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +

@@ -25,32 +25,36 @@ export const METRICS = {
   isthmus_lease_losses_total: "How often this bridge lost the lease.",
   isthmus_config_info: "The SHA-256 of the configuration in use.",
   isthmus_config_last_reload_successful:
-    "0 if the last reload was refused, which means that a restart would fail.",
+    "0 if the bridge refused the last configuration reload. A restart with that configuration would fail.",
   isthmus_certificate_remaining_seconds:
-    "Time until one of the bridge's certificates expires; negative once it has.",
+    "Seconds until a certificate of the bridge expires. Negative if the certificate has expired.",
   isthmus_certificate_lifetime_seconds: "The certificate's total validity period.",
-  isthmus_log_lines_lost_total: "Log lines that were lost because the disk was full or the reader stopped.",
+  isthmus_log_lines_lost_total:
+    "Log lines that were lost because the disk was full or the log's reader stalled.",
   isthmus_state_saved: "0 while the state file cannot be saved.",
   isthmus_name_nodes:
-    "Connected nodes on which a route's name is registered. The state unknown counts the nodes where the bridge cannot tell.",
+    "Connected nodes on which a route's process name is registered. Nodes that the bridge cannot check are counted with the label state=unknown.",
   isthmus_route_nodes:
-    "The number of nodes of a route or rpc rule in each state. The state says whether a node can take calls.",
+    "The target nodes of a route or rpc rule. The state label says whether these nodes can take calls.",
   isthmus_node_silent: "1 while a connected node has not answered for silent_after_ms.",
-  isthmus_node_calls_in_flight: "Calls to routes and rpc rules that the node has not answered yet.",
-  isthmus_rule_decisions_total: "A rule's decisions since the policy was loaded.",
+  isthmus_node_calls_in_flight:
+    "Calls that were forwarded to the node by a route or rpc rule and are still unanswered.",
+  isthmus_rule_decisions_total: "Signals that a rule has allowed or denied since the policy was loaded.",
   isthmus_denied_total: "Signals that were denied.",
-  isthmus_would_be_denied_total: "Signals that were forwarded only because of policy_mode: log.",
+  isthmus_would_be_denied_total:
+    "Signals that the policy denies, but that were forwarded because policy_mode is log.",
   isthmus_relations: "Open links, monitors and spawn requests between clusters.",
   isthmus_messages_total: "Messages that were forwarded.",
-  isthmus_message_bytes_total: "The size of forwarded messages and of the answers to calls.",
+  isthmus_message_bytes_total: "The total size of forwarded messages and replies.",
   isthmus_call_failures_total:
     "Calls that ended without an answer, or whose function raised an error or exited.",
   isthmus_spans_exported_total: "Spans that the collector has accepted.",
   isthmus_spans_lost_total:
     "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
-  isthmus_pool_bridges: "The bridges of the pool that accept new work, including this one.",
-  isthmus_pool_evictions_total: "How often this bridge has told a node to disconnect a frozen bridge.",
-  isthmus_pool_listed_nodes: "The cluster's nodes on which this bridge is listed.",
+  isthmus_pool_bridges: "Bridges in the pool that accept new work, including this bridge.",
+  isthmus_pool_evictions_total:
+    "How often this bridge has told a node to disconnect another bridge that had stopped responding.",
+  isthmus_pool_listed_nodes: "The cluster's nodes that have this bridge in their list of the pool's bridges.",
   isthmus_pool_seats:
     "Seats that this bridge holds in the cluster. A seat makes one bridge of the pool responsible for forwarding a node's broadcasts.",
   isthmus_mirrors: "Running mirrors.",
@@ -58,20 +62,21 @@ export const METRICS = {
   isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
   isthmus_groups: "Process groups that are exported to another cluster.",
   isthmus_group_members: "Members of the exported groups.",
-  isthmus_group_members_left_out_total: "Members that were left out because of a limit.",
+  isthmus_group_members_left_out_total: "Group members that were not exported because a limit was reached.",
   isthmus_trunk_state: "1 for the trunk's current state, and 0 for the other states.",
-  isthmus_trunk_denied: "1 while NATS permissions keep the two clusters from connecting.",
-  isthmus_trunk_resumptions_total: "How often a session was resumed over a new connection.",
-  isthmus_trunk_losses_total: "Sessions that were lost.",
-  isthmus_trunk_queued_bytes: "Bytes waiting to be acknowledged by the peer (out) or delivered here (in).",
+  isthmus_trunk_denied: "1 while NATS permissions prevent the trunk from connecting.",
+  isthmus_trunk_resumptions_total: "How often a trunk session was resumed over a new connection.",
+  isthmus_trunk_losses_total: "Trunk sessions that were lost.",
+  isthmus_trunk_queued_bytes:
+    "Bytes that the other site has not acknowledged yet (out), or that this bridge has not delivered yet (in).",
   isthmus_trunk_bytes_total: "Bytes transferred in the current session.",
   isthmus_trunk_resent_total: "Frames that were retransmitted in the current session.",
   isthmus_cluster_connections: "The cluster's nodes that are connected to the bridge.",
   isthmus_cluster_slow_nodes: "Nodes with a send backlog of more than 1 MiB.",
   isthmus_cluster_registered: "Whether the bridge's name is registered with epmd.",
   isthmus_cluster_identities:
-    "Nodes of other clusters for which this cluster has received proxy pids or references. Each restart of a node counts as another node.",
-  isthmus_cluster_forwarded_total: "Signals forwarded from the cluster to others.",
+    "Nodes of other clusters whose pids or references the bridge has passed to this cluster. A node that restarts is counted again.",
+  isthmus_cluster_forwarded_total: "Signals forwarded from this cluster to other clusters.",
   isthmus_cluster_undeliverable_total: "Signals from the cluster whose receiving process or node was gone.",
   isthmus_limit_usage: "The fraction of a limit that is in use, from 0 to 1.",
   isthmus_over_limit_total: "Signals denied because of a limit.",
@@ -86,13 +91,13 @@ export const METRICS = {
  */
 export class Metrics {
   readonly #registry = new Registry();
-  /** The metrics that have a value in the current collection. */
+  /** The metrics that have been given a value during the current scrape. */
   readonly #metrics = new Map<string, Counter<string> | Gauge<string>>();
   #traffic: readonly TrafficStatus[] = [];
 
   constructor() {
     collectDefaultMetrics({ register: this.#registry });
-    // prom-client's histogram can only observe individual values, and we already have bucket counts
+    // Built by hand, because prom-client's histogram takes individual values and we only have bucket counts.
     const durations = {
       name: "isthmus_call_duration_seconds",
       help: "Time from a request to its answer, as the bridge sees it.",
@@ -144,7 +149,7 @@ export class Metrics {
       this.#add("isthmus_rule_decisions_total", allowed, { rule, decision: `${would}allowed` });
       this.#add("isthmus_rule_decisions_total", denied, { rule, decision: `${would}denied` });
     }
-    // start counters at 0, because rate() misses the first event of a counter that only appears with that event
+    // Start the counters at 0. Otherwise a counter first appears with the value 1, and rate() misses that event.
     for (const { id: cluster } of bridge.clusters)
       this.#add("isthmus_denied_total", 0, { cluster, name: "(other)", reason: "no route" });
     for (const { count, ...labels } of bridge.deniedBy) this.#add("isthmus_denied_total", count, labels);

@@ -3,7 +3,9 @@ import { writtenName } from "@isthmus/wire";
 import { counted, routeNodes } from "../../console/rates.js";
 import type { DaemonStatus } from "./status.ts";
 
-/** A name is reported only after it has been missing this long, because nodes need a moment to connect and answer. */
+/**
+ * A route's process is reported as missing only after this delay, because nodes need a moment to connect and answer.
+ */
 const NOWHERE_MS = 5_000;
 const DAY_MS = 86_400_000;
 const MAX_NAMES = 20;
@@ -28,11 +30,12 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
   const { refused, file } = configuration;
   if (refused !== undefined)
     problems.push(
-      `At ${refused.at} a reload of ${file} was refused, and a restart would fail. ${refused.reason}`,
+      `At ${refused.at} a reload of ${file} was refused. Restarting the bridge with this file would fail too. ${refused.reason}`,
     );
   for (const { key, validFrom, expires } of certificates) {
     const left = Date.parse(expires) - now;
-    // the same thresholds as in monitoring/alerts.yaml, because some certificates are valid for only a day
+    // Warn 21 days before the expiry, or in the last fifth of a short-lived certificate's lifetime.
+    // monitoring/alerts.yaml uses the same thresholds.
     if (left >= Math.min(21 * DAY_MS, (Date.parse(expires) - Date.parse(validFrom)) / 5)) continue;
     problems.push(`The certificate ${key} ${left < 0 ? "has expired" : "expires soon"} (${expires}).`);
   }
@@ -44,7 +47,7 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
 }
 
 function missing({ from, to, name }: RouteNameStatus): string {
-  return `${from} cannot reach ${writtenName(name)} of ${to}: no connected node of the route has a process of this name.`;
+  return `${from} cannot reach ${writtenName(name)} of ${to}: this name is not registered on any of the route's connected nodes.`;
 }
 
 function functionsWithoutNode({ targets }: BridgeStatus): string[] {
@@ -53,10 +56,10 @@ function functionsWithoutNode({ targets }: BridgeStatus): string[] {
     if (kind !== "function" || states.some((state) => state !== "not ready" && state !== "missing"))
       return [];
     const why = states.includes("not ready")
-      ? "no node has registered the name given in the route's ready key"
+      ? "the process that the route names under 'ready' is not running on any node"
       : states.includes("missing")
-        ? "the other site cannot run it"
-        : "no connected node matches its nodes key";
+        ? "the other site cannot run this function"
+        : "none of the nodes listed under 'nodes' is connected";
     return [`${from} cannot call ${name} in ${to}: ${why}.`];
   });
 }

@@ -6,13 +6,13 @@ import type { DaemonStatus } from "./status.ts";
 export interface Readiness {
   readonly ready: boolean;
   readonly state: DaemonStatus["state"];
-  /** What is missing. Empty when everything is healthy. */
+  /** The problems that were found. Empty when everything is healthy. */
   readonly reasons: readonly UnreadyReason[];
 }
 
 /** One reason why the bridge or a cluster is not healthy. */
 export interface UnreadyReason {
-  /** Missing when the reason concerns the whole bridge. */
+  /** Undefined when the reason concerns the whole bridge. */
   readonly cluster?: string;
   readonly reason: string;
 }
@@ -20,12 +20,12 @@ export interface UnreadyReason {
 /**
  * Computes the answer of `/readyz`.
  *
- * A cluster is healthy when the bridge is registered there and connected to a node. A cluster of another site is
- * healthy when the trunk is up. The bridge is ready when at least one cluster is healthy, so that one unreachable
- * cluster does not take the bridge out of service for the others.
+ * A local cluster is healthy when the bridge is registered with its epmd and connected to one of its nodes. A cluster
+ * at another site is healthy when the trunk is up. One healthy cluster is enough for the bridge to be ready. That way,
+ * an unreachable cluster does not take the bridge out of service for the other clusters.
  *
  * A standby is ready once the lease service has accepted it, because only then can it take over. A bridge in a pool
- * also waits until the pool reports it as ready, because a rolling upgrade stops the next bridge as soon as this one is
+ * must also be ready according to the pool, because a rolling upgrade stops the next bridge as soon as this bridge is
  * ready.
  * @param only if given, only this cluster is considered
  */

@@ -30,7 +30,7 @@ export interface AdminOptions {
   readonly status: () => DaemonStatus;
   /** @param cluster if given, only this cluster is considered */
   readonly readiness: (status: DaemonStatus, cluster?: string) => Readiness;
-  /** @default no taps */
+  /** Starts a tap for a `/tap` request. @default taps are not available */
   readonly tap?: StartTap;
   readonly logger: Logger;
 }
@@ -100,8 +100,8 @@ export async function startAdmin(given: AdminOptions): Promise<Admin> {
 }
 
 /**
- * Caches the result of `make` for ten times as long as it took to compute, so that a flood of requests cannot take most of the
- * CPU time.
+ * Caches the result of `make`. A result is kept for ten times as long as `make` took, which limits the CPU time that a
+ * flood of requests can use.
  */
 function cached<T>(make: () => T): () => T {
   let last: readonly [T] | undefined;
@@ -117,7 +117,7 @@ function cached<T>(make: () => T): () => T {
   };
 }
 
-/** @param isOwner whether only the user who owns this process can connect */
+/** @param isOwner true if this server listens on the Unix socket, which only the process's user can open */
 function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket>, isOwner: boolean): Server {
   const server = createServer({
     maxHeaderSize: MAX_HEADER_BYTES,
@@ -136,7 +136,7 @@ function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket
       else respond(response, text(500, "internal error"));
     }
   };
-  // `onlyRequest` makes Node.js deliver every request as an "upgrade" event. Only Bun and Deno emit "request".
+  // On Node.js, `onlyRequest` turns every request into an "upgrade" event, so this listener is only for Bun and Deno.
   server.on("request", reply);
   server.on("upgrade", (request: IncomingMessage, socket: Socket) => {
     const response = new ServerResponse(request);
@@ -170,7 +170,7 @@ async function listen(server: Server, at: { host: string; port: number } | { pat
 
 /** Listens on a Unix socket that only its owner can open. */
 async function listenPrivately(server: Server, path: string): Promise<void> {
-  // a crash leaves the socket file behind with nobody listening
+  // After a crash, the socket file still exists. Connect to it to find out whether it is stale.
   const before = connect(path);
   const isStale = await once(before, "connect").then(
     () => false,
@@ -179,8 +179,8 @@ async function listenPrivately(server: Server, path: string): Promise<void> {
   before.destroy();
   // a regular file refuses connections too, and must not be deleted
   if (isStale && lstatSync(path).isSocket()) unlinkSync(path);
-  // Set the umask instead of calling chmod later, so that other users never have access. `listen` creates the file
-  // synchronously.
+  // Use the umask, because a later chmod would leave a moment in which other users can connect. `listen` creates the
+  // file synchronously, so the umask can be restored right away.
   const mask = process.umask(0o177);
   const listening = listen(server, { path });
   process.umask(mask);
@@ -198,7 +198,7 @@ async function answer(
   const host = hostOf(headers);
   if (!isTrustedHost(host, options.hosts)) {
     const problem = `The admin server does not accept the host name ${host}.`;
-    return text(421, `${problem} Use its address, or add the name to admin.hosts.`);
+    return text(421, `${problem} Use the server's IP address, or add the host name to admin.hosts.`);
   }
   if (method !== "GET" && method !== "HEAD") return text(405, "Use GET or HEAD.", { allow: "GET, HEAD" });
   const [path = "", search] = url.split("?", 2);
@@ -209,7 +209,8 @@ async function answer(
     return json(readiness.ready ? 200 : 503, readiness);
   }
   if (path === "/tap" && method === "GET") {
-    // Browsers do not let a page from another origin send this header, so such a page cannot exhaust the limit on taps.
+    // Requiring a custom header keeps web pages from using up the taps, because browsers do not send such a header
+    // across origins.
     if (headers["x-isthmus"] !== "tap")
       return text(403, "Use isthmus tap, or send the header x-isthmus: tap.");
     const { bridge } = options.status();
@@ -231,8 +232,8 @@ function hostOf({ host }: IncomingMessage["headers"]): string | undefined {
 }
 
 /**
- * Protects against DNS rebinding: a web page can let its own host name resolve to this address and read the answers. Browsers
- * always send the `Host` header.
+ * Checks the `Host` header to prevent DNS rebinding. In that attack, a web page points its own host name at this
+ * address in order to read the responses. Browsers always send the header, so a request without it is safe.
  */
 function isTrustedHost(host: string | undefined, hosts: readonly string[] = []): boolean {
   return (

@@ -25,7 +25,7 @@ export interface DaemonStatus {
     readonly file: string;
     /** The SHA-256 of the active configuration's text, as `sha256sum` prints it. */
     readonly digest: string;
-    /** The last reload, if it failed. */
+    /** The most recent reload if it failed, and otherwise undefined. */
     readonly refused: RefusedReload | undefined;
   };
   readonly certificates: readonly CertificateStatus[];

@@ -2,10 +2,13 @@ import type { ServerResponse } from "node:http";
 import type { BridgeStatus, TapOptions } from "@isthmus/bridge";
 import { registeredName } from "@isthmus/wire";
 
-/** Starts a tap of the running bridge. @returns a function that stops it, or undefined if no bridge is running */
+/**
+ * Starts a tap, which reports the messages that cross the running bridge.
+ * @returns a function that stops the tap, or undefined if no bridge is running
+ */
 export type StartTap = (options: TapOptions) => (() => void) | undefined;
 
-/** Concurrent taps are limited, because each one decodes messages. */
+/** Concurrent taps are limited, because each tap decodes messages. */
 const MAX_TAPS = 4;
 const open = new Set<ServerResponse>();
 
@@ -29,7 +32,7 @@ export function streamTap(
   // `orders` and `:orders` are the same name, so find the spelling that the route uses.
   const name = asked && names.find((one) => registeredName(one) === registeredName(asked));
   if (asked !== undefined && name === undefined)
-    return `No route exports ${JSON.stringify(asked)} of ${to} to ${from}. Use ${names.join(", ") || "a name that is listed under routes"}.`;
+    return `There is no route ${from} -> ${to} for ${JSON.stringify(asked)}. Use ${names.join(", ") || "a name that is listed under routes"}.`;
   if (open.size >= MAX_TAPS)
     return `${MAX_TAPS} taps are already running, which is the limit. Stop one of them.`;
   const stop = start({

@@ -11,7 +11,8 @@ import { type Asked, askCluster, type ClusterReport } from "./connect/nodes.ts";
 import { type Line, tryLease, trySites } from "./connect/services.ts";
 
 /**
- * The check starts no bridge and does not use the bridge's node names, so it is safe to run next to a running bridge.
+ * Runs `isthmus check --connect`. This is safe next to a running bridge, because the check neither starts a bridge nor
+ * uses the bridge's node names.
  * @returns the report, and whether everything was found
  */
 export async function checkConnections(config: BridgeConfig): Promise<{ text: string; complete: boolean }> {
@@ -67,7 +68,7 @@ export function reasonOf(
   const cluster = clusters[id]!;
   const why =
     code === "HANDSHAKE_NOT_ALLOWED" && !isRemote(cluster)
-      ? `The node accepts only certain names (net_kernel:allow/1), and this check connects under a temporary one. Make sure that ${cluster.node} is allowed there.`
+      ? `The node accepts only certain names (net_kernel:allow/1), and this check connects under a temporary name. Make sure that the node accepts ${cluster.node}.`
       : message;
   return `${why} (${code})`;
 }
@@ -83,8 +84,9 @@ function needLine(need: Need, asked: readonly Asked[], { clusters }: BridgeConfi
   if (found.size > 0 && !(need.onEveryNode && missing.length > 0))
     return { text: `${title}: ${kind === "process" ? "runs" : "exists"} on ${[...found].join(", ")}` };
   if (need.clusters.some((id) => isRemote(clusters[id]!)))
-    return { text: `${title}: not tried, because only the other site's bridge can look for it` };
-  if (answers.length === 0) return { text: `${title}: none of its nodes could be reached`, failed: true };
+    return { text: `${title}: not tried, because only the other site's bridge can look for this ${kind}` };
+  if (answers.length === 0)
+    return { text: `${title}: none of the target nodes could be reached`, failed: true };
   const hint = missing.find((one) => one.hint !== undefined)?.hint;
   const text = `${title}: there is no such ${kind} on ${missing.map(({ node }) => node).join(", ")}.`;
   return kind === "process"
@@ -110,7 +112,7 @@ function unmatchedPatterns(
     const wanted = pattern(text);
     const matches = (node: string): boolean => wanted.matches(node);
     const nodes = clusters.flatMap((cluster) => cluster.nodes);
-    // We do not know the nodes of another site, so we cannot tell that a pattern matches none of them.
+    // Skip patterns for a cluster at another site, because we do not know that cluster's nodes.
     if (clusters.length < ids.length || nodes.some(matches)) return [];
     const peer = clusters.flatMap(({ asked }) => asked.flatMap(({ peers = [] }) => peers)).find(matches);
     if (peer !== undefined)
@@ -151,7 +153,7 @@ function unmatchedPatterns(
   ];
 }
 
-/** One line for each `pg` scope that none of a cluster's reachable nodes runs. */
+/** Returns a report line for each `pg` scope that none of a cluster's reachable nodes runs. */
 export function missingScopes(groups: readonly GroupOptions[], asked: readonly Asked[]): string[] {
   const lines = groups.flatMap(({ from, to, scope = "pg" }) =>
     [from, to].flatMap((id) => {

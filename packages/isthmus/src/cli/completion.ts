@@ -1,6 +1,9 @@
 import type { Command } from "commander";
 
-/** The subcommands and their flags, without apostrophes, which would end a quoted string in the shell. */
+/**
+ * Lists the subcommands and their flags. Apostrophes are removed from the text, because they would end a quoted string
+ * in the shell.
+ */
 function commandsOf(program: Command) {
   return program.commands.map((command) => ({
     name: command.name(),

@@ -102,7 +102,7 @@ function describeTraffic(bridge: BridgeStatus): string[] {
   for (const { rule, mode, allowed, denied: count } of rules)
     lines.push(
       mode === "log"
-        ? `  ${rule}: would have allowed ${allowed}, denied ${count}`
+        ? `  ${rule}: would have allowed ${allowed} and denied ${count}`
         : `  ${rule}: ${allowed} allowed, ${count} denied`,
     );
   return [...lines, ...describeShared(bridge)];
@@ -127,7 +127,7 @@ function placesOf({ nodes, unknown }: BridgeStatus["names"][number]): string {
   return where.length === 0 ? "on no connected node" : listed(where);
 }
 
-/** Describes the groups and mirrored nodes that each cluster sees from other clusters. */
+/** Describes the process groups and mirrored nodes that are shared between clusters. */
 export function describeShared({ groups, mirrors }: BridgeStatus): string[] {
   const lines: string[] = [];
   for (const { from, to, shared, members, leftOut, withoutScope, ...entry } of groups) {
@@ -139,7 +139,7 @@ export function describeShared({ groups, mirrors }: BridgeStatus): string[] {
   }
   for (const { from, to, name, of, port, missing } of mirrors.slice(0, MAX_NODES)) {
     const place = port === undefined ? "not started" : port === 0 ? "without a port" : `port ${port}`;
-    lines.push(`  mirrors     ${name} in ${from} is ${of} of ${to}, ${place}`);
+    lines.push(`  mirrors     ${name} in ${from} stands for ${of} in ${to}, ${place}`);
     if (missing.length > 0) lines.push(`  missing     ${listed(missing.map(failure))}`);
   }
   if (mirrors.length > MAX_NODES) lines.push(`  mirrors     and ${mirrors.length - MAX_NODES} more`);

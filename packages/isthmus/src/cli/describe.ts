@@ -18,10 +18,16 @@ import { sharedGroups } from "../../console/rates.js";
 import type { BridgeConfig } from "../config/config.ts";
 import { describeWarnings } from "../config/problem.ts";
 
-/** The text of `isthmus check`: the bridge's node in each cluster, the nodes that it dials, and the names that it exports. */
+type DeniedRoutes = ReturnType<typeof deniedRoutes<AnyRouteOptions>>;
+
+/**
+ * Builds the text of `isthmus check`. For each cluster, it shows the bridge's node, the nodes that the bridge connects
+ * to, and the routes.
+ */
 export function describeConfig(written: BridgeConfig): string {
   const config = withImplied(written);
-  const clusters = Object.keys(config.clusters).map((id) => describeCluster(config, id).join("\n"));
+  const denied = deniedRoutes(config);
+  const clusters = Object.keys(config.clusters).map((id) => describeCluster(config, id, denied).join("\n"));
   return [
     ...clusters,
     ...describeOperation(config),
@@ -33,9 +39,10 @@ export function describeConfig(written: BridgeConfig): string {
 /** Lists the policy's rules in the order in which they are evaluated. */
 function describePolicy({ policy, policyMode }: BridgeConfig): string[] {
   if (policy.length === 0 && policyMode === "enforce") return [];
-  const mode = policyMode === "log" ? ", mode log: denied signals are forwarded and logged" : "";
+  const mode =
+    policyMode === "log" ? ". Because policy_mode is log, denied signals are logged but still forwarded" : "";
   const rules = policy.map((rule, i) => `  ${describeRule(rule, i)}`);
-  return [[`policy, the first rule that matches decides${mode}`, ...rules].join("\n")];
+  return [[`policy: the first matching rule applies${mode}`, ...rules].join("\n")];
 }
 
 /** Formats a rule as a single line. */
@@ -60,22 +67,22 @@ function describeRule(rule: PolicyRule, i: number): string {
     toNodes && `to nodes ${list(toNodes)}`,
     nodes && `run on ${list(nodes)}`,
     rule.funs && "funs allowed",
-    rule.records && "records as tuples for older releases",
+    rule.records && "native records are converted to tuples for older OTP releases",
     rule.maxBytes && `at most ${rule.maxBytes} bytes`,
     rule.rate && `at most ${rule.rate.perSecond} per second, in bursts of up to ${rule.rate.burst}`,
-    rule.mode === "log" && "mode log: its decision is only logged, and later rules decide",
+    rule.mode === "log" && "mode log (this rule only logs, and later rules decide)",
     rule.audit && "logged",
     rule.trace && "with trace tokens",
   ];
   return parts.filter(Boolean).join("; ");
 }
 
-function describeCluster(config: BridgeConfig, id: string): string[] {
+function describeCluster(config: BridgeConfig, id: string, denied: DeniedRoutes): string[] {
   const cluster = config.clusters[id]!;
   return [
     `cluster ${id}`,
     ...(isRemote(cluster) ? describeRemote(config, id, cluster) : describeOwn(config, id, cluster)),
-    ...describeUse(config, id, isRemote(cluster) ? undefined : cluster.node),
+    ...describeUse(config, id, isRemote(cluster) ? undefined : cluster.node, denied),
   ];
 }
 
@@ -87,8 +94,11 @@ function describeRemote(
   const { site, as = id } = far;
   const joins = far.joins ?? Object.keys(clusters).find((other) => !isRemote(clusters[other]!));
   const ways = addresses.get(site) ?? [];
-  const reached = ways.length === 0 ? "which connects to this one" : `reached by ${ways.join(", ")}`;
-  return [`  is           ${as} of site ${site}, ${reached}`, `  is joined    with ${joins}`];
+  const reached = ways.length === 0 ? "which opens the connection" : `reached through ${ways.join(", ")}`;
+  return [
+    `  is           the cluster ${as} at site ${site}, ${reached}`,
+    `  joins        the local cluster ${joins}`,
+  ];
 }
 
 function describeOwn(config: BridgeConfig, id: string, cluster: OwnClusterOptions): string[] {
@@ -97,30 +107,30 @@ function describeOwn(config: BridgeConfig, id: string, cluster: OwnClusterOption
   const found = Array.from(
     config.strategies.get(id) ?? [],
     ([topology, strategy]) =>
-      `what ${strategy} finds${topology === strategy || topology === "discovery" ? "" : ` (${topology})`}`,
+      `the nodes that ${strategy} finds${topology === strategy || topology === "discovery" ? "" : ` (${topology})`}`,
   );
   const whom = [...dialled, ...found];
   const where = `${listen?.host ?? "all addresses"}, ${listen?.port ? `port ${listen.port}` : "any free port"}`;
   const registered =
     epmd === false || epmd === undefined
-      ? "with no epmd: nodes of the cluster cannot look up its port"
-      : `with the epmd at ${epmd.host}:${epmd.port}${EMBEDDED[embeddedEpmd ?? "never"]}`;
+      ? "none, so the cluster's nodes cannot look up the bridge's port"
+      : `${epmd.host}:${epmd.port}${EMBEDDED[embeddedEpmd ?? "never"]}`;
   const lines = [
-    `  is           ${node}, a hidden node, on ${where}${tls === undefined ? "" : ", over TLS"}`,
+    `  bridge node  ${node} (hidden), listening on ${where}${tls === undefined ? "" : ", over TLS"}`,
     ...(node.startsWith("remsh")
       ? []
       : [
-          `  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh`,
+          `  note         libring and Swarm treat the bridge as a cluster member. If you use these libraries, choose a node name that starts with remsh`,
         ]),
-    `  registers    ${registered}`,
-    `  dials        ${whom.length === 0 ? "no node: nodes of the cluster must connect to it" : whom.join(", ")}`,
+    `  epmd         ${registered}`,
+    `  dials        ${whom.length === 0 ? "no node, so the cluster's nodes must connect to the bridge" : whom.join(", ")}`,
   ];
   return lines;
 }
 
-/** Describes the names that the nodes of cluster `to` have in cluster `from`. */
+/** Describes how the mirrors are named, that is, how the nodes of cluster `to` appear in cluster `from`. */
 function describeNames({ pairs }: BridgeConfig, { from, to, as }: MirrorOptions): string {
-  if (as === undefined) return "under their own names at the bridge's host";
+  if (as === undefined) return "under their own names, with the bridge's host after the @";
   if (as !== "{name}@{host}") return `as ${as}`;
   const isListed = pairs.some(
     ({ clusters, visible }) => visible === true && clusters.includes(from) && clusters.includes(to),
@@ -128,11 +138,18 @@ function describeNames({ pairs }: BridgeConfig, { from, to, as }: MirrorOptions)
   return `under their own names, ${isListed ? "in Node.list()" : "as hidden nodes"}`;
 }
 
-/** The names, nodes and groups of other clusters that a cluster may use. `node` is the bridge's node there, if it has one. */
-function describeUse(config: BridgeConfig, id: string, node: string | undefined): string[] {
+/**
+ * Describes the routes, mirrors and groups through which cluster `id` reaches other clusters.
+ * @param node the bridge's node name in cluster `id`, or undefined if the cluster is at another site
+ */
+function describeUse(
+  config: BridgeConfig,
+  id: string,
+  node: string | undefined,
+  denied: DeniedRoutes,
+): string[] {
   const { clusters, routes, mirrors, groups } = config;
   const lines: string[] = [];
-  const denied = deniedRoutes(config);
   for (const route of routes) {
     const { from, as, to, nodes = [], balance } = route;
     const name = route.function ?? route.name;
@@ -144,14 +161,14 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     }
     const denials = Array.from(messages, ([message, rule]) => `${message} (${rule})`);
     const but = denials.length === 0 ? "" : `, but not ${denials.join(", ")}`;
-    const choice = nodes.length > 1 ? `, ${BALANCE[balance ?? "first_up"]}` : "";
+    const choice = nodes.length > 1 ? ` (${BALANCE[balance ?? "first_up"]})` : "";
     const where = isRemote(clusters[to]!)
       ? "on a node that the other site's bridge chooses"
       : `on ${nodes.join(", ")}${choice}`;
     const verb = route.function === undefined ? "may use " : "may call";
     lines.push(`  ${verb}     ${name} of ${to}${but}${renamed(name, as)}, ${where}${describeChoice(route)}`);
     if (route.function !== undefined) {
-      lines.push(`                 pids that are passed or returned can be used in both directions`);
+      lines.push(`                 both clusters may use the pids in the arguments and results`);
       continue;
     }
     const exported = registeredName(as ?? name);
@@ -162,18 +179,20 @@ function describeUse(config: BridgeConfig, id: string, node: string | undefined)
     const { from, to, nodes, ports, max } = mirror;
     if (from !== id) continue;
     const which = nodes === undefined ? "the nodes" : `the nodes ${nodes.join(", ")}`;
-    const at = ports === undefined ? "" : `, on the ports ${ports.from} to ${ports.to}`;
+    const at = ports === undefined ? "" : `, on ports ${ports.from} to ${ports.to}`;
     lines.push(
-      `  sees         ${which} of ${to} ${describeNames(config, mirror)}${at}, at most ${max ?? DEFAULT_MAX_MIRRORS}`,
+      `  sees         ${which} of ${to} ${describeNames(config, mirror)}${at} (node limit: ${max ?? DEFAULT_MAX_MIRRORS})`,
     );
   }
   for (const { from, to, scope = "pg", groups: patterns, mode = "members" } of groups) {
     if (from !== id) continue;
     lines.push(
-      `  sees         ${MODE[mode]} of the groups ${sharedGroups({ scope, groups: patterns })} of ${to}`,
+      `  sees         the groups ${sharedGroups({ scope, groups: patterns })} of ${to}, ${MODE[mode]}`,
     );
   }
-  return lines.length === 0 ? ["  may use      nothing of the other clusters"] : lines;
+  return lines.length === 0
+    ? ["  has          no routes, mirrors or groups that give it access to other clusters"]
+    : lines;
 }
 
 function describeChoice({ ready, priority, weight }: AnyRouteOptions): string {
@@ -208,7 +227,7 @@ function poolCalls(exported: string): string[] {
   ];
 }
 
-/** The trunk, and the settings of the bridge process itself. */
+/** Describes the trunk and the settings of the bridge process itself. */
 function describeOperation({
   trunk,
   addresses,
@@ -238,7 +257,7 @@ function describeOperation({
   const process = [
     availability && `  is active    while it holds the lease ${availability.name} (${availability.lease})`,
     pool && "  is active    together with the other bridges of its pool",
-    admin && `  serves       its state at http://${admin.host}:${admin.port}`,
+    admin && `  serves       status and metrics at http://${admin.host}:${admin.port}`,
     tracing &&
       `  traces       ${Number(((tracing.sample ?? DEFAULT_SAMPLE) * 100).toPrecision(6))} % of the calls, ${tracing.otlp ? `to ${new URL(tracing.otlp.url).origin}` : "for the console only"}`,
     stateFile && `  state file   ${stateFile}`,
@@ -250,15 +269,18 @@ function describeOperation({
 }
 
 const EMBEDDED = {
-  auto: ", or starts one if none runs",
-  always: ", which it starts itself",
+  auto: " (the bridge starts its own epmd if no epmd is running there)",
+  always: " (started by the bridge)",
   never: "",
 } as const;
 
 const BALANCE = {
-  first_up: "the first that is up",
-  round_robin: "in turn",
-  least_busy: "the least busy",
+  first_up: "the bridge uses the first node that is up",
+  round_robin: "the bridge uses the nodes in turn",
+  least_busy: "the bridge uses the least busy node",
 } as const;
 
-const MODE = { members: "the members", fan_out: "one process for all members" } as const;
+const MODE = {
+  members: "with their individual members",
+  fan_out: "each as a single process that forwards messages to all members",
+} as const;

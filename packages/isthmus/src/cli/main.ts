@@ -11,9 +11,9 @@ const EXAMPLES = `
 Examples:
   isthmus init shop1@10.0.0.11 billing1@10.1.0.11
                                  print a starter configuration for two clusters
-  isthmus check isthmus.yaml     list the file's problems, or describe what it does
+  isthmus check isthmus.yaml     validate the file and summarize the configuration
   isthmus check isthmus.yaml --connect
-                                 also test the nodes, routes, sites and lease that it uses
+                                 also test the nodes, routes, sites and lease that the file names
   isthmus check isthmus.yaml --explain "shop -> billing call orders"
                                  show which rule allows or denies this call
   isthmus run isthmus.yaml       link the clusters until SIGTERM
@@ -71,9 +71,12 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/run.ts")).run));
   program
     .command("check")
-    .description("list the problems of an isthmus.yaml or form.yaml, or describe what it does")
+    .description("validate an isthmus.yaml or form.yaml, and summarize the configuration")
     .addArgument(config)
-    .option("--explain <question>", 'show which rule decides, for example "shop -> billing call orders"')
+    .option(
+      "--explain <question>",
+      'show which rule allows or denies a request such as "shop -> billing call orders"',
+    )
     .option(
       "--connect",
       "also check that the nodes, processes, functions, sites and lease service in the file can be reached",
@@ -112,7 +115,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .addOption(adminUrl())
     .option(
       "--socket <path>",
-      "connect to the bridge's admin.socket, which shows the values in messages and not only their shape",
+      "path of the bridge's admin.socket; without it, messages are shown with their values hidden",
     )
     .option("--elixir", "print terms in Elixir syntax")
     .option("--json", "print JSON lines")
@@ -128,7 +131,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .description("connect the local BEAM node to the nodes that discovery finds, until SIGTERM or SIGINT")
     .argument(
       "[config]",
-      "configuration file (default: form.yaml, or else the environment variables RELEASE_* and LIBCLUSTER_* or DNS_CLUSTER_QUERY)",
+      "configuration file (default: form.yaml). Without a file, the settings come from environment variables such as RELEASE_NODE and DNS_CLUSTER_QUERY",
     )
     .option("--dry-run", "list the nodes that would be connected, without connecting them")
     .option("--once", "exit when all nodes are connected, or with status 1 after the timeout")
@@ -150,7 +153,7 @@ export async function main(args: readonly string[]): Promise<number> {
     .description("convert an application's libcluster or dns_cluster configuration to a form.yaml")
     .argument("[file]", "a project's folder, or one of its configuration files", "config/runtime.exs")
     .option("--env <name=value>", "set an environment variable that the topologies depend on", collect, [])
-    .option("--node <name>", "ask this running node instead of reading a file", plainNodeName)
+    .option("--node <name>", "read the configuration from this running node instead of a file", plainNodeName)
     .addOption(cookieFile())
     .option("--out <file>", "file to write (default: standard output)")
     .action(runs(async () => (await import("./commands/convert.ts")).convert));
@@ -159,11 +162,11 @@ export async function main(args: readonly string[]): Promise<number> {
     .description("print TypeScript types for the functions of compiled Elixir and Erlang modules")
     .argument(
       "<sources...>",
-      ".beam files or folders that contain them; with --node, application or module names",
+      ".beam files, or folders of .beam files. With --node, give application or module names instead",
     )
-    .option("--node <name>", "ask this running node instead of reading files", plainNodeName)
+    .option("--node <name>", "read the modules from this running node instead of from files", plainNodeName)
     .addOption(cookieFile())
-    .option("--lib <folders...>", "folders with other applications whose types are referenced")
+    .option("--lib <folders...>", "folders of dependencies whose types your modules use")
     .addOption(
       new Option("--profile <profile>", "the profile option that you pass to @isthmus/client")
         .choices(["elixir", "erlang"])
@@ -175,12 +178,12 @@ export async function main(args: readonly string[]): Promise<number> {
     .description("inspect the nodes of two clusters and print a starter configuration")
     .argument(
       "<nodes...>",
-      "node names, or CLUSTER=NODE; the cookie of the cluster shop is read from SHOP_COOKIE",
+      "node names, each written as NODE or CLUSTER=NODE. A cluster named shop takes its cookie from SHOP_COOKIE",
     )
     .addOption(nodePort())
     .action(runs(async () => (await import("./commands/init.ts")).init));
   withNodeAccess(program.command("ping"))
-    .description("connect to a node, or explain why that fails")
+    .description("connect to a node, or explain why the connection fails")
     .argument("<node>", "node name", plainNodeName)
     .action(runs(async () => (await import("./commands/call.ts")).ping));
   withNodeAccess(program.command("call"))
@@ -204,14 +207,14 @@ export async function main(args: readonly string[]): Promise<number> {
     .option("--skip <cases>", "skip these cases or sections", collect)
     .option("--slow", "also run the cases that wait for the node's timers")
     .option("--dangerous", "also run the cases that are known to crash some nodes")
-    .option("--bytes", "print the bytes of all cases, not only of failed ones")
+    .option("--bytes", "print the exchanged bytes for every case (default: only for failed cases)")
     .option("--json", "print a line of JSON for each node")
     .addOption(
       new Option("--markdown", "print a table with a column for each node").conflicts(["json", "list"]),
     )
     .option(
       "--tick-time <seconds>",
-      "net_ticktime of a node that is not a BEAM",
+      "the node's net_ticktime, if the node is not a BEAM",
       upTo(3600, "a number of seconds"),
       60,
     )
@@ -219,14 +222,18 @@ export async function main(args: readonly string[]): Promise<number> {
     .action(runs(async () => (await import("./commands/conform.ts")).conform));
   program
     .command("explain")
-    .description("explain an error code, a key, a strategy, a log message, a metric or an exit reason")
+    .description(
+      "explain an error code, a configuration key, a strategy, a log message, a metric or an exit reason",
+    )
     .argument("<topic...>", "for example EPMD_UNREACHABLE, routes, etcd, signal denied or noproc")
     .action(runs(async () => (await import("./commands/explain.ts")).explainTopic));
   program
     .command("schema")
     .description("print the JSON schema of the configuration, for editors")
     .addArgument(
-      new Argument("[command]", "the command that reads the file").choices(["run", "form"]).default("run"),
+      new Argument("[command]", "the command whose configuration the schema describes")
+        .choices(["run", "form"])
+        .default("run"),
     )
     .action(async (command: "run" | "form") => {
       const { jsonSchema } = await import("../config/json-schema.ts");
@@ -253,7 +260,8 @@ export async function main(args: readonly string[]): Promise<number> {
     const text = errorText(error).split("\n").map(printable).join("\n");
     console.error(`isthmus: ${text}\n${readMore(topicsOf(error))}`.trimEnd());
     const failed = exitStatus(error.code);
-    // An open handle must not keep a failed process alive, or a supervisor would never restart it.
+    // Force the exit after a failure. An open handle could keep the process alive, and then its service manager would
+    // never restart it.
     if (process.stdout.writableLength === 0) exitSoon(failed);
     return failed;
   }
@@ -263,13 +271,16 @@ export async function main(args: readonly string[]): Promise<number> {
 function withNodeAccess(command: Command): Command {
   return command
     .addOption(cookieFile())
-    .option("--host <host>", "the node's address (default: the host in its name)")
+    .option("--host <host>", "the node's address (default: the host part of the node name)")
     .addOption(nodePort())
     .addOption(epmdPort())
     .option("--tls-ca <file>", "connect over TLS, and trust the CA certificates in this PEM file")
     .option("--tls-cert <file>", "client certificate, if the node requires one")
-    .option("--tls-key <file>", "the certificate's private key (default: the key in --tls-cert)")
-    .option("--tls-server-name <name>", "name in the node's certificate (default: the host in its name)")
+    .option("--tls-key <file>", "the certificate's private key (default: read from the --tls-cert file)")
+    .option(
+      "--tls-server-name <name>",
+      "name to expect in the node's certificate (default: the host part of the node name)",
+    )
     .hook("preAction", () => {
       const { tlsCa, tlsCert, tlsKey, tlsServerName } = command.opts();
       if (tlsCa === undefined && (tlsCert ?? tlsKey ?? tlsServerName) !== undefined)
@@ -304,7 +315,7 @@ function logLevel(): Option {
 }
 
 function logFormat(): Option {
-  const meaning = "overrides log.format; auto means pretty on a terminal and JSON elsewhere";
+  const meaning = "overrides log.format (auto chooses pretty on a terminal, and json otherwise)";
   return new Option("--log-format <format>", meaning).choices(["auto", "json", "pretty"]);
 }
 

@@ -15,7 +15,7 @@ export interface AccessOptions {
   readonly tlsServerName?: string;
 }
 
-/** Finds a node at `--port`, or else by asking epmd. */
+/** Returns a resolver that uses `--port` if it is given, and asks epmd otherwise. */
 export function resolverOf({ host, port, epmdPort }: AccessOptions): NodeResolver {
   const resolver =
     port === undefined
@@ -25,7 +25,7 @@ export function resolverOf({ host, port, epmdPort }: AccessOptions): NodeResolve
 }
 
 /**
- * Reads the files of the `--tls-*` flags.
+ * Reads the files that are given in the `--tls-*` flags.
  * @throws IsthmusError `TLS_OPTIONS_INVALID`
  */
 export function tlsOf({ tlsCa, tlsCert, tlsKey, tlsServerName }: AccessOptions): TlsSide | undefined {

@@ -6,7 +6,7 @@ const LINGER_MS = 1000;
 
 /**
  * Waits for SIGTERM or SIGINT and then shuts down. A second signal exits at once.
- * @param shutDown returns undefined if nothing has started yet, in which case the process exits at once
+ * @param shutDown performs the shutdown. If nothing has started yet, it returns undefined and the process exits at once
  * @returns the exit status
  */
 export function waitForShutdownSignal(

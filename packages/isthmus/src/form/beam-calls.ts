@@ -6,7 +6,7 @@ import { nameProblem } from "./name-problem.ts";
 
 /** Properties of the local BEAM node that are constant while it runs. */
 export interface BeamFacts {
-  /** Its OTP release. */
+  /** The node's OTP release. */
   readonly release: number;
   /**
    * Whether `global` prevents overlapping partitions (`prevent_overlapping_partitions`, since OTP 25). If so, closing
@@ -24,8 +24,8 @@ const CHANGED = atom("changed");
 const SIGNAL = atom("signal");
 
 /**
- * Calls to the local BEAM node through `erpc` or `rpc`. They only use functions that every OTP release has, and load no
- * code.
+ * Calls to the local BEAM node through `erpc` or `rpc`. The calls use only OTP's own functions, so no code has to be
+ * loaded onto the node.
  */
 export class BeamCalls {
   readonly #hidden: HiddenNode;
@@ -44,7 +44,7 @@ export class BeamCalls {
     this.node = node;
   }
 
-  /** Lists the node's visible and hidden connections, except the one to our own node. @throws IsthmusError */
+  /** Lists the node's visible and hidden connections, except the connection to our own node. @throws IsthmusError */
   async connected(signal: AbortSignal): Promise<string[]> {
     const names = nodeNames(await this.#call(signal, ASK_MS, "erlang", "nodes", [atom("connected")]));
     if (names === undefined) throw this.#unexpected("erlang:nodes/1");
@@ -61,8 +61,8 @@ export class BeamCalls {
     const release = Number(charlist(otp));
     if (!Number.isInteger(release)) throw this.#unexpected("erlang:system_info/1");
     const off = (name: string): boolean => setting(kernel, name) === false;
-    // Before OTP 25 this was the flag `-connect_all false`, which later releases still accept. It is returned as {ok,
-    // [["false"]]}.
+    // Before OTP 25, this setting was the flag `-connect_all false`, which later releases still accept. The node
+    // reports the flag as `{ok, [["false"]]}`.
     const flagged =
       flag instanceof Tuple && Array.isArray(flag.elements[1])
         ? flag.elements[1].some((values) => Array.isArray(values) && charlist(values[0]) === "false")
@@ -79,7 +79,7 @@ export class BeamCalls {
     const problem = await nameProblem(this.node, peer, signal, this.#epmdPort);
     throw isthmusError(
       "PEER_UNREACHABLE",
-      `${this.node} could not connect to ${peer}. ${problem ?? `On the host of ${this.node}, check that the name resolves, that epmd and the port of ${peer} can be reached, and that both nodes have the same cookie.`}`,
+      `${this.node} could not connect to ${peer}. ${problem ?? `On the host of ${this.node}, check that the host name of ${peer} resolves, and that its epmd and distribution port can be reached. Also check that both nodes have the same cookie.`}`,
       { context: { node: peer } },
     );
   }
@@ -90,8 +90,8 @@ export class BeamCalls {
   }
 
   /**
-   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) notifies them, so that they stay connected to
-   * each other.
+   * Disconnects from all visible nodes. `global:disconnect()` (OTP 25.1) tells those nodes that the disconnect is
+   * deliberate, so they stay connected to each other.
    * @throws IsthmusError
    */
   async leave(signal: AbortSignal): Promise<void> {
@@ -112,9 +112,9 @@ export class BeamCalls {
   }
 
   /**
-   * Resolves at the next node event (up or down, hidden or visible) of the local node. A process on that node
-   * subscribes to node events, hibernates, and exits at the first event. Losing our connection is such an event, so the
-   * process never leaks.
+   * Resolves at the local node's next `nodeup` or `nodedown` event, including events for hidden nodes. It spawns a
+   * process on the local node that subscribes to these events and exits at the first event. The process cannot leak,
+   * because losing our connection also causes a `nodedown`.
    * @returns false when the local node cannot run this process, in which case the caller must poll
    */
   async changed(signal: AbortSignal): Promise<boolean> {

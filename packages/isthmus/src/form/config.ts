@@ -32,14 +32,14 @@ import { isthmusError } from "../errors.ts";
 import type { LogOptions } from "../log.ts";
 import { releaseHost, withReleaseDefaults } from "./release.ts";
 
-// Each message continues a sentence that starts with the key, as in config/schema.ts.
+// The validation messages below have no subject, because the key's name is printed in front of them.
 
 const epmd = {
   port: about("The port of the node's epmd. Default: `ERL_EPMD_PORT`, or 4369.", v.optional(port)),
 };
 const node = {
   name: about(
-    "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and it has no host, this machine's host name is added, as a release would do.",
+    "The local BEAM node's name, `name@host`. If you use `${RELEASE_NODE}` and that variable has no `@host` part, this machine's host name is appended, just as a release does.",
     either((raw) => typeof raw === "string" && /^[\w-]+$/.test(raw), v.string(), nodeName),
   ),
   cookie: about("The node's cookie: a string, `{ file: PATH }`, or `{ home: true }`.", cookieSchema),
@@ -48,7 +48,7 @@ const node = {
     v.optional(textOf("an address")),
   ),
   port: about(
-    "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: `ERL_DIST_PORT` if it is set and there is no `epmd` key. Otherwise the port is looked up in epmd.",
+    "The node's distribution port, for a release without epmd (`-erl_epmd_port`). Default: the value of `ERL_DIST_PORT`. If that variable is not set, or if you set the `epmd` key, the port is looked up in epmd.",
     v.optional(port),
   ),
   epmd: about("The epmd in which to look up the node's port.", v.optional(map(epmd))),
@@ -57,7 +57,7 @@ const node = {
     v.optional(tlsSideSchema),
   ),
   as: about(
-    "The name of the hidden node that `isthmus form` connects as. Two processes for the same BEAM node need different names. Keep the prefix `remsh`, or Swarm and libring count it as a member. Default: `remsh-isthmus-form-` followed by the local node's name.",
+    "The name of the hidden node that `isthmus form` connects as. If you run `isthmus form` twice for the same BEAM node, give each process its own name. Keep the prefix `remsh`, because Swarm and libring otherwise treat the hidden node as a cluster member. Default: `remsh-isthmus-form-` followed by the local node's name.",
     v.optional(nodeName),
   ),
   ...nodeSettingEntries,
@@ -79,11 +79,11 @@ const topology = {
     v.optional(mfa),
   ),
   disconnect: about(
-    "The function that disconnects a node. With your own function, a removed node is disconnected even if it is still running. Default: `[erlang, disconnect_node]`.",
+    "The function that disconnects a node. If you set your own function, it is called as soon as discovery stops reporting a node, even if that node is still running. Default: `[erlang, disconnect_node]`.",
     v.optional(mfa),
   ),
   list_nodes: about(
-    'The function that lists the connected nodes. Write an atom as `":connected"`, because `connected` would be a binary. Default: `[erlang, nodes, [":connected"]]`.',
+    'The function that lists the connected nodes. To pass an atom, start it with a colon (`":connected"`). A string without the colon is passed as a binary. Default: `[erlang, nodes, [":connected"]]`.',
     v.optional(mfa),
   ),
 };
@@ -105,20 +105,20 @@ const formShutdown = map({
 export const wholeSchema = map({
   node: about("The local BEAM node.", nodeSchema),
   topologies: about(
-    "How to find the other nodes: a map from names of your choice to strategies.",
+    "How to find the other nodes. Each entry has a name of your choice and a discovery strategy.",
     mapOf(topologySchema, "must be a map of names to topologies."),
   ),
   watch_config: about(
-    "Whether to reload this file when it changes. SIGHUP always reloads it.",
+    "Whether to reload this file when it changes. SIGHUP reloads the file regardless of this setting.",
     v.optional(flag, false),
   ),
-  log: about("The log, which goes to standard output.", v.optional(log, {})),
+  log: about("Settings for the log, which is written to standard output.", v.optional(log, {})),
   shutdown: about("What happens on SIGTERM and SIGINT.", v.optional(formShutdown, {})),
 });
 
 /** The local BEAM node, and how to connect to it. */
 export interface LocalNodeConfig extends NodeSettings {
-  /** The BEAM's name. */
+  /** The BEAM node's name. */
   readonly name: string;
   readonly cookie: Cookie;
   readonly resolver: NodeResolver;
@@ -130,7 +130,10 @@ export interface LocalNodeConfig extends NodeSettings {
   readonly as: string;
 }
 
-/** Functions on the local node to call instead of OTP's own, for applications that replace Erlang distribution. */
+/**
+ * Custom functions on the local node that connect, disconnect and list nodes. Applications that replace Erlang
+ * distribution need them.
+ */
 export type FormFunctions = Pick<MfaHooksOptions, "connect" | "disconnect" | "listNodes">;
 
 /** A topology of `isthmus form`. */
@@ -141,7 +144,10 @@ export interface FormConfig extends Partial<LoadedFile> {
   readonly node: LocalNodeConfig;
   /** The topologies by name, in the order in which the file lists them. */
   readonly topologies: Readonly<Record<string, FormTopology>>;
-  /** The absolute paths of the file and of the files that it names. Empty unless `watch_config` is set. */
+  /**
+   * The absolute paths of the configuration file and of the files that it refers to. Empty unless `watch_config` is
+   * set.
+   */
   readonly watched: readonly string[];
   readonly log: Pick<LogOptions, "level" | "format">;
   readonly shutdown: { readonly drainSeconds: number; readonly leave: boolean };
@@ -151,8 +157,9 @@ const DEFAULT_FILE = "form.yaml";
 
 /**
  * Reads the configuration file of `isthmus form`.
- * @param file defaults to `form.yaml`. If that does not exist, the configuration comes from the environment of an Elixir release:
- * `RELEASE_NODE`, `RELEASE_COOKIE`, and `LIBCLUSTER_*` or `DNS_CLUSTER_QUERY`.
+ * @param file defaults to `form.yaml`. If there is no `form.yaml`, the configuration comes from environment variables.
+ * `RELEASE_NODE` and `RELEASE_COOKIE` describe the node, and either `LIBCLUSTER_*` or `DNS_CLUSTER_QUERY` describes the
+ * topology.
  * @throws IsthmusError `CONFIG_UNREADABLE`; `CONFIG_INVALID` with every problem of the file; `ENVIRONMENT_INVALID`
  */
 export async function loadFormConfig(
@@ -183,14 +190,14 @@ function environmentConfig(
     throw isthmusError("CONFIG_INVALID", message, { context: { problems: [{ key: "node", message }] } });
   }
   const node = { name: "${RELEASE_NODE}", cookie: "${RELEASE_COOKIE}" };
-  // JSON is valid YAML. The topology's values are escaped, so that only the node's variables are expanded.
+  // JSON is valid YAML. Escape `${` in the topology, so that the parser expands only the two variables in `node`.
   const literal = JSON.stringify({ environment: topology }).replaceAll("${", () => "$${");
   const text = `{ "node": ${JSON.stringify(node)}, "topologies": ${literal} }`;
   return parseFormConfig(text, { file: "the environment", env });
 }
 
 /**
- * Parses the text of a configuration file. It reads cookie files, and starts no strategy.
+ * Parses the text of a configuration file. Cookie files are read, but discovery is not started.
  * @throws IsthmusError `CONFIG_INVALID` with every problem of the file
  */
 export async function parseFormConfig(

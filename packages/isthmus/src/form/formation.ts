@@ -1,5 +1,5 @@
-// The running `isthmus form`. It keeps our hidden node connected to the local BEAM node, and while that connection is up, it runs the
-// topologies with hooks that make the BEAM node do the connecting.
+// A "formation" is a running `isthmus form`. It keeps our hidden node connected to the local BEAM node. While that
+// connection is up, the formation runs discovery and tells the BEAM node to connect to each discovered node.
 import { type HiddenNode, startNode } from "@isthmus/core";
 import {
   type Cluster,
@@ -31,7 +31,7 @@ export interface FormationStatus {
   /** The local BEAM node. */
   readonly node: string;
   readonly up: boolean;
-  /** Its OTP release, while it is up. */
+  /** The local node's OTP release. Undefined while the node is down. */
   readonly release: number | undefined;
   /** The nodes that the local node is connected to, including hidden ones. */
   readonly connected: readonly string[];
@@ -39,7 +39,7 @@ export interface FormationStatus {
   readonly topologies: readonly TopologyStatus[];
 }
 
-/** Reconnect to the local node quickly, because it is on the same host and nothing works without it. */
+/** Reconnect to the local node quickly, because it is on the same host and `isthmus form` can do nothing without it. */
 const LOCAL_BACKOFF = { firstMs: 250, maxMs: 5000 };
 /** Longer than the largest `net_setuptime` (120 s), so that the BEAM node gives up before we do. */
 const CONNECT_TIMEOUT_MS = 150_000;
@@ -85,7 +85,7 @@ export class Formation implements AsyncDisposable {
   /** Aborted when the local node disconnects, and by {@link Formation.stop}. */
   #session = new AbortController();
   #cluster: Cluster | undefined;
-  /** Serializes starts and stops of the cluster. */
+  /** Makes the starts and stops of discovery run one after another. */
   #queue: Promise<void> = Promise.resolve();
   #draining = false;
   #stopped: Promise<void> | undefined;
@@ -133,7 +133,10 @@ export class Formation implements AsyncDisposable {
     };
   }
 
-  /** Whether the local node is up, every topology has answered, and all discovered nodes are connected. */
+  /**
+   * Whether the local node is up, discovery has returned a result for every topology, and all discovered nodes are
+   * connected.
+   */
   get complete(): boolean {
     const { up, topologies } = this.status();
     return (
@@ -149,9 +152,9 @@ export class Formation implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the cluster is complete, or after `ms` milliseconds.
+   * Resolves when all discovered nodes are connected, or after `ms` milliseconds.
    * @param count if given, waits only until this many discovered nodes are connected
-   * @returns whether that happened in time
+   * @returns false if the time ran out
    */
   async completed(ms: number, count?: number): Promise<boolean> {
     const deadline = this.#clock.now() + ms;
@@ -167,8 +170,8 @@ export class Formation implements AsyncDisposable {
   }
 
   /**
-   * Starts no new connections, and waits at most `ms` milliseconds for those in progress. Established connections stay. Call
-   * {@link Formation.stop} afterwards.
+   * Starts no new connections, and waits at most `ms` milliseconds for the attempts in progress. Established
+   * connections stay open. Call {@link Formation.stop} afterwards.
    */
   async drain(ms: number): Promise<void> {
     this.#draining = true;
@@ -231,12 +234,12 @@ export class Formation implements AsyncDisposable {
   }
 
   #endSession(): void {
-    // Stop the cluster before aborting its calls, or it would log them as failures.
+    // Stop discovery before aborting its calls, or the aborted calls would be logged as failures.
     const stopped = this.#stopCluster();
     this.#session.abort();
     this.#enqueue(async () => {
       await stopped;
-      // stop again, in case a cluster was still starting
+      // Stop again, in case discovery was still starting.
       await this.#stopCluster();
     });
   }

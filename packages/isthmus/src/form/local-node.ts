@@ -3,11 +3,11 @@ import type { Clock, IsthmusError, Logger, Timer } from "@isthmus/wire";
 import { isthmusError } from "../errors.ts";
 import { BeamCalls, type BeamFacts } from "./beam-calls.ts";
 
-/** Which BEAM node to track, and through which of our nodes. */
+/** The BEAM node to track, and our hidden node that connects to it. */
 export interface LocalNodeOptions {
   /** Our own node. The caller keeps it connected to the BEAM node. */
   readonly hidden: HiddenNode;
-  /** The BEAM's name. */
+  /** The BEAM node's name. */
   readonly name: string;
   /** The epmd port of the node's cluster. @default `ERL_EPMD_PORT`, or 4369 */
   readonly epmdPort?: number | undefined;
@@ -28,8 +28,8 @@ export interface LocalNodeListener {
 const DEFAULT_INTERVAL_MS = 5000;
 
 /**
- * Tracks the connections of the local BEAM node. It reads them after each of that node's `nodeup` and `nodedown`
- * events, and also polls in case it missed an event.
+ * Tracks the connections of the local BEAM node. The list is refreshed after each `nodeup` and `nodedown` event on that
+ * node, and also periodically in case an event was missed.
  */
 export class LocalNode {
   readonly calls: BeamCalls;
@@ -60,7 +60,10 @@ export class LocalNode {
     if (hidden.nodes().some(({ node }) => node === name)) this.#start();
   }
 
-  /** The nodes that the local node is connected to, including hidden ones but not our own. Empty while it is down. */
+  /**
+   * The nodes that the local node is connected to, including hidden nodes other than our own. Empty while the local
+   * node is down.
+   */
   get connected(): ReadonlySet<string> {
     return this.#connected;
   }
@@ -79,13 +82,18 @@ export class LocalNode {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Connects the local node to `peer`. @throws IsthmusError `PEER_UNREACHABLE`, `LOCAL_NODE_DOWN`, and the codes of calls */
+  /**
+   * Connects the local node to `peer`. @throws IsthmusError `PEER_UNREACHABLE`, `LOCAL_NODE_DOWN`, or any error from
+   * the remote call
+   */
   async connect(peer: string, signal: AbortSignal): Promise<void> {
     await this.calls.connect(peer, this.#within(signal));
     await this.refresh();
   }
 
-  /** Disconnects the local node from `peer`. @throws IsthmusError `LOCAL_NODE_DOWN`, and the codes of calls */
+  /**
+   * Disconnects the local node from `peer`. @throws IsthmusError `LOCAL_NODE_DOWN`, or any error from the remote call
+   */
   async disconnect(peer: string): Promise<void> {
     await this.calls.disconnect(peer, this.#within());
     await this.refresh();
@@ -96,7 +104,10 @@ export class LocalNode {
     return this.calls.leave(this.#within());
   }
 
-  /** The nodes that `peer` is connected to; see {@link BeamCalls.nodesOf}. @throws IsthmusError `LOCAL_NODE_DOWN`, and the codes of calls */
+  /**
+   * The nodes that `peer` is connected to; see {@link BeamCalls.nodesOf}. @throws IsthmusError `LOCAL_NODE_DOWN`, or
+   * any error from the remote call
+   */
   nodesOf(peer: string, ms: number): Promise<string[] | undefined> {
     return this.calls.nodesOf(peer, ms, this.#within());
   }
@@ -130,7 +141,7 @@ export class LocalNode {
       this.#connected = new Set(connected);
     } catch (error) {
       if (signal.aborted) return;
-      // Disconnect, so that the code that owns the connection reconnects with backoff.
+      // Close the connection. The formation then reconnects with backoff.
       this.#options.logger.warn({ node: this.#options.name, err: error }, "local node not responding");
       this.#options.hidden.disconnect(this.#options.name);
       return;
@@ -160,7 +171,7 @@ export class LocalNode {
     this.#timer = clock.after(intervalMs, () => void this.refresh());
   }
 
-  /** Refreshes after each node event of the local node. */
+  /** Refreshes the list of connections after each `nodeup` or `nodedown` event on the local node. */
   async #follow(signal: AbortSignal): Promise<void> {
     try {
       for (;;) {
@@ -197,7 +208,7 @@ export class LocalNode {
       this.#compare(await this.calls.connected(signal));
       this.#hasFailed = false;
     } catch (error) {
-      // A closed connection is reported through its node event, so there is nothing to log here.
+      // The connection has closed. That is logged when our node reports the disconnect, so do not log it here.
       if (signal.aborted) return;
       const { logger, name } = this.#options;
       const level = this.#hasFailed ? "debug" : "warn";

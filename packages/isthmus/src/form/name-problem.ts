@@ -4,9 +4,9 @@ import { isLongHost, parseNodeName } from "@isthmus/wire";
 const TIMEOUT_MS = 2000;
 
 /**
- * Checks for the two most common reasons why `node` cannot connect to `peer`: one has a long name and the other a short one, or the
- * peer is not registered with the epmd on its host.
- * @returns undefined when the names are right, or epmd does not answer
+ * Checks for the two most common reasons why `node` cannot connect to `peer`. Either one node has a long name and the
+ * other has a short name, or `peer` is not registered with the epmd on its host.
+ * @returns a description of the problem, or undefined if none was found or epmd does not answer
  */
 export async function nameProblem(
   node: string,
@@ -28,6 +28,7 @@ export async function nameProblem(
   }).catch(() => undefined);
   const names = listed?.nodes.map((one) => one.name);
   if (names === undefined || names.includes(name)) return undefined;
-  const others = names.length === 0 ? "It lists no nodes" : `It lists ${names.slice(0, 10).join(", ")}`;
+  const others =
+    names.length === 0 ? "That epmd lists no nodes" : `That epmd lists ${names.slice(0, 10).join(", ")}`;
   return `${name} is not registered with epmd on ${host}. ${others}. Start the node, or correct its name in the topology.`;
 }

@@ -12,7 +12,7 @@ import { endpointWarner } from "./unused-endpoints.ts";
 /** What `isthmus form` would do. */
 export interface Plan {
   readonly node: string;
-  /** Its OTP release. */
+  /** The local node's OTP release. */
   readonly release: number;
   readonly topologies: readonly TopologyPlan[];
   /** Connected nodes that are in no topology. `isthmus form` does not change these connections. */
@@ -39,7 +39,8 @@ export interface PlanOptions {
 }
 
 /**
- * Compares the local node's connections with one result from each strategy. It changes nothing.
+ * Runs each discovery strategy once, and compares the result with the local node's connections. No connection is
+ * changed.
  * @throws IsthmusError when the local node cannot be reached or does not answer
  */
 export async function makePlan(config: FormConfig, options: PlanOptions): Promise<Plan> {
@@ -49,7 +50,7 @@ export async function makePlan(config: FormConfig, options: PlanOptions): Promis
     deadline.abort(
       isthmusError(
         "LOCAL_NODE_FAILED",
-        `${name} did not answer within ${options.timeoutMs} ms. Check that it is not overloaded, or raise --timeout.`,
+        `${name} did not answer within ${options.timeoutMs} ms. Check that the node is not overloaded, or raise --timeout.`,
         { context: { node: name } },
       ),
     ),
@@ -109,7 +110,7 @@ export async function discoverOnce(
     ok: false,
     error: isthmusError(
       "DISCOVERY_SILENT",
-      "The strategy did not answer in time. Raise --timeout, and check its options.",
+      "The strategy did not answer in time. Check the strategy's options, or raise --timeout.",
       {},
     ),
   };

@@ -6,7 +6,9 @@ import { join } from "node:path";
 import { ownLongHost } from "@isthmus/epmd-client/internal";
 import type { Environment } from "@isthmus/strategies";
 
-/** Adds the script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release, nothing changes. */
+/**
+ * Adds the release start script's defaults for `RELEASE_NODE` and `RELEASE_COOKIE`. Outside a release, nothing changes.
+ */
 export function withReleaseDefaults(env: Environment): Environment {
   const { RELEASE_NODE, RELEASE_NAME, RELEASE_COOKIE, RELEASE_ROOT } = env;
   const cookie = RELEASE_COOKIE || !RELEASE_ROOT ? undefined : readReleaseCookie(RELEASE_ROOT);
@@ -17,7 +19,10 @@ export function withReleaseDefaults(env: Environment): Environment {
   };
 }
 
-/** `mix release` makes this file readable for everyone, so its permissions are not checked. */
+/**
+ * Reads the release's cookie file. The permissions are not checked, because `mix release` makes the file readable for
+ * everyone.
+ */
 function readReleaseCookie(root: string): string | undefined {
   try {
     return readFileSync(join(root, "releases", "COOKIE"), "utf8").replace(/\n+$/, "");
@@ -37,8 +42,8 @@ export function releaseHost({ RELEASE_DISTRIBUTION: kind }: Environment): string
 }
 
 /**
- * Whether we were started by a release's script, and if so whether that command starts the node. The script runs env.sh for every
- * command, including `rpc`, `remote` and `stop`.
+ * Tells which release command started this process: "start" for a command that starts the node, "other" for commands
+ * such as `rpc`, `remote` and `stop`, and undefined outside a release. A release runs env.sh for every command.
  */
 export function releaseCommand({ RELEASE_COMMAND: command }: Environment): "start" | "other" | undefined {
   if (!command) return undefined;

@@ -3,7 +3,7 @@ import { type Logger, parseNodeName } from "@isthmus/wire";
 
 /**
  * Returns a function that warns once if discovery reports a port or an address for a node. `isthmus form` cannot use
- * either, because OTP has no function that connects to a given port without a custom epmd module.
+ * these values, because a BEAM node needs a custom epmd module to connect to a given address or port.
  */
 export function endpointWarner(logger: Logger): (node: string, endpoint: Endpoint | undefined) => void {
   let hasWarned = false;

@@ -8,9 +8,9 @@ import { type RecordApi, RecordStore } from "./record-store.ts";
 export interface ConsulLeaseOptions extends LeaseOptions {
   /** A Consul agent or server. @default "http://127.0.0.1:8500" */
   readonly url?: string;
-  /** Needs `key:write` for the key. */
+  /** A Consul ACL token with the `key:write` permission for the lease's key. */
   readonly token?: string;
-  /** The CA certificates to trust, in PEM format. @default the system's */
+  /** The CA certificates to trust, in PEM format. @default the system's CA certificates */
   readonly ca?: string | Buffer;
 }
 
@@ -18,8 +18,8 @@ const SERVICE = { name: "Consul", advice: {} };
 
 /**
  * A lease stored under the key `isthmus/lease/NAME` in Consul 1.8 or later. The holder keeps rewriting its record with
- * check-and-set, so only one of two concurrent writes succeeds. Consul's sessions would need 10 to 30 seconds to notice
- * a crash.
+ * check-and-set, so only one of two concurrent writes succeeds. Consul's sessions are not used, because they need 10 to
+ * 30 seconds to notice a crash.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function consulLease(options: ConsulLeaseOptions): Lease {

@@ -14,7 +14,7 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
   readonly url?: string;
   /** A bearer token that may `get`, `create` and `update` `leases` in `coordination.k8s.io`. */
   readonly token?: string;
-  /** A file with the token, read for every request. */
+  /** A file that contains the token. The file is read again for every request. */
   readonly tokenFile?: string;
   /** The CA certificates to trust, in PEM format. */
   readonly ca?: string | Buffer;
@@ -25,16 +25,16 @@ export interface KubernetesLeaseOptions extends LeaseOptions {
 const SERVICE = {
   name: "Kubernetes",
   advice: {
-    403: " Give the service account a Role with get, create and update for leases of coordination.k8s.io.",
+    403: " Give the service account a Role that allows get, create and update on leases in the API group coordination.k8s.io.",
     404: " Check the namespace.",
   },
 };
 
 /**
  * A lease stored in a Kubernetes `Lease` object (`coordination.k8s.io/v1`). It works like client-go's leader election:
- * the holder writes its name, and the others wait until the lease has gone `leaseDurationSeconds` without a renewal.
- * They measure that from the last renewal that they saw, so clocks need not be in sync. The API uses `resourceVersion`
- * to reject one of two concurrent writes.
+ * the holder writes its name, and the other processes wait until the lease has not been renewed for
+ * `leaseDurationSeconds`. Each process measures this time on its own clock, so clocks need not be in sync. The API uses
+ * `resourceVersion` to reject one of two concurrent writes.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function kubernetesLease(options: KubernetesLeaseOptions): Lease {

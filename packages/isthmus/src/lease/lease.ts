@@ -1,9 +1,9 @@
 // A lease makes sure that at most one of several processes (the contenders) is active. `KeptLease` has the timing
 // rules, and a `LeaseStore` talks to Consul, Kubernetes or PostgreSQL.
 //
-// The service keeps the lease for one time to live (TTL) after a renewal. The holder relies on it for only two thirds
-// of that time, counted from when it sent the renewal. So a holder that cannot reach the service stops before another
-// contender can take over.
+// The service keeps the lease for one time to live (TTL) after a renewal. The holder stays active for only two thirds
+// of the TTL, counted from when it sent the renewal. A holder that cannot reach the service therefore stops before
+// another contender can take over.
 
 import {
   type Clock,
@@ -24,13 +24,16 @@ export interface Lease {
    */
   readonly held: boolean;
   /**
-   * Data that one holder passes to the next. Set it while the lease is held. It is written at the next renewal and at the
-   * release. At most 200 kB. Anyone who can read the lease can read it.
+   * Data that one holder passes to the next, at most 200 kB. Set this property while the lease is held. The data is
+   * saved at the next renewal and at the release. Anyone who can read the lease can also read the data.
    */
   state: string | undefined;
   /** Why the last attempt to acquire the lease failed. Undefined if the service answered. */
   readonly failure?: unknown;
-  /** Whether the service accepted the last attempt to acquire the lease, even if another process holds it. */
+  /**
+   * Whether the service answered the last attempt to acquire the lease without an error. This can be true while another
+   * process holds the lease.
+   */
   readonly accepted?: boolean;
   /**
    * Checks that the service is reachable and accepts the credentials, without competing for the lease.
@@ -39,28 +42,31 @@ export interface Lease {
   probe?(): Promise<void>;
   /**
    * Waits until this process holds the lease, which is then renewed automatically.
-   * @throws the signal's reason if it is aborted, in which case the lease is not held
+   * @throws `signal.reason` if `signal` is aborted. The lease is then not held.
    */
   acquire(signal?: AbortSignal): Promise<void>;
   /**
    * Renews the lease now, in addition to the automatic renewals.
-   * @throws IsthmusError `LEASE_LOST` when it is not held any more, `LEASE_FAILED` when the service does not answer
+   * @throws IsthmusError `LEASE_LOST` when the lease is no longer held, `LEASE_FAILED` when the service does not answer
    */
   renew(): Promise<void>;
   /**
-   * Releases the lease, so that another process can acquire it at once. Stop whatever it protects first. Does nothing
-   * if the lease is not held. If the service is unreachable, the lease expires instead.
+   * Releases the lease, so that another process can acquire it at once. Before you call this, stop the work that the
+   * lease protects. Does nothing if the lease is not held. If the service is unreachable, the lease expires instead.
    */
   release(): Promise<void>;
   /**
-   * Calls `listener` when the lease is lost without being released. Whatever it protects must stop before the listener
-   * returns.
+   * Calls `listener` when the lease is lost without being released. The listener must stop the work that the lease
+   * protects before it returns.
    * @returns a function that unsubscribes
    */
   onLost(listener: (reason: IsthmusError) => void): () => void;
 }
 
-/** Keeps a lease in a service. Calls may fail, and each request times out after a third of the time to live. */
+/**
+ * Stores a lease in a service such as Consul. Any method may fail. Each request times out after a third of the lease's
+ * time to live.
+ */
 export interface LeaseStore {
   /** Names the lease in logs. */
   readonly description: string;
@@ -73,8 +79,8 @@ export interface LeaseStore {
   /** @returns whether we still held the lease */
   renew(): Promise<boolean>;
   /**
-   * Takes the lock again after the service has dropped it, and throws if that is not possible yet. Implement this only
-   * if every other contender waits a full time to live before it relies on a dropped lock.
+   * Takes the lock again after the service has dropped it, and throws if that is not possible yet. A store may
+   * implement this method only if a new holder of a dropped lock waits a full time to live before becoming active.
    */
   regain?(): Promise<void>;
   /** See {@link Lease.probe}. */
@@ -83,7 +89,7 @@ export interface LeaseStore {
   release(): Promise<void>;
   /** Stops using the lease without telling the service, so the next holder has to wait until it expires. */
   abandon(): void;
-  /** See {@link Lease.state}. `tryAcquire` loads it from the service. */
+  /** See {@link Lease.state}. `tryAcquire` loads the state from the service. */
   state: string | undefined;
   /** Set by the {@link KeptLease} that owns this store. */
   events: LeaseStoreEvents | undefined;
@@ -93,9 +99,15 @@ export interface LeaseStore {
 export interface LeaseStoreEvents {
   /** The service has dropped the lock, or the connection that held it. */
   lost(cause: unknown): void;
-  /** The active holder is trying to regain the lock, so a contender that is still waiting should give it back. */
+  /**
+   * The active holder lost its connection and wants the lock back. A contender that has taken the lock but is not
+   * active yet must give the lock up.
+   */
   reclaimed?(): void;
-  /** The lease may have been released or have expired, so try to acquire it now instead of at the next retry. */
+  /**
+   * The lease may have been released or may have expired. The contender then tries to acquire it without waiting for
+   * the next retry.
+   */
   mayBeFree(): void;
 }
 
@@ -109,15 +121,18 @@ export interface LeaseOptions {
    * @default 10000
    */
   readonly ttlMs?: number;
-  /** The delay between two attempts to acquire it, in milliseconds. @default a quarter of `ttlMs`, at most 1000 */
+  /**
+   * The delay between two attempts to acquire the lease, in milliseconds. @default a quarter of `ttlMs`, at most 1000
+   */
   readonly retryMs?: number;
   readonly logger?: Logger;
   readonly clock?: Clock;
 }
 
 /**
- * The holder stops two thirds of the time to live (TTL) after its last renewal. With six renewals per TTL, it always
- * has at least half a TTL left. That covers an outage of a third of the TTL and the retry after it.
+ * The holder stops two thirds of a time to live (TTL) after its last renewal. With six renewals per TTL, that deadline
+ * is always at least half a TTL away. This is enough to survive an outage that lasts a third of the TTL, and to retry
+ * afterwards.
  */
 const RENEWALS_PER_TTL = 6;
 const RETRIES_PER_TTL = 24;
@@ -126,7 +141,10 @@ const DEFAULT_TTL_MS = 10_000;
 const MIN_TTL_MS = 1_000;
 const MAX_TTL_MS = 600_000;
 
-/** Validates the name and the time to live, and returns the latter. @throws IsthmusError `LEASE_OPTIONS_INVALID` */
+/**
+ * Validates the name and the time to live, and returns the time to live in milliseconds. @throws IsthmusError
+ * `LEASE_OPTIONS_INVALID`
+ */
 export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number {
   if (name === "" || name.length > 255) {
     throw isthmusError("LEASE_OPTIONS_INVALID", "A lease needs a name of 1 to 255 characters.");
@@ -137,8 +155,8 @@ export function leaseTtl({ ttlMs = DEFAULT_TTL_MS, name }: LeaseOptions): number
 }
 
 /**
- * Implements a {@link Lease} on top of a store. It acquires the lease, keeps renewing it, and stops before anyone else
- * can hold it.
+ * Implements a {@link Lease} on top of a store. This class acquires and renews the lease. If renewals fail, it reports
+ * the loss before another process can take over.
  */
 export class KeptLease implements Lease {
   readonly #store: LeaseStore;
@@ -152,13 +170,13 @@ export class KeptLease implements Lease {
   failure: unknown;
   accepted = false;
   #state: "free" | "waiting" | "held" = "free";
-  /** When the holder must stop. */
+  /** The time at which the holder must stop, unless the lease is renewed first. */
   #until = 0;
   #renewTimer: Timer | undefined;
   #untilTimer: Timer | undefined;
   /** Ends the current wait of `acquire`. */
   #wake: (() => void) | undefined;
-  /** Whether the service has dropped our lock since we last took it. */
+  /** Whether the service has dropped our lock since we last acquired it. */
   #lostMeanwhile = false;
   #regaining: Promise<boolean> | undefined;
 
@@ -173,7 +191,7 @@ export class KeptLease implements Lease {
       lost: (cause) => {
         this.#lostMeanwhile = true;
         if (this.#state !== "held") this.#wake?.();
-        else if (store.regain === undefined) this.#lose("the service has dropped it", cause);
+        else if (store.regain === undefined) this.#lose("the lease service dropped the lock", cause);
         else this.#retryRenewal(cause);
       },
       reclaimed: () => {
@@ -241,10 +259,10 @@ export class KeptLease implements Lease {
     // A successful answer that arrives too late does not count, because another process may have been active in the
     // meantime.
     if (!kept || !this.held) {
-      this.#lose(kept ? "it was not renewed in time" : "another process may have it", undefined);
+      this.#lose(kept ? "it was not renewed in time" : "another process may have taken it", undefined);
       throw this.#notHeld();
     }
-    // Count from when the request was sent, so that our deadline always comes before the service's.
+    // Count from when the request was sent, so that our deadline always comes before the lease expires in the service.
     this.#keepUntil(askedAt);
   }
 
@@ -255,7 +273,7 @@ export class KeptLease implements Lease {
     try {
       await this.#store.release();
     } catch (error) {
-      // the lease will expire instead
+      // The release failed, so leave the lease to expire.
       this.#store.abandon();
       this.#logger.warn(this.#fields(error), "lease release failed");
     }
@@ -275,7 +293,7 @@ export class KeptLease implements Lease {
       this.failure = undefined;
       this.accepted = true;
       if (acquired === undefined) return false;
-      // the previous holder may not know yet that it has lost the lease
+      // Wait before becoming active, because the previous holder may not know yet that it has lost the lease.
       for (const settled = askedAt + acquired.settleMs; this.#clock.now() < settled; ) {
         await this.#wait(Math.min(this.#ttlMs / 3, settled - this.#clock.now()));
         if (signal?.aborted || this.#lostMeanwhile) return false;
@@ -328,7 +346,10 @@ export class KeptLease implements Lease {
     this.#renewTimer = this.#clock.after(this.#ttlMs / RETRIES_PER_TTL, () => this.#renewAutomatically());
   }
 
-  /** Concurrent renewals share one attempt, because two connections would compete for the lock. */
+  /**
+   * Takes back a lock that the service has dropped. Concurrent calls share one attempt, because two attempts would
+   * compete for the lock.
+   */
   #regain(): Promise<boolean> {
     const attempt = async (): Promise<boolean> => {
       await this.#store.regain?.();

@@ -7,8 +7,8 @@ export const LEASE_LOG = {
   },
   "lease lost": {
     meaning:
-      "This bridge could not renew the lease in time, or another process has it. It has closed all connections and is a standby again.",
-    cure: "Check the lease service and the network to it. If short outages are normal, raise `ttl_seconds`.",
+      "This bridge could not renew the lease in time, or another process has taken the lease. This bridge has closed all connections and is a standby again.",
+    cure: "Check the lease service and the network connection to that service. If short outages are normal, raise `ttl_seconds`.",
   },
   "lease regained": {
     meaning: "The connection to the lease service is back. The bridge stayed active during the outage.",
@@ -21,12 +21,12 @@ export const LEASE_LOG = {
   "lease renewal failed": {
     meaning:
       "The lease service did not answer. The bridge keeps trying, and stays active for two thirds of `ttl_seconds` after its last renewal.",
-    cure: "Check the lease service if `lease lost` follows.",
+    cure: "If the message `lease lost` follows, check the lease service.",
   },
   "lease request failed": {
     meaning:
       "The lease service refused this standby or did not answer. The standby cannot take over and is not ready.",
-    cure: "Check the address, the credentials and the permissions. `reason` has the service's answer.",
+    cure: "Check the address, the credentials and the permissions. `reason` contains the service's answer.",
   },
   "releasing lease": {
     meaning: "This bridge has stopped and hands the lease to a standby.",

@@ -25,11 +25,12 @@ export interface PostgresLeaseOptions extends LeaseOptions {
 /**
  * A lease that is a session-level advisory lock of a PostgreSQL server (14 or newer).
  *
- * The server ends a session that is idle for `ttlMs`, which frees its lock. A restart or a failover also drops the lock, and the
- * holder may not notice at once. A new holder therefore waits for `ttlMs`, unless the previous one announced its release.
+ * The server ends a session that is idle for `ttlMs`, which frees the lock. A server restart or failover also drops the
+ * lock, and the holder may not notice at once. A new holder therefore waits for `ttlMs` before becoming active, unless
+ * the previous holder announced its release.
  *
- * That wait also lets the holder ride out a restart. It stays active, reconnects and takes the lock again. If a standby got the
- * lock first, it is still waiting, and gives the lock back when the holder asks for it.
+ * Thanks to that wait, the holder can stay active during a server restart. It reconnects and takes the lock again. If a
+ * standby got the lock first, the standby is still waiting, and gives the lock back on request.
  * @throws IsthmusError `LEASE_OPTIONS_INVALID`
  */
 export function postgresLease(options: PostgresLeaseOptions): Lease {
@@ -71,7 +72,8 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection ?? (await this.#connect());
     if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
-    // Notifications arrive in order, so once ours has been sent, we have received all earlier ones.
+    // PostgreSQL delivers notifications in order. Once our notification has been sent, we have therefore received any
+    // earlier "released" notification.
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     const released = this.#lastNotice === "released";
     this.#lastNotice = undefined;
@@ -93,7 +95,7 @@ class PostgresStore implements LeaseStore {
     if (!(await this.#tryLock(connection))) {
       await run(`SET lock_timeout = ${Math.ceil(this.#ttlMs / 12)}`);
       await this.#within(connection, connection.send("reclaimed"));
-      // waiting in the server's queue puts us ahead of the standbys, which only poll
+      // This query waits in the server's lock queue. The standbys only poll, so we get the lock before them.
       await run("SELECT pg_advisory_lock($1::bigint)", [this.#key]);
     }
     await this.#within(connection, connection.send(`taken ${this.#id}`));
@@ -116,7 +118,8 @@ class PostgresStore implements LeaseStore {
 
   async release(): Promise<void> {
     const connection = this.#connection;
-    // "released" lets the next holder skip its wait, so only the session that has the lock may send it.
+    // Only the session that has the lock may send "released", because that notification lets the next holder skip its
+    // wait.
     if (connection === undefined || !this.#locked) return this.abandon();
     await this.#writeState(connection);
     this.#locked = false;
@@ -142,8 +145,8 @@ class PostgresStore implements LeaseStore {
   }
 
   /**
-   * Saves the state if it has changed. It always sends a query, because any query resets the idle timeout and so renews
-   * the lease.
+   * Saves the state if it has changed. A query is sent even without a change, because resetting the session's idle
+   * timeout is what renews the lease.
    */
   async #writeState(connection: PostgresConnection): Promise<void> {
     const { state } = this;
@@ -172,7 +175,8 @@ class PostgresStore implements LeaseStore {
   }
 
   /**
-   * Returns log fields for a query that the server refused. That is not fatal, because the state is optional.
+   * Returns log fields for a query that the server refused. A refused query is not fatal, because the state is
+   * optional.
    * @throws `error`, if the connection has closed
    */
   #refusal(connection: PostgresConnection, error: unknown): { lease: string; reason: string } {

@@ -22,7 +22,7 @@ import {
 const MAX_WRITES = 4;
 
 /**
- * Reads and writes one object like the Kubernetes API, where a write with an outdated `resourceVersion` fails with
+ * An API that reads and writes one object. As in Kubernetes, a write with an outdated `resourceVersion` fails with
  * status 409.
  */
 export type RecordApi = Pick<ApiAccess, "namespace" | "json">;
@@ -46,7 +46,7 @@ export class RecordStore implements LeaseStore {
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #clock: Clock;
-  /** Unique to this store, so a Lease with this holder must be ours. */
+  /** The holder name that we write into the record. It is unique, so a record with this name must be ours. */
   readonly #identity = `${hostname()}_${randomUUID()}`;
   readonly #requests = new Set<AbortController>();
   #writes = 0;
@@ -59,7 +59,10 @@ export class RecordStore implements LeaseStore {
   #creating = false;
   /** Whether the service is known to let us write the record. */
   #mayWrite = false;
-  /** If we created the record, an unknown holder of a deleted record may be active until this time. */
+  /**
+   * After creating the record, we must not become active before this time. Someone may have deleted an earlier record
+   * whose holder is still active.
+   */
   #notBefore = Number.NEGATIVE_INFINITY;
 
   /** @param ttlMs overrides `options.ttlMs` */
@@ -86,8 +89,8 @@ export class RecordStore implements LeaseStore {
       const ours = found === undefined ? this.#create(signal) : this.#hold(found, signal);
       if ((await ours) === undefined) return undefined;
       this.#seen = undefined;
-      // the object may have been deleted while another process held the lease, and that process finds out only at its
-      // next renewal
+      // We created the record, so an earlier record may have been deleted while another process held the lease. Wait
+      // for that process to notice at its next renewal.
       if (this.#creating) this.#notBefore = startedAt + this.#ttlMs;
       this.#creating = false;
       return { settleMs: Math.max(0, this.#notBefore - startedAt) };
@@ -115,16 +118,16 @@ export class RecordStore implements LeaseStore {
   }
 
   abandon(): void {
-    // the service may still execute an aborted request, in which case our name stays in the record until it expires
+    // The service may still execute an aborted request. The record then names us as the holder until the lease expires.
     this.#abortRequests();
     this.#expiry?.cancel();
     this.#own = undefined;
   }
 
   /**
-   * Checks that we may write the record, because a standby with read-only access could never take over. It writes the
-   * record unchanged with an outdated version. The service answers with a conflict if we have write access, and with a
-   * permission error otherwise.
+   * Checks that we may write the record, because a standby with read-only access could never take over. The check
+   * writes the record with an outdated version, which changes nothing. The service answers with a conflict if we have
+   * write access, and with a permission error otherwise.
    */
   async #checkWriteAccess(object: LeaseObject, signal: AbortSignal): Promise<void> {
     if (this.#mayWrite) return;
@@ -161,11 +164,14 @@ export class RecordStore implements LeaseStore {
         if (leaseRecord(object).holder !== this.#identity) return false;
         if ((await write(object)) !== undefined) return true;
       }
-      // the record was changed by someone else, or by one of our own requests whose response was lost
+      // The write conflicted. Either another process changed the record, or an earlier write of ours succeeded and its
+      // response was lost.
       object = await this.#read(signal);
       if (object === undefined) return false;
     }
-    throw this.#failure("Its record keeps changing. Check what else writes to it.");
+    throw this.#failure(
+      "The lease's record keeps changing. Check whether another program writes to the record.",
+    );
   }
 
   /** @returns the record, or undefined if it does not exist */
@@ -214,7 +220,7 @@ export class RecordStore implements LeaseStore {
   async #within<T>(ms: number, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const request = new AbortController();
     const timer = this.#clock.after(ms, () => {
-      request.abort(this.#failure("The service did not answer in time. Check the network connection to it."));
+      request.abort(this.#failure("The service did not answer in time. Check the network connection."));
     });
     this.#requests.add(request);
     try {
@@ -239,7 +245,7 @@ export class RecordStore implements LeaseStore {
   }
 }
 
-/** Returns the Lease in an answer, or undefined if the HTTP status is listed in `none`. */
+/** Returns the Lease object from a response, or undefined if the HTTP status is listed in `none`. */
 async function answered(
   answer: Promise<unknown>,
   ...none: readonly number[]

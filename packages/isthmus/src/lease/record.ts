@@ -9,7 +9,7 @@ export type LeaseObject = Readonly<Record<string, unknown>>;
 export interface LeaseRecord {
   /** Empty after a release. */
   readonly holder: string;
-  /** All fields as one string, which changes with every renewal. */
+  /** The record's fields joined into one string. The string changes with every renewal. */
   readonly text: string;
   /** How long the record stays valid without a change, in milliseconds. Undefined if the record does not say. */
   readonly validMs: number | undefined;
@@ -22,7 +22,7 @@ const MAX_INTEGER = 2 ** 31 - 1;
 export function leaseObject(value: unknown): LeaseObject {
   const object = members(value);
   const { resourceVersion } = members(object["metadata"]);
-  // a write without a version would overwrite concurrent changes
+  // Require a version, because a write without a version would overwrite concurrent changes.
   if (typeof resourceVersion === "string" && resourceVersion !== "") return object;
   throw isthmusError(
     "LEASE_FAILED",
@@ -35,8 +35,8 @@ export function leaseRecord(object: LeaseObject): LeaseRecord {
   const { holderIdentity, leaseDurationSeconds: seconds, acquireTime, renewTime } = spec;
   const holder = typeof holderIdentity === "string" ? holderIdentity : "";
   const known = typeof seconds === "number" && seconds > 0;
-  // client-go releases a lease by writing an empty holder and a duration of one second. Only that counts as a release,
-  // because after any other edit the previous holder may still be active.
+  // client-go releases a lease by writing an empty holder and a duration of one second. We accept only this combination
+  // as a release. After any other edit, the previous holder may still be active.
   const released = holder === "" && known && seconds <= 1;
   return {
     holder,
@@ -104,13 +104,13 @@ export function newLease(
   time: string,
 ): LeaseObject {
   const kind = { apiVersion: "coordination.k8s.io/v1", kind: "Lease", metadata };
-  // the first holder does not count as a transition
+  // `heldLease` adds 1, so the first holder starts with 0 transitions.
   return heldLease({ ...kind, spec: { leaseTransitions: -1 } }, holder, ttlMs, time);
 }
 
 /**
- * Returns the current time in the API's MicroTime format. Contenders only check whether the value has changed, so the
- * microseconds come from a counter that makes every write differ.
+ * Returns the current time in the API's MicroTime format. The microseconds come from a counter, which makes every write
+ * differ. They need not be accurate, because contenders only check whether the value has changed.
  */
 export function microTime(count: number): string {
   return `${new Date().toISOString().slice(0, -1)}${String(count % 1000).padStart(3, "0")}Z`;

@@ -2,26 +2,26 @@ import type { LogFacts } from "@isthmus/wire/internal";
 
 const NO_NODE = {
   meaning:
-    "The bridge is down, none of the route's nodes is connected, or the call was not addressed to the bridge's node, as in `{MyApp.Orders, :\"bridge@10.0.0.5\"}`.",
-  cure: "Run `isthmus status`, which lists what is missing.",
+    "Either the bridge is down, or none of the route's nodes is connected, or the call went to the wrong node. A call must name the bridge's node, as in `{MyApp.Orders, :\"bridge@10.0.0.5\"}`.",
+  cure: "Run `isthmus status` to see which nodes are not connected.",
 };
 
 /** The exit reasons and errors that Erlang and Elixir code sees when a call through a bridge fails. */
 export const REASONS = {
   noproc: {
     meaning: "The process does not exist, or the bridge denied the signal and logged `signal denied`.",
-    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the node answers. On that node, `Process.whereis(:orders)` must return a pid.',
+    cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders"` to see whether the call is allowed, and `isthmus tap "shop -> billing orders"` to see what the target node answers. On the target node, `Process.whereis(:orders)` must return a pid.',
   },
   noconnection: NO_NODE,
   nodedown: NO_NODE,
   undef: {
     meaning:
-      "The function does not exist, or no route or rule allows it. If it is not allowed, the bridge logs `signal denied`.",
+      "The function does not exist, or no route or rule allows it. In the second case, the bridge logs `signal denied`.",
     cure: 'Run `isthmus check isthmus.yaml --explain "shop -> billing call orders:lookup/1"` to see whether the function is allowed.',
   },
   timeout: {
     meaning:
-      "No reply arrived in time. Either the server is slow, or the network is down and the tick timeout has not detected it yet.",
+      "No reply arrived in time. Either the server is slow, or the network is down and the nodes have not noticed yet.",
     cure: 'Run `isthmus tap "shop -> billing orders"` to see whether the call and its reply cross the bridge.',
   },
   system_limit: {

@@ -48,7 +48,10 @@ function optionFact(key: string, schema: ReturnType<typeof schemaOf>): OptionFac
   return { name: snakeCase(key), aliases, shape, description: parts.filter(Boolean).join(" ") };
 }
 
-/** Describes every strategy. It imports all of them, so commands that only run a strategy must not import this file. */
+/**
+ * Describes every strategy. This file imports all strategies, which is slow, so do not import it from commands that
+ * only run a strategy.
+ */
 export const STRATEGY_FACTS = [
   dnsPoll,
   dnsCluster,
@@ -94,7 +97,10 @@ const sentences = ({ description }: OptionFact): string[] => description.split(/
 const isDefault = (sentence: string): boolean => /^(Required\.|Default: )/.test(sentence);
 const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
 
-/** The sentences that `option` adds to the description of `earlier`, or undefined if they are different options. */
+/**
+ * Compares two options of different strategies. Returns the sentences that only the description of `option` has, or
+ * undefined if the two options do not mean the same.
+ */
 function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
   const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];
   const meaning = there.filter((one) => !isDefault(one));
@@ -132,7 +138,7 @@ export function strategiesPage(): string {
   });
   return `# Options of the strategies
 
-These options go under a topology's \`config\` key. Programs write them in camelCase. An unknown option is an error. [Discovery](../discovery.md) has examples.
+These options go under a topology's \`config\` key. In JavaScript, the option names are in camelCase. An unknown option is an error. [Discovery](../discovery.md) has examples.
 
 An entry that starts with "As" lists options that have the same meaning and default as in another strategy. Any differences, including alternative names, are in parentheses.
 

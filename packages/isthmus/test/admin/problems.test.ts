@@ -7,7 +7,7 @@ it("names what cannot be reached, and what will fail", () => {
   const now = Date.parse("2026-01-20T00:00:00.000Z");
   const stateProblem = "The state file /s cannot be written: ENOSPC.";
   expect(problemsOf({ ...RUNNING, bridge: { ...bridge!, stateProblem } }, now)).toEqual([
-    "shop cannot reach stock of billing: no connected node of the route has a process of this name.",
+    "shop cannot reach stock of billing: this name is not registered on any of the route's connected nodes.",
     expect.stringMatching(/^At 2026-01-02T03:04:05.678Z a reload of .* was refused.*It has one problem/s),
     "The certificate clusters.shop.tls.certificate expires soon (2026-02-03T04:05:06.000Z).",
     stateProblem,
@@ -38,8 +38,8 @@ it("reports silent nodes, and functions that no node can run", () => {
   ];
   const problems = problemsOf({ ...RUNNING, bridge: { ...bridge, names: [], clusters, targets } }, 0);
   expect(problems.slice(0, 3)).toEqual([
-    "shop cannot call Billing.Api.* in billing: no connected node matches its nodes key.",
-    "shop cannot call invoices:create/2 in billing: no node has registered the name given in the route's ready key.",
+    "shop cannot call Billing.Api.* in billing: none of the nodes listed under 'nodes' is connected.",
+    "shop cannot call invoices:create/2 in billing: the process that the route names under 'ready' is not running on any node.",
     "Connected in shop, but not answering: shop1@10.0.0.11.",
   ]);
 });

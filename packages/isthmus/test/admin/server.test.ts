@@ -228,9 +228,9 @@ between clusters
   routes[0]: 9 allowed, 0 denied
   groups      shop sees {room,*} (pg) of billing: 2 groups, 11 members, 1 left out
   groups      no connected node of billing runs the pg scope pg
-  mirrors     a1@10.0.0.5 in shop is a1@10.0.2.1 of audit, port 9200
+  mirrors     a1@10.0.0.5 in shop stands for a1@10.0.2.1 in audit, port 9200
   missing     shop1@10.0.0.11 (HANDSHAKE_NOT_ALLOWED)
-  mirrors     a2@10.0.0.5 in shop is a2@10.0.2.2 of audit, not started`);
+  mirrors     a2@10.0.0.5 in shop stands for a2@10.0.2.2 in audit, not started`);
   });
 
   it("exits with status 1 and the reasons when the bridge is not ready", async () => {

@@ -68,7 +68,9 @@ async function callUntilPrinted(): Promise<void> {
 
 it("isthmus tap prints only the shape of messages over HTTP", async () => {
   const done = tap(["shop", "->", "billing", "orders"], { url: url() });
-  await expect.poll(() => notes).toEqual(["waiting for messages of shop -> billing orders; Ctrl-C stops"]);
+  await expect
+    .poll(() => notes)
+    .toEqual(["waiting for messages on shop -> billing orders (press Ctrl+C to stop)"]);
   await callUntilPrinted();
   expect(printed[0]).toMatch(
     / shop1@shop -> billing1@billing {2}call orders {2}\d+ B {2}\{place, integer\}$/,
@@ -132,7 +134,7 @@ it("rejects an unknown route, and lists the known names", async () => {
   const fails = (...words: string[]) => tap(words, { url: url() });
   await expect(fails("shop -> stock")).rejects.toThrow('no cluster "stock". Use shop, billing.');
   await expect(fails("shop -> billing order")).rejects.toThrow(
-    'No route exports "order" of billing to shop. Use orders.',
+    'There is no route shop -> billing for "order". Use orders.',
   );
   await expect(fails("shop", "-", "orders")).rejects.toThrow("in quotes");
   await admin.close();
@@ -157,12 +159,12 @@ it("isthmus top shows rates, slow nodes and refusals, with control characters es
   expect(text).toContain("slow: shop1@10.0.0.11");
   expect(text).toContain("denied  shop1@10.0.0.11 cast orders (5)");
   expect(text).toContain(
-    "denied  shop1@10.0.0.11 call ledger (1), to allow it add under routes:\n  - from: shop",
+    "denied  shop1@10.0.0.11 call ledger (1). To allow this, add the following entry under routes:\n  - from: shop",
   );
   expect(text).not.toContain("monitor ledger");
   expect(text).toContain("would be denied  shop1@10.0.0.11 call stock (2)");
   expect(text).toContain("missing: shop3@10.0.0.13");
   expect(text).toContain("\ntrunk to south (shop billing) suspended\n");
   expect(text).toContain("\ngroups      shop sees {room,*} (pg) of billing: 2 groups");
-  expect(text).toContain("\nmirrors     a1@10.0.0.5 in shop is a1@10.0.2.1 of audit");
+  expect(text).toContain("\nmirrors     a1@10.0.0.5 in shop stands for a1@10.0.2.1 in audit");
 });

@@ -82,7 +82,7 @@ it.each([
     'function: "lists:max/1", nodes: ["billing*", "biling*"]',
     'routes[0].nodes: "biling*" matches no node of billing.',
   ],
-  [`name: String, node: ${TWO}`, 'write function: "String.*" instead of name.'],
+  [`name: String, node: ${TWO}`, 'name key with function: "String.*".'],
   [
     `name: "{:global, :ledger}", as: ledger, node: ${ONE}`,
     `The process runs on ${TWO}, which is not one of the route's nodes.`,
@@ -159,7 +159,7 @@ trunk:
   await running.printed("trunk up");
   expect(await check(north(secret))).toMatchObject({
     status: 0,
-    stdout: expect.stringContaining("connected, and it accepts our credentials"),
+    stdout: expect.stringContaining("connected, and the site accepts this bridge's credentials"),
   });
   expect(await check(north("f".repeat(32)))).toMatchObject({
     status: 1,

@@ -66,11 +66,11 @@ routes:
     expect(stdout).toBe(`${file} is in order.
 
 cluster shop
-  is           bridge@10.0.0.5, a hidden node, on all addresses, any free port
-  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
-  registers    with the epmd at 127.0.0.1:4400, or starts one if none runs
+  bridge node  bridge@10.0.0.5 (hidden), listening on all addresses, any free port
+  note         libring and Swarm treat the bridge as a cluster member. If you use these libraries, choose a node name that starts with remsh
+  epmd         127.0.0.1:4400 (the bridge starts its own epmd if no epmd is running there)
   dials        shop1@10.0.0.11, shop2@10.0.0.12
-  may use      Billing.Orders of billing, on billing1@10.0.1.21, billing2@10.0.1.22, the first that is up
+  may use      Billing.Orders of billing, on billing1@10.0.1.21, billing2@10.0.1.22 (the bridge uses the first node that is up)
                  GenServer.call({Billing.Orders, :"bridge@10.0.0.5"}, request)
                  gen_server:call({'Elixir.Billing.Orders', 'bridge@10.0.0.5'}, Request)
   may use      Ledger-2 of billing, on billing1@10.0.1.21
@@ -78,18 +78,18 @@ cluster shop
                  gen_server:call({ledger, 'bridge@10.0.0.5'}, Request)
 
 cluster billing
-  is           bridge@10.0.0.5, a hidden node, on 10.0.0.5, port 9200
-  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
-  registers    with the epmd at 127.0.0.1:4370
+  bridge node  bridge@10.0.0.5 (hidden), listening on 10.0.0.5, port 9200
+  note         libring and Swarm treat the bridge as a cluster member. If you use these libraries, choose a node name that starts with remsh
+  epmd         127.0.0.1:4370
   dials        billing1@10.0.1.21, billing2@10.0.1.22
-  may use      nothing of the other clusters
+  has          no routes, mirrors or groups that give it access to other clusters
 
 cluster audit
-  is           bridge@hosta, a hidden node, on all addresses, any free port
-  is counted   as a member by libring and Swarm. If you use them, choose a node name that starts with remsh
-  registers    with no epmd: nodes of the cluster cannot look up its port
-  dials        no node: nodes of the cluster must connect to it
-  may use      nothing of the other clusters
+  bridge node  bridge@hosta (hidden), listening on all addresses, any free port
+  note         libring and Swarm treat the bridge as a cluster member. If you use these libraries, choose a node name that starts with remsh
+  epmd         none, so the cluster's nodes cannot look up the bridge's port
+  dials        no node, so the cluster's nodes must connect to the bridge
+  has          no routes, mirrors or groups that give it access to other clusters
 `);
   });
 
@@ -146,7 +146,7 @@ policy: [{ action: allow, to: billing, rpc: "m:f/1", nodes: [billing4@10.0.1.21]
   expect(text).toContain(
     "  dials        billing1@10.0.1.21, billing2@10.0.1.21, billing3@10.0.1.21, billing4@10.0.1.21\n",
   );
-  expect(text).toContain("under their own names at the bridge's host, at most 64\n");
+  expect(text).toContain("under their own names, with the bridge's host after the @ (node limit: 64)\n");
 });
 
 const BASE = `
@@ -169,7 +169,7 @@ describe("isthmus check with a policy", () => {
   it("lists the rules in their order, and warns of names that give access to a node", async () => {
     const text = describeConfig(await config(BASE + RULES));
     expect(text).toContain("  dials        billing1@10.0.1.21, billing2@10.0.1.22");
-    expect(text.slice(text.indexOf("policy,"))).toBe(`policy, the first rule that matches decides
+    expect(text.slice(text.indexOf("policy:"))).toBe(`policy: the first matching rule applies
   no-casts: deny shop -> any cluster; names ord*; operations cast
   policy[1]: allow shop -> billing; processes by pid; operations exit; from nodes admin@*
   policy[2]: allow any cluster -> billing; functions orders:lookup/1; run on billing2@10.0.1.22; at most 100 bytes; at most 5 per second, in bursts of up to 5
@@ -178,9 +178,9 @@ describe("isthmus check with a policy", () => {
 warnings
   isthmus.yaml:10:46: policy[1].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name. Use tls with check_names there.
   isthmus.yaml:10:91: policy[1].operations includes exit, which lets shop kill processes in billing, using any pid that it receives.
-  isthmus.yaml:12:29: policy[3].names opens logger, a process of OTP itself. Messages to it can take over the node.
+  isthmus.yaml:12:29: policy[3].names opens logger, which is one of OTP's own processes. Messages to it can take over the node.
   isthmus.yaml:12:56: policy[3].funs lets every cluster send funs to every other cluster. A process that calls such a fun runs the sender's code.`);
-    expect(describeConfig(await config(`${BASE}policy_mode: log\n`))).toContain("mode log");
+    expect(describeConfig(await config(`${BASE}policy_mode: log\n`))).toContain("policy_mode is log");
     expect(describeConfig(await config(BASE))).not.toContain("policy");
   });
 
@@ -234,13 +234,14 @@ warnings
       "\n  to allow it, add under routes:\n    - from: shop\n      to: billing\n      name: MyApp.Ledger\n",
     );
     expect(await text("shop -> billing call Billing.Report.get/1")).toContain(
-      '\n  to allow it, add under policy:\n    - action: allow\n      from: shop\n      to: billing\n      rpc: ["Billing.Report:get/1"]\n      nodes: [',
+      '\n  to allow it, add under routes:\n    - from: shop\n      to: billing\n      function: "Billing.Report:get/1"\n      nodes: [',
     );
-    const entry = (await text("shop -> billing call Billing.Report.get/1")).split("under policy:\n")[1]!;
-    const allowed = await answer("shop -> billing call Billing.Report.get/1", entry.replace(/^ {2}/gm, ""));
+    const entry = (await text("shop -> billing call Billing.Report.get/1")).split("under routes:\n")[1]!;
+    const withRoute = await config(BASE + entry.replace(/^ {2}/gm, "") + RULES);
+    const allowed = explain(withRoute, "shop -> billing call Billing.Report.get/1");
     expect(allowed).toMatchObject({ allowed: true });
     expect(await text("shop -> billing call System.version/0")).toMatch(
-      /^shop -> billing call System:version\/0: denied\n[\s\S]* {2}to allow it, add a rule with rpc/,
+      /^shop -> billing call System:version\/0: denied\n[\s\S]* {2}to allow it, add a route with the key function/,
     );
     expect(await text("shop -> billing cast orders")).not.toContain("to allow it");
     expect(await text("shop -> billing cast ordinary")).toBe(

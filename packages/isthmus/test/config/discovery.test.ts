@@ -60,7 +60,7 @@ describe("discovery", () => {
       ]),
     );
     expect(describeConfig(config)).toContain(
-      "  dials        what Cluster.Strategy.Gossip finds (gossip), what epmd finds (fixed)\n",
+      "  dials        the nodes that Cluster.Strategy.Gossip finds (gossip), the nodes that epmd finds (fixed)\n",
     );
   });
 

@@ -25,7 +25,7 @@ describe("a connection that fails because of a name", () => {
     });
     const why = (peer: string) => nameProblem("me@127.0.0.1", peer, signal);
     expect(await why("shop@127.0.0.1")).toContain(
-      "shop is not registered with epmd on 127.0.0.1. It lists no nodes.",
+      "shop is not registered with epmd on 127.0.0.1. That epmd lists no nodes.",
     );
     const shop = await register({
       name: "shop2",
@@ -34,7 +34,7 @@ describe("a connection that fails because of a name", () => {
       epmd: { host: "127.0.0.1", port: server.port },
     });
     expect(await why("shop@127.0.0.1")).toContain(
-      "shop is not registered with epmd on 127.0.0.1. It lists shop2.",
+      "shop is not registered with epmd on 127.0.0.1. That epmd lists shop2.",
     );
     expect(await why("shop2@127.0.0.1"), "the name is right").toBeUndefined();
     await shop.close();

@@ -20,7 +20,7 @@ interface Call {
 /**
  * `isthmus call`: calls a GenServer or a function from the shell.
  * @param target a registered name, or a whole function call if there is no request
- * @throws IsthmusError `ETF_TEXT_INVALID`, and the codes of connections and calls
+ * @throws IsthmusError `ETF_TEXT_INVALID`, or any error from connecting to the node or from the call
  */
 export async function call(
   node: string,
@@ -31,7 +31,7 @@ export async function call(
   const parsed = request === undefined ? functionCall(target) : serverCall(target, request);
   if (parsed === undefined)
     return usage(
-      "give a server and a request, as in MyApp.Orders '{:get, 1}', or a function call, as in 'MyApp.Orders.get(1)'",
+      "give a server and a request (MyApp.Orders '{:get, 1}') or a function call ('MyApp.Orders.get(1)')",
     );
   const reply = await connected(node, options, (hidden) => parsed.send(hidden, node));
   console.log(printable(inspectTerm(reply, { syntax: parsed.syntax })));
@@ -49,13 +49,13 @@ function functionCall(text: string): Call | undefined {
   const [, module, name] = /^([^:]+):([^:]+)$/.exec(functionName(head)) ?? [];
   if (module === undefined || name === undefined) return undefined;
   const syntax = head.lastIndexOf(":") > 0 ? "erlang" : "elixir";
-  // Spaces replace the function name, so that a syntax error reports the right column.
+  // Pad with spaces in place of the function name, so that a syntax error reports the right column.
   const args = (parseTerm(`${" ".repeat(head.length)}{${inner}}`, { syntax }) as Tuple).elements;
   const moduleAtom = atom(module.replace(/^'(.*)'$/s, "$1"));
   return { syntax, send: (hidden, node) => hidden.processes.erpc.call(node, moduleAtom, name, args, WITHIN) };
 }
 
-/** Tries Elixir syntax first, then Erlang's. If neither fits, the Elixir error is reported. */
+/** Parses a term as Elixir, and then as Erlang. If both attempts fail, it throws the Elixir syntax error. */
 function readTerm(text: string): { readonly term: Term; readonly syntax: Syntax } {
   try {
     return { term: parseTerm(text, { syntax: "elixir" }), syntax: "elixir" };
@@ -71,7 +71,7 @@ function readTerm(text: string): { readonly term: Term; readonly syntax: Syntax 
 
 /**
  * `isthmus ping`: connects to a node and sends it the same request as `net_adm:ping/1`.
- * @throws IsthmusError the codes of connections, which say why the node cannot be reached
+ * @throws IsthmusError if the connection fails; the error code says why
  */
 export async function ping(node: string, options: AccessOptions): Promise<number> {
   const ms = await connected(node, options, async (hidden) => {

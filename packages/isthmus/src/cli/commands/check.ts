@@ -19,8 +19,9 @@ export interface CheckOptions {
 }
 
 /**
- * `isthmus check`: describes what an isthmus.yaml or a form.yaml does. The exit status is 1 if the signal of `--explain` is denied, or if
- * `--connect` finds something missing. With `--strict`, it is 3 if there are warnings.
+ * `isthmus check`: validates and summarizes an isthmus.yaml or a form.yaml. The exit status is 1 if the policy denies
+ * the request given to `--explain`, or if `--connect` finds a problem. With `--strict`, the status is 3 if there are
+ * warnings.
  */
 export async function check(file: string, options: CheckOptions = {}): Promise<number> {
   const config = await loadFile(file, { withoutSecrets: options.withoutSecrets ?? false }, parseEitherKind);
@@ -88,7 +89,7 @@ function verdict(file: string, { warnings: { length } }: LoadedFile): string {
     : `${file} has no errors, and ${length} warning${length > 1 ? "s" : ""}.`;
 }
 
-/** The output quotes the file, so control characters are escaped to keep the file from controlling the terminal. */
+/** Escapes control characters, because the output quotes the file and could otherwise send commands to the terminal. */
 function safe(text: string): string {
   return text.split("\n").map(printable).join("\n");
 }

@@ -8,18 +8,18 @@ export interface ConvertOptions {
   /** The file to write, which must not exist. @default standard output */
   readonly out?: string;
   /**
-   * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME` declares it
-   * unset.
+   * Values for the environment variables that the project reads. `NAME=VALUE` sets a variable, and `NAME` alone says
+   * that the variable is not set.
    */
   readonly env: readonly string[];
-  /** The node to ask instead of reading a file, and the file with its cookie. */
+  /** A running node to read the configuration from, instead of a file. */
   readonly node?: string;
   readonly cookieFile?: string;
 }
 
 /**
  * `isthmus convert` turns a libcluster or skycluster configuration into a file for `isthmus form`.
- * @throws IsthmusError `CONFIG_UNREADABLE`, and the codes of the conversion
+ * @throws IsthmusError `CONFIG_UNREADABLE`, or any error from the conversion
  */
 export async function convert(file: string, { out, env, node, cookieFile }: ConvertOptions): Promise<number> {
   const settings = node === undefined ? await evaluate(file, env) : await ask(node, cookieFile);

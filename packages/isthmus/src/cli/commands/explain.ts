@@ -12,7 +12,7 @@ import { EXIT } from "../exit-status.ts";
 /** Explanations are wrapped at this column. */
 const WIDTH = 100;
 
-/** The explanations of error codes, log messages, metrics and exit reasons, by their name in lower case. */
+/** The explanations of error codes, log messages, metrics and exit reasons, keyed by lower-case name. */
 function namedTopics(): ReadonlyMap<string, string> {
   const topics = new Map<string, string>();
   const add = (name: string, facts: Iterable<{ meaning: string; cure?: string }>): void => {
@@ -30,7 +30,10 @@ function namedTopics(): ReadonlyMap<string, string> {
   return topics;
 }
 
-/** Finds the key at a path such as `clusters.shop.node`, or else all keys with this name, together with their nested keys. */
+/**
+ * Finds a configuration key by its full path, such as `clusters.shop.node`. If no path matches, it finds all keys named
+ * `topic`. The result includes nested keys.
+ */
 function keysOf(topic: string): readonly KeyFact[] {
   const wanted = topic.toLowerCase().replace(/\[\d*\]/g, "[]");
   const keys = [...keyFacts(wholeSchema), ...keyFacts(formSchema), ...strategyKeys()];
@@ -47,7 +50,7 @@ function keysOf(topic: string): readonly KeyFact[] {
 }
 
 /**
- * Turns any name that a file may use for a strategy, such as `dns_poll` or `Cluster.Strategy.DNSPoll`, into its topic,
+ * Converts a strategy name to its help topic. For example, `dns_poll` and `Cluster.Strategy.DNSPoll` both become
  * `strategy.dns-poll`.
  */
 function strategyPlace(topic: string): string {

@@ -31,8 +31,8 @@ const DEFAULT_TIMEOUT_SECONDS = 30;
  */
 export async function form(file: string | undefined, options: FormOptions): Promise<number> {
   const runsOnce = options.dryRun || options.once || options.waitFor !== undefined;
-  // A release's env.sh runs for every command. Without this check, each `bin/shop rpc` would leave another process
-  // behind.
+  // A release runs env.sh for every command, not only for `start`. Without this check, each `bin/shop rpc` would leave
+  // another `isthmus form` process running.
   if (!runsOnce && releaseCommand(process.env) === "other") return EXIT.OK;
   const config = await loadFormConfig(file);
   if (runsOnce) logWarnings(warnings(options), config);
@@ -57,7 +57,7 @@ export async function form(file: string | undefined, options: FormOptions): Prom
   }
 }
 
-/** A logger for standard error, which explains why a node is not found or not connected. */
+/** Creates a logger that writes to standard error. Its warnings explain why a node was not found or not connected. */
 function warnings({ logLevel: level = "warn", logFormat: format = "pretty" }: FormOptions): Logger {
   return createLogger({ level, format, stream: process.stderr });
 }
@@ -94,8 +94,8 @@ async function run(
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
-    // If an `isthmus form` from the release's previous start is still running, this process exits and leaves the work
-    // to it.
+    // An `isthmus form` process from the release's previous start may still be running. In that case, the new process
+    // exits.
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);
@@ -149,7 +149,7 @@ function describePlan({ node, release, topologies, others }: Plan): string {
     for (const peer of connected) lines.push(`  connected      ${printable(peer)}`);
     for (const peer of missing) lines.push(`  would connect  ${printable(peer)}`);
   }
-  if (others.length > 0) lines.push("nodes outside these topologies, which stay connected");
+  if (others.length > 0) lines.push("other nodes (they are in no topology and stay connected)");
   for (const peer of others) lines.push(`  connected      ${printable(peer)}`);
   return lines.join("\n");
 }

@@ -9,8 +9,8 @@ import { type AccessOptions, resolverOf } from "../node-access.ts";
 
 /**
  * `isthmus init shop1@host billing1@host`: prints a starter configuration for the clusters of these nodes.
- * @param given node names, or `CLUSTER=NODE`
- * @throws IsthmusError `CLUSTERS_MISSING`, and the codes of connections
+ * @param given the command's arguments, each a node name or `CLUSTER=NODE`
+ * @throws IsthmusError `CLUSTERS_MISSING`, or any error from connecting to a node
  */
 export async function init(given: readonly string[], options: Pick<AccessOptions, "port">): Promise<number> {
   const clusters = new Map<string, FoundCluster>();
@@ -32,7 +32,7 @@ export async function init(given: readonly string[], options: Pick<AccessOptions
   if (clusters.size < 2)
     throw isthmusError(
       "CLUSTERS_MISSING",
-      "Give nodes of two clusters. If the node names are similar, put a cluster name before each: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
+      "All these nodes seem to belong to one cluster, but a bridge needs two clusters. Add a node of the other cluster, or name each node's cluster: isthmus init shop=app@10.0.0.5 billing=app@10.1.0.5",
     );
   console.log(await starterConfig([...clusters.values()], options.port));
   return EXIT.OK;

@@ -5,8 +5,8 @@ import { EXIT } from "../exit-status.ts";
 const ANSWER_MS = 5_000;
 
 /**
- * `isthmus status --live`: checks that the bridge's process responds, regardless of its clusters. Health checks run this often, so it
- * loads as little code as possible.
+ * `isthmus status --live`: checks that the bridge's process responds, regardless of its clusters. Health checks run
+ * this command frequently, so this file imports as little code as possible.
  * @throws IsthmusError `STATUS_UNREACHABLE`
  */
 export async function checkLiveness({ url }: { readonly url: string }): Promise<number> {

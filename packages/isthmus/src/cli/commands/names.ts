@@ -2,7 +2,7 @@ import { epmdEnvironment, listNames } from "@isthmus/epmd-client";
 import { printable } from "../../log.ts";
 import { EXIT } from "../exit-status.ts";
 
-/** `isthmus names`: `epmd -names` for any host. Prints one line for each node. */
+/** `isthmus names`: lists the nodes that are registered with a host's epmd, like `epmd -names`. */
 export async function names(host: string, { epmdPort }: { epmdPort?: number }): Promise<number> {
   const port = epmdPort ?? epmdEnvironment().port;
   const { nodes } = await listNames({ host, port });

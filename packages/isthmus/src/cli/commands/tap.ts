@@ -22,7 +22,8 @@ export interface TapCommandOptions {
 const ROUTE = /^([\w.-]+?)\s*(?:->|\s)\s*([\w.-]+)(?:\s+(\S+))?$/;
 
 /**
- * `isthmus tap "shop -> billing orders"`: prints messages as they cross, until Ctrl+C or until the bridge stops.
+ * `isthmus tap "shop -> billing orders"`: prints messages as they cross the bridge, until Ctrl+C or until the bridge
+ * stops.
  * @throws IsthmusError `TAP_INVALID`, `STATUS_UNREACHABLE`
  */
 export async function tap(words: readonly string[], options: TapCommandOptions): Promise<never> {
@@ -35,7 +36,7 @@ export async function tap(words: readonly string[], options: TapCommandOptions):
   const query = new URLSearchParams({ from, to, ...(name && { name }), ...(elixir && { syntax: "elixir" }) });
   const response = await request(new URL(`/tap?${query}`, url), socket);
   if (response.statusCode === 200)
-    console.error(`waiting for messages of ${from} -> ${to}${name ? ` ${name}` : ""}; Ctrl-C stops`);
+    console.error(`waiting for messages on ${from} -> ${to}${name ? ` ${name}` : ""} (press Ctrl+C to stop)`);
   try {
     for await (const line of createInterface({ input: response })) {
       if (response.statusCode !== 200) throw isthmusError("TAP_INVALID", printable(line));

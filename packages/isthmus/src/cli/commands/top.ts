@@ -94,7 +94,7 @@ export function describeTop(
   const denials = merged(bridge?.denials ?? [])
     .slice(0, MAX_DENIALS)
     .flatMap(({ node, operations, target, count, reason, allow, forwarded }) => [
-      `${forwarded ? "would be denied" : "denied"}  ${node} ${operations.join(", ")} ${target} (${count})${reason === undefined ? "" : `: ${reason}`}${allow === undefined ? "" : `, to allow it add under ${allow.under}:`}`,
+      `${forwarded ? "would be denied" : "denied"}  ${node} ${operations.join(", ")} ${target} (${count})${reason === undefined ? "" : `: ${reason}`}${allow === undefined ? "" : `. To allow this, add the following entry under ${allow.under}:`}`,
       ...(allow?.entry.split("\n") ?? []),
     ]);
   return [

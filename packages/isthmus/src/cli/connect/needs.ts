@@ -17,7 +17,7 @@ export interface NodeView {
   exportsOf(module: string): Promise<readonly { name: string; arity: number }[] | undefined>;
 }
 
-/** The node on which a need was found or, if it is missing, an optional hint about why. */
+/** The result of looking for a process or function: the node that has it, or an optional hint if it is missing. */
 export type Finding = { readonly on: string } | { readonly hint: string | undefined };
 
 export interface Need {
@@ -27,7 +27,8 @@ export interface Need {
   readonly nodes: readonly Pattern[] | undefined;
   readonly kind: "process" | "function";
   /**
-   * Set for functions. The bridge picks a node without checking that it has the function, so every node must have it.
+   * Whether every node must have the item. This is true for functions, because the bridge picks a node without checking
+   * that the function exists there.
    */
   readonly onEveryNode: boolean;
   find(view: NodeView): Promise<Finding>;
@@ -56,7 +57,10 @@ function routeNeeds(route: AnyRouteOptions, isAtOtherSite: boolean): Need[] {
   return [main, { ...process, title: `${title}, ready: ${route.ready}`, find: localName(route.ready) }];
 }
 
-/** Only allow rules have needs, because a deny rule can name a function that does not exist. */
+/**
+ * Lists the functions that an allow rule requires. Deny rules are skipped, because they may name functions that do not
+ * exist.
+ */
 function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string[]): Need[] {
   if (rule.action !== "allow") return [];
   return (rule.rpc ?? []).map((text) => ({
@@ -64,7 +68,8 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
     clusters: rule.to ?? allClusters,
     nodes: (rule.nodes ?? rule.toNodes)?.map(pattern),
     kind: "function",
-    // A rule without `nodes` applies to mirrors, where the caller chooses the node.
+    // A rule without `nodes` applies to mirrors. There the caller chooses the node, so one node with the function is
+    // enough.
     onEveryNode: rule.nodes !== undefined,
     find: exported(text),
   }));
@@ -82,7 +87,7 @@ function localName(name: string): Need["find"] {
     ) {
       const all = wanted.text.startsWith("Elixir.") ? `${name}.*` : `${name}:*`;
       return {
-        hint: `That name is a module, not a process. To export its functions, write function: "${all}" instead of name.`,
+        hint: `That name is a module, not a process. To export its functions, replace the route's name key with function: "${all}".`,
       };
     }
     return { hint: didYouMean(name, open.map(writtenName)) };

@@ -1,4 +1,4 @@
-// For `isthmus check --connect`: discovers the nodes of one cluster, connects to them, and looks on each for the
+// For `isthmus check --connect`: discovers the nodes of one cluster, connects to them, and searches each node for the
 // processes and functions that the configuration needs (see needs.ts).
 import { dialledNodes, type OwnClusterOptions } from "@isthmus/bridge";
 import { epmdResolver, type NodeResolver, staticResolver } from "@isthmus/epmd-client";
@@ -10,7 +10,7 @@ import { firewallProblem } from "../../one-way-firewall.ts";
 import { type CallNode, registeredNames, withNode } from "../../running-node.ts";
 import { covers, type Finding, type Need, type NodeView } from "./needs.ts";
 
-/** The result of checking one node. A topology whose discovery failed is reported as if it were an unreachable node. */
+/** The result of checking one node. A failed discovery is also reported in this form, like an unreachable node. */
 export interface Asked {
   readonly cluster: string;
   readonly node: string;
@@ -29,7 +29,7 @@ export interface ClusterReport {
   readonly asked: readonly Asked[];
 }
 
-/** In a large cluster, a sample of the discovered nodes is enough. */
+/** At most this many discovered nodes are checked. In a large cluster, a sample is enough. */
 const MAX_DISCOVERED = 50;
 const DISCOVERY_MS = 10_000;
 
@@ -64,7 +64,7 @@ export async function askCluster(
   const found = discovered
     .flatMap(({ answer }) => (answer.ok ? answer.nodes : []))
     .filter((node) => node !== self);
-  // The sample includes at least one node for each need.
+  // For each required process or function, the sample includes a node that is expected to have it.
   const sample = [
     ...found.slice(0, MAX_DISCOVERED),
     ...needs.flatMap((need) => found.find((one) => covers(need, one)) ?? []),
@@ -111,7 +111,7 @@ async function ask(
   return { names, peers, findings, warning: await firewallProblem(node, cluster, call) };
 }
 
-/** Loads the module if necessary, as the first call through the bridge would. */
+/** Lists a module's exported functions. The node loads the module if necessary, just as it would for a real call. */
 async function readExports(module: string, call: CallNode): ReturnType<NodeView["exportsOf"]> {
   const loaded = (await call("code", "ensure_loaded", [atom(module)])) as Tuple;
   if (loaded.elements[0] !== atom("module")) return undefined;

@@ -19,20 +19,21 @@ export interface Line {
  */
 const UNKNOWN_LINK = "check";
 const HARMLESS: ReadonlyMap<string, string> = new Map([
-  ["TRUNK_LINK_UNKNOWN", "connected, and it accepts our credentials"],
+  ["TRUNK_LINK_UNKNOWN", "connected, and the site accepts this bridge's credentials"],
   // NATS subjects contain the link's name, and permissions may be limited to the real links.
   [
     "TRUNK_DENIED",
-    "not tried: NATS accepts our login, but its permissions do not cover the subjects of this check",
+    "not tried: the NATS login works, but the NATS user may not use the subjects that this check needs",
   ],
 ]);
 
 export async function trySites({ trunk, addresses }: BridgeConfig): Promise<Line[]> {
   const sites = Object.entries(trunk?.sites ?? {}).map(async ([peer, site]): Promise<Line[]> => {
     const { open = [] } = site;
-    if (open.length === 0) return [{ text: `${peer}: not tried, because that site connects to this one` }];
+    if (open.length === 0)
+      return [{ text: `${peer}: not tried, because the connection is opened by that site` }];
     const refusals = await Promise.all(open.map((one) => handshake(trunk!.site, peer, site, one)));
-    // Several addresses usually lead to an active bridge and a standby, and only the active one answers.
+    // One working address is enough. The other addresses usually belong to standbys, which do not answer.
     const failed = refusals.every(({ code }) => !HARMLESS.has(code));
     return refusals.map(({ code, reason }, index) => {
       const title = `${peer}: ${addresses.get(peer)?.[index] ?? `address ${index + 1}`}`;
@@ -44,7 +45,7 @@ export async function trySites({ trunk, addresses }: BridgeConfig): Promise<Line
   return (await Promise.all(sites)).flat();
 }
 
-/** Makes one attempt to connect, and resolves with the reason why it ended. */
+/** Makes one attempt to connect, and resolves with the reason why the attempt ended. */
 function handshake(
   site: string,
   peer: string,
@@ -52,7 +53,7 @@ function handshake(
   open: OpenWire,
 ): Promise<{ code: string; reason: string }> {
   return new Promise((resolve) => {
-    // The dialer reports each failed attempt to its logger.
+    // `dialTrunk` reports a failed attempt only to its logger, so we read the reason from the log call.
     const warn = ({ code, reason }: Readonly<Record<string, unknown>>): void => {
       resolve({ code: String(code), reason: String(reason) });
       link.close();
@@ -79,7 +80,7 @@ export async function tryLease({ availability }: BridgeConfig): Promise<Line[]> 
   } catch (error) {
     if (isIsthmusError(error))
       return [{ text: `${title}: ${error.message} (${error.code})`, failed: true, code: error.code }];
-    // PostgreSQL's client throws errors of its own, and leaves the message empty when several addresses failed.
+    // Errors from the `pg` package have an empty message when several addresses failed, so fall back to the code.
     const { message, code } = error as NodeJS.ErrnoException;
     return [{ text: `${title}: ${message || code}`, failed: true }];
   }

@@ -1,6 +1,6 @@
 // Writes the YAML that `isthmus init` prints. Every route is commented out, so nothing is exported until the user
-// decides. Names come from remote nodes and are untrusted, so they must never be read back as patterns, variables or
-// YAML syntax.
+// decides. Node and process names come from remote nodes and are untrusted. They are quoted or left out, so that the
+// bridge cannot mistake a name for a pattern, a variable or YAML syntax.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { hostname } from "node:os";
@@ -29,7 +29,7 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
     const why =
       name === wanted
         ? ""
-        : "; it sorts after the other node names, so that the bridge can reconnect through a one-way firewall";
+        : ". The prefix makes the name sort last, which lets the bridge reconnect through a one-way firewall";
     const host = await ownHost(found.find((one) => one.id === id)!.nodes[0]!);
     lines.push(
       `  ${id}:`,
@@ -57,10 +57,10 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
     }
   lines.push(
     "",
-    "# Nothing is exported yet. Uncomment each entry that you want to allow, and the key that it is listed under.",
+    "# Nothing is exported yet. Uncomment the entries that you want to allow, and their heading (routes: or groups:).",
     "# routes:",
     ...routes,
-    "#   # A route can also export a function. Replace this example with one of yours:",
+    "#   # A route can also export a function. Replace this example with your own function:",
     ...functions,
     ...(groups.size > 0 ? ["# groups:", ...groups] : []),
     "",
@@ -115,7 +115,7 @@ function quoted(name: string): string {
     : printable(JSON.stringify(name.replaceAll("${", () => "$${")));
 }
 
-/** Chooses a host for the bridge's node name that `node` can use to reach this machine. */
+/** Chooses the host part of the bridge's node name. `node` must be able to reach this machine under that host. */
 async function ownHost(node: string): Promise<string> {
   const { host } = parseNodeName(node);
   if (!/[.:]/.test(host)) return hostname().split(".")[0]!;

@@ -6,7 +6,7 @@ import { type CallNode, registeredNames } from "../../running-node.ts";
 
 export interface FoundCluster {
   readonly id: string;
-  /** The YAML value that refers to the cookie. */
+  /** The value to write for the `cookie` key, such as `${SHOP_COOKIE}`. It is never the cookie itself. */
   readonly cookie: string;
   readonly nodes: string[];
   /** Nodes whose processes are unknown, because they did not answer or there are too many nodes. */
@@ -24,7 +24,10 @@ export interface FoundProcess {
 
 /** The callback module of a `pg` scope is `pg` up to OTP 28, and `data_publisher` from OTP 29. */
 export const PG_SCOPES: readonly string[] = ["pg", "data_publisher"];
-/** The callback module of the process `MyApp.PubSub.Adapter`. A `pool_size` adds `MyApp.PubSub.Adapter_2` and so on. */
+/**
+ * The callback module of Phoenix.PubSub's worker processes. They are named `MyApp.PubSub.Adapter`, and with a larger
+ * `pool_size` also `MyApp.PubSub.Adapter_2` and so on.
+ */
 export const PUBSUB_WORKER = "Elixir.Phoenix.PubSub.PG2Worker";
 
 const MAX_NODES = 200;
@@ -33,10 +36,13 @@ const MAX_NAMES = 500;
 const PEER_TIMEOUT_MS = 4000;
 
 /**
- * Processes that are never proposed. Calling a supervisor can run any function, and a Repo exposes the whole database.
+ * Processes that `isthmus init` never proposes as routes. A call to a supervisor can run any function, and a Repo
+ * exposes the whole database.
  */
 const UNSAFE = /^supervisor(_bridge)?$|Supervisor$|\.Repo$|^Elixir\.Phoenix\.PubSub$/;
-/** The applications of OTP, Elixir and common libraries. Their processes are not an application's API. */
+/**
+ * The applications of OTP, Elixir and common libraries. No routes are proposed for their processes, which are internal.
+ */
 const INFRASTRUCTURE = new RegExp(
   `^(${[
     "kernel|stdlib|sasl|ssl|ssh|inets|crypto|mnesia|os_mon|runtime_tools|observer|tools|snmp|diameter|ftp|tftp",
@@ -46,7 +52,7 @@ const INFRASTRUCTURE = new RegExp(
   ].join("|")})(_(sql|pubsub|crypto|poller|metrics|exporter|live_\\w+))?$`,
 );
 
-/** Adds `node`, the nodes that it is connected to, and their processes to `cluster`. */
+/** Adds `node` and its connected nodes to `cluster`, together with their registered processes. */
 export async function survey(cluster: FoundCluster, node: string, call: CallNode): Promise<void> {
   const peers = ((await call("erlang", "nodes", [])) as Term[]).map(String).sort();
   const nodes = [node, ...peers].filter((one) => !cluster.nodes.includes(one));
@@ -55,7 +61,8 @@ export async function survey(cluster: FoundCluster, node: string, call: CallNode
   // Replicas have the same processes, so each name is examined only on the first node that has it.
   const examined = new Map<string, Promise<string | undefined>>();
   const ask = async (one: string): Promise<{ name: string; runs: string | undefined }[]> => {
-    // Calls are relayed through the given node, so we never connect to a host just because a remote node named it.
+    // Relay calls through the node that the user named. We do not connect to the other nodes, because their host names
+    // come from a remote node and are untrusted.
     const there: CallNode =
       one === node
         ? call
@@ -93,7 +100,8 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
   const runs = started instanceof Tuple ? String(started.elements[0]) : "proc_lib";
   if (UNSAFE.test(name) || UNSAFE.test(runs)) return undefined;
   if (runs === PUBSUB_WORKER || PG_SCOPES.includes(runs)) return runs;
-  // Check both the application that started the process and the one that its code belongs to.
+  // Check two applications: the application that started the process, and the application that contains its callback
+  // module.
   for (const of of runs === "proc_lib" ? [pid] : [pid, atom(runs)]) {
     const application = await call("application", "get_application", [of]);
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))
