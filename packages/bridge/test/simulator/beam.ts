@@ -29,6 +29,8 @@ export interface Behaviour {
   message?(message: Term): void;
   /** A linked process has exited. Every process traps exits. */
   exit?(from: Pid, reason: Term): void;
+  /** The other process has removed the link. */
+  unlinked?(from: Pid): void;
   /** The exit reason for one watcher or linked process. */
   reason?(connection: BeamConnection, to: Pid): Term;
 }
@@ -303,7 +305,7 @@ export class Beam {
       if (process === undefined) connection.send([OP.PAYLOAD_EXIT, to, from], NOPROC);
       else if (link === undefined) process.links.set(key, { connection, pid: from });
     } else if (kind === SIGNAL.UNLINK) {
-      if (link?.unlinkId === undefined) process?.links.delete(key);
+      if (link?.unlinkId === undefined && process?.links.delete(key)) process.behaviour.unlinked?.(from);
       connection.send([OP.UNLINK_ID_ACK, unlinkId, to, from]);
     } else if (kind === SIGNAL.UNLINK_ACK) {
       if (link?.unlinkId === Number(unlinkId)) process.links.delete(key);

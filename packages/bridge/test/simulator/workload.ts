@@ -34,6 +34,7 @@ export class Worker implements Actor {
     process.behaviour = {
       message: (message) => this.#receive(message as Tuple),
       exit: (from, reason) => this.#linkEnded(from, reason),
+      unlinked: (from) => this.#linkEnded(from, atom("removed")),
       reason: (_connection, to) => tuple(atom("bye"), this.#payload("exit", to)),
     };
   }
