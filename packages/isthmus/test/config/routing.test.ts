@@ -30,7 +30,7 @@ describe("routes with patterns", () => {
     const text = describeConfig(config);
     expect(text).toContain("  dials        b@10.0.1.1\n");
     expect(text).toContain(
-      "  may use      orders_* of billing, as billing_*, on billing*@10.0.1.*, b@10.0.1.1, the first that is up",
+      "  may use      orders_* of billing, as billing_*, on billing*@10.0.1.*, b@10.0.1.1 (the bridge uses the first node that is up)",
     );
   });
 
@@ -64,9 +64,11 @@ describe("mirrors", () => {
     ]);
     const text = describeConfig(config);
     expect(text).toContain(
-      "  sees         the nodes billing*@* of billing as {name}@10.0.0.5, on the ports 9200 to 9299, at most 10",
+      "  sees         the nodes billing*@* of billing as {name}@10.0.0.5, on ports 9200 to 9299 (node limit: 10)",
     );
-    expect(text).toContain("  sees         the nodes of shop under their own names at the bridge's host, ");
+    expect(text).toContain(
+      "  sees         the nodes of shop under their own names, with the bridge's host after the @, ",
+    );
   });
 
   it.each([
@@ -128,7 +130,7 @@ describe("groups", () => {
     ]);
     expect(seen("'Elixir.Shop.Secrets'")).toBe(false);
     expect(describeConfig({ groups, policy, policyMode, routes, ...config })).toContain(
-      "  sees         one process for all members of the groups Shop.PubSub of shop",
+      "  sees         the groups Shop.PubSub of shop, each as a single process that forwards messages to all members",
     );
   });
 
@@ -175,8 +177,12 @@ describe("pairs", () => {
       describeConfig(
         await parse(`pairs: [{ clusters: [shop, billing], trust: full, visible: ${visible} }]\n`),
       );
-    expect(await sees(true)).toContain("the nodes of billing under their own names, in Node.list(), at most");
-    expect(await sees(false)).toContain("the nodes of shop under their own names, as hidden nodes, at most");
+    expect(await sees(true)).toContain(
+      "the nodes of billing under their own names, in Node.list() (node limit",
+    );
+    expect(await sees(false)).toContain(
+      "the nodes of shop under their own names, as hidden nodes (node limit",
+    );
   });
 
   it.each([

@@ -55,9 +55,9 @@ describe("a cluster of another site", () => {
     expect(config.trunk?.sites["south"]?.open?.length).toBe(1);
     const text = describeConfig(config);
     expect(text).toContain(`cluster billing
-  is           billing of site south, reached by wss://south.example/trunk
-  is joined    with shop
-  may use      nothing of the other clusters`);
+  is           the cluster billing at site south, reached through wss://south.example/trunk
+  joins        the local cluster shop
+  has          no routes, mirrors or groups that give it access to other clusters`);
     expect(text).toContain(`site north
   connects to  south at wss://south.example/trunk, authenticated by a secret`);
     expect(text).toContain(
