@@ -138,6 +138,8 @@ export class Beam {
   readonly monitors = new Map<string, { process; connection; ref; target?; onReply?; onDown }>();
   lastNumber = 0;
   isAlive = true;
+  /** Whether a bridge has reported a connection to this incarnation. */
+  hasMetBridge = false;
   /** It answers no handshake before this time, like a node whose `net_kernel` is busy. */
   busyUntil = 0;
   readonly #host: BeamHost;

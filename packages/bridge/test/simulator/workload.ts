@@ -261,9 +261,11 @@ export class Worker implements Actor {
   #learn(worker: Worker, pid: Pid): void {
     const { history, topology } = this.#world;
     const isLocal = worker.#cluster === this.#cluster;
+    const { isAlive, hasMetBridge } = worker.process.node;
+    // A node that halts before the bridge has connected to it never gets a mirror.
+    const isMirrored = topology.isTrusted && (isAlive || hasMetBridge);
     // A bridge that has restarted no longer knows the pids that it gave out.
-    const isPromised =
-      (isLocal || topology.isTrusted) && !history.faults.some(({ kind }) => kind === "bridge");
+    const isPromised = (isLocal || isMirrored) && !history.faults.some(({ kind }) => kind === "bridge");
     if (isPromised && !equals(pid, worker.process.pid))
       history.violate(
         "stable identity",

@@ -117,6 +117,8 @@ export class World implements BeamHost {
 
   async startBridge(index: number): Promise<void> {
     const log = (fields, message: string): void => {
+      const beam = this.beams.get(fields.node);
+      if (message === "node connected" && beam?.isAlive) beam.hasMetBridge = true;
       if (fields.code === "INTERNAL_ERROR" || fields.err !== undefined)
         this.history.violate("no crash", `${message}: ${fields.err?.stack ?? fields.reason}`);
       else this.history.note(() => `bridge ${index}: ${message} ${JSON.stringify(fields)}`);

@@ -52,16 +52,21 @@ export class Gaps {
     // dropping signals.
     if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
     pending?.add(pair);
-    const step = (): boolean => {
-      pending?.delete(pair);
+    const endRelations = (): void => {
       // If the node is down there is nothing to end. Returning early keeps a flood of dropped messages cheap.
-      if (this.#statesOf(direction.to, node).length === 0) return true;
+      if (this.#statesOf(direction.to, node).length === 0) return;
       // Match the creation too. If the node has restarted in the meantime, its new links and monitors are not affected.
       for (const state of this.#statesOf(direction.from, source.peer, source.peerCreation))
         this.#end(state, node, [sender, receiver], reason);
+    };
+    const step = (): boolean => {
+      pending?.delete(pair);
+      endRelations();
       return true;
     };
-    direction.queues.post(node, { source, sender, bytes: 0, step });
+    // The queued report ends the relations that are still waiting in the queue. Existing relations must end now. If the
+    // sender exited first, its own DOWN would replace ours, and would arrive after its later messages.
+    if (!direction.queues.post(node, { source, sender, bytes: 0, step })) endRelations();
   }
 
   #receiverOf({ source, signal, to, route, isGroupMessage }: Delivery): End {
