@@ -29,14 +29,17 @@ describe("the options of a bridge", () => {
   it.each<[Partial<CheckedOptions>, string]>([
     [{ clusters: { shop: own("bridge@h") }, routes: [] }, '["clusters"] must have at least two clusters'],
     [{ routes: [{ ...ROUTE, from: "shp" }] }, '["routes",0,"from"] names no cluster. Did you mean "shop"?'],
-    [{ routes: [{ ...ROUTE, to: "shop" }] }, '["routes",0,"to"] is the same cluster as from'],
+    [{ routes: [{ ...ROUTE, to: "shop" }] }, '["routes",0,"to"] names the same cluster as the key from'],
     [
       { routes: [{ ...ROUTE, nodes: [] }] },
       '["routes",0] lacks the key node. Add the node that runs the process.',
     ],
     [{ routes: [{ ...ROUTE, nodes: ["b"] }] }, `["routes",0,"nodes",0] is not a node name: it has no '@'.`],
-    [{ routes: [{ ...ROUTE, as: "o*" }] }, '["routes",0,"as"] must have as many * as name (0)'],
-    [{ routes: [ROUTE, ROUTE] }, '["routes",1,"name"] exports orders to shop a second time, after routes[0]'],
+    [{ routes: [{ ...ROUTE, as: "o*" }] }, '["routes",0,"as"] must have as many * as the key name has (0)'],
+    [
+      { routes: [ROUTE, ROUTE] },
+      '["routes",1,"name"] exports orders to shop a second time: routes[0] already exports it',
+    ],
     [{ mirrors: [{ ...ROUTE, ports: { from: 9, to: 8 } }] }, '["mirrors",0,"ports"] must be a range'],
     [{ mirrors: [{ ...ROUTE, max: 0 }] }, '["mirrors",0,"max"] must be a whole number of 1 or more'],
     [{ groups: [{ ...ROUTE, groups: [] }] }, '["groups",0] lacks the key groups'],
@@ -74,7 +77,7 @@ describe("the options of a bridge", () => {
     [
       "two that it may join",
       billing({}),
-      '["clusters","billing"] lacks the key joins. Set it to the local cluster that this one is linked to: shop or crm',
+      '["clusters","billing"] lacks the key joins. Set it to the local cluster to link this cluster to: shop or crm',
     ],
     [
       "one that is not ours",
@@ -84,7 +87,7 @@ describe("the options of a bridge", () => {
     [
       "the same twice",
       { clusters: { ...clusters, bills: { site: "south", joins: "shop", as: "billing" } } },
-      '["clusters","bills"] refers to billing of south, and so does billing.',
+      '["clusters","bills"] refers to the cluster billing at the site south, and so does billing.',
     ],
     [
       "a name too long",

@@ -118,5 +118,5 @@ it("starts with variables that are meant for other programs", async () => {
 it("warns about the gRPC port, and checks a file without a header's secret", async () => {
   const text = `tracing: { otlp: "http://c:4317", headers: { key: "\${KEY}" } }`;
   const { warnings } = await parse(text, {}, { withoutSecrets: true });
-  expect(warnings.map(({ message }) => message).join()).toContain("its usual port is 4318");
+  expect(warnings.map(({ message }) => message).join()).toContain("the usual port is 4318");
 });

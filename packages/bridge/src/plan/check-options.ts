@@ -53,7 +53,7 @@ export function requireValid(options: AnyBridgeOptions): void {
   });
 }
 
-/** Checks that a bridge named `own` in `cluster` can connect to `node`. Returns the problem as the rest of a sentence, or undefined. */
+/** Checks that the bridge, whose node name in `cluster` is `own`, can connect to `node`. Returns the error message, or undefined. */
 export function nodeProblem(node: string, cluster: string, own: string): string | undefined {
   const problem = nodeNameProblem(node);
   if (problem !== undefined || !isNodeName(own)) return problem;
@@ -115,7 +115,7 @@ class Checker {
     if (epmd === false && embeddedEpmd !== "never")
       this.#report(
         [...path, "embeddedEpmd"],
-        "starts an epmd, but the bridge is set not to register with one. Remove one of the two settings.",
+        "starts an epmd, but registration with epmd is turned off. Remove one of the two settings.",
       );
     const alive = node.split("@")[0]!;
     const address = epmdAddress(cluster);
@@ -123,7 +123,7 @@ class Checker {
     if (alive !== "" && other !== undefined)
       this.#report(
         [...path, "node"],
-        `registers ${alive} with the epmd at ${address}, and so does the cluster ${other}. Give one of them another node name or another epmd.port.`,
+        `registers ${alive} with the epmd at ${address}, and so does the cluster ${other}. Give one of the two clusters another node name or another epmd.port.`,
       );
   }
 
@@ -139,7 +139,7 @@ class Checker {
     const isEverywhere = (host: string): boolean => host === "0.0.0.0" || host === "::";
     for (const listener of listeners) {
       const { host = "0.0.0.0", port } = listener.listen!;
-      // This finds the listener itself unless an earlier one overlaps with it.
+      // If no earlier listener overlaps with this listener, the search finds the listener itself.
       const other = byPort.get(String(port))!.find((one) => {
         const { host: its = "0.0.0.0" } = one.listen!;
         return host === its || isEverywhere(host) || isEverywhere(its);
@@ -147,7 +147,7 @@ class Checker {
       if (other !== listener)
         this.#report(
           [...listener.path, "listen", "port"],
-          `is also the port of ${other.owner}. Give each its own port, or use 0 for any free port.`,
+          `is also the port of ${other.owner}. Choose another port, or use 0 for any free port.`,
         );
     }
   }
@@ -157,7 +157,7 @@ class Checker {
     const { clusters, trunk } = this.#options;
     const { site: here = "", sites = {}, listen, nats } = trunk ?? {};
     if (trunk !== undefined && Object.keys(sites).length === 0)
-      this.#report(["trunk", "sites"], "is empty. Add the sites that this one should connect to.");
+      this.#report(["trunk", "sites"], "is empty. Add at least one other site.");
     for (const [name, { open = [] }] of Object.entries(sites)) {
       const path: OptionPath = ["trunk", "sites", name];
       if (name === here) this.#report(path, "is the name of this site. List only the other sites here.");
@@ -188,7 +188,7 @@ class Checker {
       else if (own.size > 1)
         this.#report(
           path,
-          `lacks the key joins. Set it to the local cluster that this one is linked to: ${[...own].join(" or ")}.`,
+          `lacks the key joins. Set it to the local cluster to link this cluster to: ${[...own].join(" or ")}.`,
         );
     }
     const joined = joinedClusters(this.#options);
@@ -198,7 +198,10 @@ class Checker {
       const path: OptionPath = ["clusters", id];
       const first = seen(links, `${node} ${peer}`, id);
       if (first !== undefined)
-        this.#report(path, `refers to ${remote} of ${site}, and so does ${first}. Remove one of them.`);
+        this.#report(
+          path,
+          `refers to the cluster ${remote} at the site ${site}, and so does ${first}. Remove one of the two entries.`,
+        );
       if (remote === "" || ![site, linkName(two, true)].every(isName) || ![node, peer].every(isNodeName))
         this.#report(
           path,
@@ -242,7 +245,10 @@ class Checker {
         "must contain {name}, because every mirror needs its own name. If there is only one mirror, add max: 1.",
       );
     if (ports !== undefined && !(ports.from >= 1 && ports.from <= ports.to && ports.to <= 65_535))
-      this.#report([...path, "ports"], "must be a range of ports from 1 to 65535, the lower one first.");
+      this.#report(
+        [...path, "ports"],
+        "must be a range of ports from 1 to 65535, with the lower port first.",
+      );
     if (max !== undefined && !(Number.isInteger(max) && max >= 1))
       this.#report([...path, "max"], "must be a whole number of 1 or more.");
   }
@@ -251,7 +257,7 @@ class Checker {
     const { scope = "pg", groups } = group;
     this.#between(group, path, "group");
     if (groups.length === 0) this.#report(path, "lacks the key groups. List the process groups to export.");
-    // The bridge's own nodes already register some of these names.
+    // The bridge's own nodes already register some of the reserved names.
     if (scope !== "pg" && RESERVED_NAMES.has(scope))
       this.#report([...path, "scope"], "is the name of an OTP process. Give the scope another name.");
     for (const key of ["maxMembers", "maxMembersPerGroup"] as const)
@@ -287,12 +293,15 @@ class Checker {
     else if (subject === undefined)
       this.#report(path, "does not say what it allows. Add names, groups, pid or rpc.");
     else if (subject !== "rpc")
-      none(["nodes", "balance"], "applies only to rpc rules. For a registered name, set it on its route.");
+      none(
+        ["nodes", "balance"],
+        "applies only to rpc rules. For a registered name, set this key on the name's route.",
+      );
     else this.#functionNodes(rule, path, none);
     if (subject === "groups")
       none(
         FOR_MESSAGES,
-        "has no meaning for groups, because a rule about groups only decides which members a cluster sees. Remove it.",
+        "has no meaning for groups, because a rule about groups only decides which members a cluster sees. Remove this key.",
       );
     rule.rpc?.forEach((text, at) => {
       const problem = functionPattern(text);
@@ -303,7 +312,10 @@ class Checker {
       this.#report([...path, "id"], `is also the id of policy[${first}]. Give each rule its own id.`);
   }
 
-  /** A rule that allows functions must name the cluster that runs them, and also the nodes unless a mirror or another site chooses. */
+  /**
+   * An `rpc` allow rule must name the cluster that runs the functions. It must also list the nodes, unless the calls go to a mirror or
+   * to another site.
+   */
   #functionNodes(
     { from, to = [], nodes }: PolicyRule,
     path: OptionPath,
@@ -313,7 +325,7 @@ class Checker {
     if (only === undefined || more.length > 0)
       this.#report(
         only === undefined ? path : [...path, "to"],
-        "must name exactly one cluster under to, which is the cluster that runs the functions.",
+        "must name exactly one cluster in the key to: the cluster that runs the functions.",
       );
     else if (this.#isRemote(only))
       none(
@@ -323,7 +335,10 @@ class Checker {
     else if (nodes !== undefined) this.#nodes(nodes, [...path, "nodes"], only);
     else if (!this.#options.mirrors?.some((one) => one.to === only && (from?.includes(one.from) ?? true)))
       this.#report(path, "lacks the key nodes. List the nodes that run the functions.");
-    none(["toNodes"], "cannot be used in a rule that allows functions. Use nodes to say where they run.");
+    none(
+      ["toNodes"],
+      "cannot be used in a rule that allows functions. Use the key nodes to say where the functions run.",
+    );
   }
 
   /** Checks that `from` and `to` are two different clusters. A remote cluster can only be used with the local cluster that it joins. */
@@ -335,7 +350,10 @@ class Checker {
     this.#known(from, this.#ids, [...path, "from"]);
     this.#known(to, this.#ids, [...path, "to"]);
     if (from === to)
-      this.#report([...path, "to"], `is the same cluster as from. A ${what} needs two different clusters.`);
+      this.#report(
+        [...path, "to"],
+        `names the same cluster as the key from. A ${what} needs two different clusters.`,
+      );
     else
       this.#joined(from, to, (remote, id, joins) =>
         this.#report(
@@ -345,7 +363,7 @@ class Checker {
       );
   }
 
-  /** Calls `report` if one of the two clusters is remote, and is linked to a different local cluster. */
+  /** Calls `report` if one cluster is at another site and is not linked to the other cluster. */
   #joined(one: string, other: string, report: (remote: string, id: string, joins: string) => void): void {
     const { clusters } = this.#options;
     if (![one, other].every((id) => this.#ids.has(id))) return;
@@ -380,7 +398,7 @@ class Checker {
   }
 }
 
-/** Returns the earlier item with this key. If there is none, it remembers `item` and returns undefined. */
+/** Returns the item that is already stored under `key`. If the key is new, stores `item` and returns undefined. */
 function seen<T>(items: Map<string, T>, key: string, item: T): T | undefined {
   const first = items.get(key);
   if (first === undefined) items.set(key, item);

@@ -3,7 +3,7 @@ import type { Report } from "./problems.ts";
 
 const SEPARATE_BRIDGE = "a separate bridge without pool, and give that bridge a lease for failover";
 
-/** Refuses the features that need a single active bridge, and names the alternative to each. */
+/** Reports an error for each feature that needs a single active bridge, and so cannot be used in a pool. */
 export function checkPool(options: AnyBridgeOptions, report: Report): void {
   const { pool, groups = [], pairs = [], mirrors = [], takeover } = options;
   if (pool === undefined) return;

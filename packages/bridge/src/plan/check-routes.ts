@@ -5,10 +5,10 @@ import { MAX_NAME } from "./pattern.ts";
 import type { Report } from "./problems.ts";
 import { isTuple } from "./via-name.ts";
 
-/** Keeps sums of weights exact, and is far more than any split needs. */
+/** The largest weight or priority. The limit keeps sums of weights from losing precision. */
 const MAX_WEIGHT = 1_000_000;
 
-/** Checks each route's name or function. Routes that export the same one must have a `weight` or a `priority`. */
+/** Checks each route's name or function. Routes that export the same name or function must have a `weight` or a `priority`. */
 export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report): void {
   /** For each exported name or function, the index of the first route that has neither `weight` nor `priority`. */
   const unranked = new Map<string, number>();
@@ -24,10 +24,11 @@ export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report):
       unranked.set(key, i);
       continue;
     }
-    const fix = route.function === undefined ? "Use the key as to rename one of them, or put" : "Put";
+    const fix =
+      route.function === undefined ? "Rename one of the two exports with the key as, or put" : "Put";
     report(
       [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
-      `exports ${route.function ?? exported} to ${route.from} a second time, after routes[${first}]. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
+      `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] already exports it. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
     );
   }
 }
@@ -49,13 +50,13 @@ function checkName(route: RouteOptions, path: OptionPath, report: Report): strin
     else
       report(
         [...path, "as"],
-        `must have as many * as name (${stars}), because each * stands for the same characters in both.`,
+        `must have as many * as the key name has (${stars}), because each * stands for the same characters in both keys.`,
       );
   }
   if (as === "net_kernel")
     report(
       asPath,
-      "is a name that the bridge's own node uses. Use the key as to export the process under another name.",
+      "is a name that the bridge's own node uses. Export the process under another name with the key as.",
     );
   return as;
 }

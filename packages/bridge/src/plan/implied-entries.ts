@@ -1,11 +1,12 @@
 import { type BridgeOptions, type GroupOptions, type MirrorOptions, OWN_NAMES } from "./options.ts";
 
-/** The options that imply entries, or that get implied entries. */
+/** The options that {@link withImplied} reads and extends. */
 type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
 
 /**
- * Adds the entries that `presence` and full trust imply. Both need each cluster's nodes mirrored in the other cluster under their own
- * names, and `presence` also exports its groups in the opposite direction. An entry that the configuration already has is not added.
+ * Adds the entries that `presence` and full trust imply. Both features need mirrors of each cluster's nodes in the other cluster,
+ * under the nodes' real names. `presence` also exports its groups in the opposite direction. Entries that the configuration already
+ * has are not added again.
  */
 export function withImplied<T extends Entries>(options: T): T {
   const groups: GroupOptions[] = [...(options.groups ?? [])];
@@ -33,7 +34,7 @@ function groupKey({ from, to, scope = "pg", groups }: GroupOptions): string {
   return JSON.stringify([from, to, scope, groups.join()]);
 }
 
-/** Adds a key to a set, and returns whether it was missing. */
+/** Adds a key to a set, and returns true if the key is new. */
 function addNew(keys: Set<string>, key: string): boolean {
   return keys.size < keys.add(key).size;
 }

@@ -1,8 +1,8 @@
 import { type BridgeOptions, isRemote } from "./options.ts";
 
 /**
- * One of our clusters, joined with a cluster of another site. Each bridge treats the link as a small cluster whose only two nodes are
- * the bridges themselves. Both sites derive the same names for those nodes.
+ * A link between a local cluster and a cluster at another site. Each bridge treats the link as a small cluster whose only nodes are
+ * the two bridges. Both sites derive the same names for these two nodes.
  */
 export interface JoinedClusters {
   /** The remote cluster's name in our configuration. */
@@ -13,7 +13,7 @@ export interface JoinedClusters {
   readonly own: string;
   /** The remote cluster's name in the other site's configuration. */
   readonly remote: string;
-  /** The node names of our bridge and of the other site's bridge on this link. */
+  /** The node names on this link: `node` is our bridge, and `peer` is the other site's bridge. */
   readonly node: string;
   readonly peer: string;
 }
@@ -33,7 +33,7 @@ export function joinedClusters({
   return joined;
 }
 
-/** The name of the link. It is the same at both sites, because the cluster of the site that dials comes first. */
+/** The name of the link. Both sites compute the same name, because both put the dialling site's cluster first. */
 export function linkName({ own, remote }: Pick<JoinedClusters, "own" | "remote">, dials: boolean): string {
   return dials ? `${escaped(own)} ${escaped(remote)}` : `${escaped(remote)} ${escaped(own)}`;
 }

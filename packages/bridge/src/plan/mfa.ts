@@ -12,8 +12,8 @@ export interface FunctionPattern {
 const FORM = /^([^\s:*/]+):([^\s:/]+)(?:\/(\*|\d{1,3}))?$/u;
 
 /**
- * Functions whose purpose is to run any other function. Exporting one is an error, while other OTP functions only get a warning.
- * `*` stands for all functions of a module.
+ * Functions whose purpose is to run any other function. Exporting such a function is an error, while exporting other OTP functions
+ * only causes a warning. `*` stands for all functions of a module.
  */
 const RUNS_ANYTHING: Readonly<Record<string, string>> = {
   erlang: "apply spawn spawn_link spawn_monitor spawn_opt spawn_request hibernate",
@@ -30,7 +30,7 @@ const RUNS_ANYTHING: Readonly<Record<string, string>> = {
 /**
  * Compiles `module:function/arity`, or the Elixir form `MyApp.Orders.get/1`. In the function name, `*` matches any
  * characters. An arity that is `*` or missing matches any arity.
- * @returns the problem as the rest of a sentence, when the text is not valid
+ * @returns the compiled pattern, or an error message if the text is not valid
  */
 export function functionPattern(text: string): FunctionPattern | string {
   const match = FORM.exec(inErlangSyntax(text));
@@ -61,7 +61,7 @@ export function functionKey({ module, function: name, arity }: FunctionPattern):
   return `${module}:${name.text}/${arity ?? "*"}`;
 }
 
-/** `module:function`, under which function patterns are indexed. */
+/** Returns `module:function`, which is the key for indexing function patterns. */
 export function withoutArity({ module, function: name }: FunctionPattern): string {
   return `${module}:${name.text}`;
 }
@@ -86,7 +86,10 @@ export function validFunctionPattern(text: string): FunctionPattern {
   return compiled;
 }
 
-/** A `module:function/arity` that stands for the whole pattern. "Any arity" becomes 256, which no pattern with a fixed arity matches. */
+/**
+ * Builds a `module:function/arity` for testing the whole pattern against the rules. If the pattern allows any arity, the example has
+ * the impossible arity 256, so that rules for one fixed arity do not match it.
+ */
 export function exampleFunction({ module, function: name, arity = 256 }: FunctionPattern): string {
   return `${module}:${name.text}/${arity}`;
 }

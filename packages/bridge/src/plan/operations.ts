@@ -11,7 +11,7 @@
  * | `system` | `{system, From, Request}`, as sent by `sys` and `gen_server:stop` |
  * | `spawn` | a `spawn_request` not sent by `erpc`, or a request that makes an OTP or Elixir server run a function (see `classify.ts`) |
  * | `monitor`, `link` | `monitor/2`, `link/1` |
- * | `exit` | `exit/2`, and the messages `{'EXIT', Pid, Reason}` and `{'DOWN', ...}`, which a process cannot tell from the real ones |
+ * | `exit` | `exit/2`, and the messages `{'EXIT', Pid, Reason}` and `{'DOWN', ...}`, which look like real exits to the receiver |
  * | `group_leader` | `group_leader/2` |
  * | `group` | the export of a process group, which is not a signal |
  */

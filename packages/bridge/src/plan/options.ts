@@ -15,8 +15,8 @@ export interface OwnClusterOptions {
   /** The epmd to register with. With `false`, the bridge does not register. */
   readonly epmd?: { readonly host?: string; readonly port?: number } | false;
   /**
-   * Starts an epmd in this process, either only if none is running (`auto`) or in any case (`always`). It listens on loopback and on
-   * `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Clusters with the same epmd port share it.
+   * Whether to start an epmd in this process. `auto` starts it only if no other epmd is running. It listens on loopback and on
+   * `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Clusters with the same epmd port share one epmd.
    * @default "never"
    */
   readonly embeddedEpmd?: "auto" | "always" | "never";
@@ -52,7 +52,7 @@ export function isRemote(cluster: ClusterOptions): cluster is RemoteClusterOptio
   return "site" in cluster;
 }
 
-/** How to choose among several nodes: the first that is up, each in turn, or the one with the fewest calls in flight. */
+/** How to choose among several nodes: the first node that is up, each node in turn, or the node with the fewest calls in flight. */
 export type Balance = "first_up" | "round_robin" | "least_busy";
 
 /** The options that routes to names and routes to functions have in common. */
@@ -68,9 +68,9 @@ export interface CommonRouteOptions {
   readonly nodes?: readonly string[];
   /** @default "first_up" */
   readonly balance?: Balance;
-  /** A registered name that shows that a node is ready. The node gets calls only while it has this name. @default none */
+  /** A node gets calls only while this name is registered on it, which shows that the node is ready. @default none */
   readonly ready?: string;
-  /** Among several routes for the same name or function, the available route with the lowest priority is used. @default 0 */
+  /** If several routes export the same name or function, the available route with the lowest number is used. @default 0 */
   readonly priority?: number;
   /** This route's share of the callers, among routes with the same priority. @default 1 */
   readonly weight?: number;
@@ -80,7 +80,7 @@ export interface CommonRouteOptions {
 export interface RouteOptions extends CommonRouteOptions {
   /**
    * The process name in `to`, in Elixir or Erlang syntax. It is a registered name (`orders`, `MyApp.Orders`), a pattern in which `*`
-   * matches any characters, `{:global, name}` or `{:via, Module, name}`. The last two need `as`.
+   * matches any characters, `{:global, name}` or `{:via, Module, name}`. A tuple also needs `as`.
    */
   readonly name: string;
   /** The name that callers in `from` use. It must have as many `*` as `name`. @default the same as `name` */
@@ -99,9 +99,9 @@ export interface FunctionRouteOptions extends CommonRouteOptions {
 /** A route to a name or to a function. */
 export type AnyRouteOptions = RouteOptions | FunctionRouteOptions;
 
-/** Makes a bridge one of several that are active at the same time. */
+/** Makes the bridge a member of a pool, in which several bridges are active at the same time. */
 export interface PoolOptions {
-  /** Separates pools that serve the same nodes. Up to 64 letters, digits, `_`, `-` and `.`. @default "default" */
+  /** The pool's name, which separates pools that serve the same nodes. Up to 64 letters, digits, `_`, `-` and `.`. @default "default" */
   readonly name?: string;
 }
 
@@ -139,7 +139,7 @@ export interface MirrorOptions {
    * @default `{name}@` and the host of the bridge's own name in `from`
    */
   readonly as?: string;
-  /** The range of ports for the mirrors. Each mirror needs one. @default any free port */
+  /** The range of ports for the mirrors. Each mirror needs its own port. @default any free port */
   readonly ports?: { readonly from: number; readonly to: number };
   /** Maximum number of mirrors. @default 64 */
   readonly max?: number;
@@ -162,8 +162,8 @@ export interface GroupOptions {
    */
   readonly mode?: "members" | "fan_out";
   /**
-   * Also forwards messages that are sent to the group's name at the bridge's node, as `Phoenix.PubSub.direct_broadcast` sends
-   * them. This works only if the group's name is an atom that is not registered on the bridge's node.
+   * Forwards messages sent to `{group, bridge_node}` to the group's members, which `Phoenix.PubSub.direct_broadcast` relies
+   * on. This works only if the group's name is an atom that is not registered on the bridge's node.
    * @default false
    */
   readonly named?: boolean;
@@ -203,7 +203,7 @@ export interface PolicyRule {
   readonly id?: string;
   readonly action: "allow" | "deny";
   /**
-   * With `log`, the rule is a dry run. Its decisions are counted and logged, but the rules after it decide.
+   * With `log`, the rule is a dry run. Its decisions are counted and logged, but not enforced, and the next matching rule decides.
    * @default "enforce"
    */
   readonly mode?: PolicyMode;
@@ -219,7 +219,10 @@ export interface PolicyRule {
   readonly names?: readonly string[];
   /** Applies the rule to signals that are sent to pids and aliases. */
   readonly pid?: true;
-  /** Functions, written as `module:function/arity`. The function name may contain `*`. An arity that is `*` or left out matches any. */
+  /**
+   * Functions, written as `module:function/arity`. The function name may contain `*`. To match any arity, write `*` or leave the arity
+   * out.
+   */
   readonly rpc?: readonly string[];
   /**
    * Patterns of the process groups that `to` exports to `from`, such as `{room,*}`. `toNodes` then matches the members' nodes.
@@ -228,7 +231,8 @@ export interface PolicyRule {
   /**
    * `send` stands for call, cast, info and reply. A call to a process starts with a monitor, so allowing `call` also allows
    * `monitor`, and denying `monitor` also denies `call`.
-   * @default all operations for `deny`. For `allow` it is `send` and `monitor`, plus `link` with `pid`, or only `call` and `cast` with `rpc`.
+   * @default all operations for `deny`, and `send` and `monitor` for `allow`. An `allow` rule with `pid` also covers `link`.
+   *   An `allow` rule with `rpc` covers only `call` and `cast`.
    */
   readonly operations?: readonly (Operation | "send")[];
   /** For `rpc`, the nodes that run the functions. */
@@ -238,7 +242,7 @@ export interface PolicyRule {
   /** Allows interpreted (`erl_eval`) funs in messages, and any fun in the arguments of `rpc`. @default false */
   readonly funs?: boolean;
   /**
-   * Converts OTP 29's native records to tuples (the name, then the values) for older releases. Otherwise such messages are denied.
+   * Converts OTP 29's native records to tuples (the name, then the values) for older OTP releases. Otherwise such messages are denied.
    * @default false
    */
   readonly records?: boolean;
@@ -248,17 +252,17 @@ export interface PolicyRule {
   readonly rate?: { readonly perSecond: number; readonly burst: number };
   /** Also log the signals that this rule allows. @default false */
   readonly audit?: boolean;
-  /** Lets `seq_trace` tokens and the labels of sampled calls cross with the allowed signals. @default false */
+  /** Forwards the trace data of allowed signals: `seq_trace` tokens, and the labels that mark sampled calls. @default false */
   readonly trace?: boolean;
 }
 
 /** Limits of a bridge. */
 export interface BridgeLimits {
-  /** How many nodes of other clusters one cluster may see pids from. A node counts again after each restart. @default 65536 */
+  /** Maximum number of nodes in other clusters whose pids one cluster may receive. A node counts again after each restart. @default 65536 */
   readonly maxIdentities: number;
-  /** Maximum size of a message, in bytes. The sender of a larger one gets `system_limit`. @default 128 MiB */
+  /** Maximum size of a message, in bytes. The sender of a larger message gets `system_limit`. @default 128 MiB */
   readonly maxMessageBytes: number;
-  /** Maximum number of links and monitors per cluster. One node may use a quarter of them, and each takes 1 KB. @default 65536 */
+  /** Maximum number of links and monitors per cluster. Each takes 1 KB of memory. One node may use a quarter of the limit. @default 65536 */
   readonly maxRelations: number;
   /** How many bytes may be queued for a cluster's nodes while they connect. @default 64 MiB */
   readonly maxWaitingBytes: number;
@@ -274,7 +278,7 @@ export const DEFAULT_BRIDGE_LIMITS: BridgeLimits = {
 
 /** One node may use at most a quarter of its cluster's limit. */
 export const NODE_SHARE = 4;
-/** A node can always use 1/1024 of its cluster's links, monitors and queued bytes, however much the other nodes use. */
+/** Each node is guaranteed 1/1024 of its cluster's limits on links, monitors and queued bytes, no matter how much the other nodes use. */
 export const OWN_SHARE = 1024;
 
 /** A node is disconnected when more than this is queued for it, not counting the message that is being sent. */
@@ -283,15 +287,15 @@ export const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
 export const STALL_MS = 10_000;
 
 /**
- * The clusters that {@link startBridge} links, and what may cross between them. By default the type has only routes to names, so that
- * `name` can be read from every route. Use {@link AnyBridgeOptions} for options with function routes.
+ * The clusters that {@link startBridge} links, and what may cross between them. By default this type allows only routes to names, so
+ * every route has a `name`. If you use function routes, use {@link AnyBridgeOptions}.
  */
 export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly clusters: Readonly<Record<string, ClusterOptions>>;
-  /** Exported names and functions. A route also allows the usual signals to what it exports, so it needs no rule. */
+  /** The exported names and functions. A route also allows the usual signals to its target, so no extra rule is needed. */
   readonly routes: readonly Route[];
   /**
-   * A node that has not responded for this many milliseconds gets no new calls while another node can take them. 0 turns this off.
+   * If a node does not respond for this many milliseconds, new calls go to another node where possible. 0 turns this off.
    * @default 1000
    */
   readonly silentAfterMs?: number;
@@ -303,9 +307,9 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly groups?: readonly GroupOptions[];
   /** Pairs of clusters with full trust. @default none */
   readonly pairs?: readonly PairOptions[];
-  /** This site and its connections to others. Required for clusters of other sites. @default none */
+  /** This site's name and its connections to other sites. Required if any cluster is at another site. @default none */
   readonly trunk?: TrunkOptions;
-  /** Rules of the policy, which are checked before the routes. The first that matches decides. @default none */
+  /** Rules of the policy, which are checked before the routes. The first matching rule decides. @default none */
   readonly policy?: readonly PolicyRule[];
   /** With `log`, signals that the rules deny are logged and forwarded anyway. @default "enforce" */
   readonly policyMode?: PolicyMode;
@@ -315,15 +319,15 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly logger?: Logger;
   readonly clock?: Clock;
   /**
-   * A file that keeps proxy pids valid after a restart of the bridge. Each bridge needs its own.
+   * A file that keeps proxy pids valid after a restart of the bridge. Each bridge needs its own file.
    * @default none, so proxy pids are dead after a restart
    */
   readonly stateFile?: string;
   /** Keeps proxy pids valid when another bridge takes over. @default none */
   readonly takeover?: TakeoverOptions;
   /**
-   * Whether to disconnect another bridge that has the same node names, which the holder of a lease must do.
-   * @default false, and only a bridge that does not answer is replaced
+   * Whether to disconnect another bridge that has the same node names. A bridge that holds a lease must set this.
+   * @default false, which replaces the other bridge only if it does not answer
    */
   readonly replacesOthers?: boolean;
 }
@@ -333,15 +337,16 @@ export type AnyBridgeOptions = BridgeOptions<AnyRouteOptions>;
 
 /** The settings that an active bridge shares with its standbys. */
 export interface TakeoverOptions {
-  /** At least 16 characters, and the same in all of these bridges. Anyone who knows it can forge proxy pids. */
+  /** At least 16 characters. The active bridge and its standbys must have the same secret. Anyone who knows it can forge proxy pids. */
   readonly secret: string;
-  /** The last active bridge's state, which a lease stores. It is read at startup and replaced every second. */
+  /** Holds the state of the last active bridge, usually in the lease. The bridge reads `state` at startup and overwrites it every second. */
   readonly store: { state: string | undefined };
 }
 
 /**
- * The changes for {@link Bridge.reload}. `routes`, `mirrors`, `groups` and `policy` are always replaced, so leaving one out removes its
- * entries, and `policyMode` returns to `enforce`. Any other option that is left out keeps its current value.
+ * The options for {@link Bridge.reload}. `routes`, `mirrors`, `groups` and `policy` are always replaced, so leaving out one of these
+ * lists removes its entries. Leaving out `policyMode` resets it to `enforce`. Any other option that is left out keeps its current
+ * value.
  */
 export type ReloadOptions<Route extends AnyRouteOptions = RouteOptions> = Pick<
   BridgeOptions<Route>,

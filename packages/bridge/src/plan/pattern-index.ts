@@ -1,9 +1,11 @@
 import { endsOf } from "./pattern.ts";
 
 /**
- * Narrows a long list down to the items whose patterns may match a string, so that the cost of a lookup does not grow with the list.
- * A pattern is filed under its ends (the text before the first `*` and after the last) or under its longest part in between, whichever
- * fewer patterns share. The caller still has to match the whole pattern.
+ * Finds the few items of a long list whose patterns may match a string, so that lookups stay fast as the list grows. The caller still
+ * has to match the whole pattern.
+ *
+ * Each pattern has two possible index keys: its ends (the text before the first `*` and after the last), and its longest literal part
+ * in between. The index uses the key that fewer other patterns share.
  */
 export class PatternIndex<T> {
   readonly #items: readonly T[];
@@ -13,7 +15,7 @@ export class PatternIndex<T> {
   readonly #lengths = new Map<string, readonly [start: number, end: number]>();
   readonly #byMiddle = new Map<string, number[]>();
   readonly #middleLengths = new Set<number>();
-  /** The same text is usually looked up several times in a row, once for each operation. */
+  /** Caches the last lookup, because the same text is usually looked up once for each operation. */
   #last: { readonly text: string; readonly items: readonly T[] } | undefined;
 
   constructor(items: readonly T[], patternsOf: (item: T) => readonly string[]) {
@@ -69,7 +71,7 @@ export class PatternIndex<T> {
 const MAX_UNINDEXED = 16;
 const INDEXES = new WeakMap<readonly object[], PatternIndex<object>>();
 
-/** Narrows a list of patterns down to those that may match `text`. A long list is indexed on first use, and must not change. */
+/** Returns the patterns of a list that may match `text`. A long list is indexed on first use, so the list must not change afterwards. */
 export function narrowed<T extends object>(
   items: readonly T[],
   textOf: (item: T) => string,

@@ -42,12 +42,12 @@ export function endsOf(text: string): [start: string, end: string] {
   return [text.slice(0, text.indexOf("*")), text.slice(text.lastIndexOf("*") + 1)];
 }
 
-/** An atom in Elixir syntax, by itself or in a tuple or list. */
+/** Matches an atom in Elixir syntax, by itself or inside a tuple or list. */
 const ELIXIR_ATOM = /(?<=^|[{[,] *)(?::\w|[A-Z])[\w.@*]*/g;
 
 /**
- * Compiles a pattern of group names, which are compared in Erlang syntax without spaces. A pattern without quotes may use Elixir's atoms:
- * `Shop.*` is `'Elixir.Shop.*'`, and `{:room, *}` is `{room,*}`.
+ * Compiles a pattern of group names. Names are compared in Erlang syntax without spaces. If the pattern contains no quotes, Elixir
+ * atoms in it are converted: `Shop.*` becomes `'Elixir.Shop.*'`, and `{:room, *}` becomes `{room,*}`.
  */
 export function groupPattern(text: string): Pattern {
   if (/['"]/.test(text)) return pattern(text);
@@ -85,8 +85,9 @@ export function matchParts(parts: readonly string[], text: string): string[] | u
 }
 
 /**
- * Translates the name that a caller used to the registered name. `as` and `name` are patterns with the same number of `*`. The result
- * is undefined if `as` does not match `asked`, or if either name belongs to an OTP process, which patterns never export.
+ * Translates the name that a caller used (`asked`) to the registered name. `as` and `name` are patterns with the same number of `*`.
+ * Returns undefined if `as` does not match `asked`. Patterns never export OTP's own processes, so it also returns undefined if either
+ * name is reserved by OTP.
  */
 export function nameByPattern(as: string, name: string, asked: string): string | undefined {
   if (RESERVED_NAMES.has(asked)) return undefined;

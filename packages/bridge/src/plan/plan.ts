@@ -1,6 +1,6 @@
 /**
  * A plan is everything that a bridge derives from its options: defaults, implied entries, exports and ordered rules. It never
- * changes. A reload compiles a new plan, and `isthmus check` compiles the same one without starting a bridge.
+ * changes. A reload compiles a new plan, and `isthmus check` compiles a plan without starting a bridge.
  */
 import { withImplied } from "./implied-entries.ts";
 import { type JoinedClusters, joinedClusters } from "./joined-clusters.ts";
@@ -29,7 +29,7 @@ export interface Plan {
   readonly rules: Rules;
 }
 
-/** Compiles options in which `findErrors` has found no error. */
+/** Compiles the options into a plan. The options must have passed `findErrors`. */
 export function compilePlan(given: AnyBridgeOptions): Plan {
   const { routes, policy = [], mirrors = [], groups = [], pairs = [] } = given;
   // Copy the entries, so that mutating the options later cannot change what a running bridge allows.

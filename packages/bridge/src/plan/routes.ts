@@ -1,6 +1,6 @@
 /**
  * The compiled form of routes. Routes that export the same name or function to a cluster become one export with several targets.
- * An `rpc` rule with `nodes` exports functions too, so it gets the same form.
+ * An `rpc` rule with `nodes` exports functions too, so it is compiled the same way.
  */
 import { registeredName } from "@isthmus/wire";
 import { groupBy } from "./group-by.ts";
@@ -12,7 +12,7 @@ import { isTuple, parseViaName, type ViaName } from "./via-name.ts";
 
 /** Where one route, or one `rpc` rule, sends its calls. */
 export interface Target {
-  /** Names the configuration entry, as `routes[2]` or by the rule's id. */
+  /** The configuration entry that this target comes from: a position such as `routes[2]`, or a rule's id. */
   readonly id: string;
   readonly to: string;
   /** Whether `to` belongs to another site. `nodes` then holds only that site's bridge. */
@@ -28,7 +28,7 @@ export interface Target {
 
 /** The target of a route to a name. */
 export interface NameTarget extends Target {
-  /** The registered name or pattern in `to`, which is what rules match. With `via`, it is the exported name. */
+  /** The registered name or pattern in `to`, which is what rules match. For a global or via name, this is the route's `as`. */
   readonly name: string;
   readonly via: ViaName | undefined;
 }
@@ -36,7 +36,7 @@ export interface NameTarget extends Target {
 /** A name, or a pattern of names, that one cluster can use at the bridge's node. */
 export interface NameExport {
   readonly from: string;
-  /** The name that callers use, as the text of its atom. */
+  /** The name that callers use, as the atom's text, such as `Elixir.Shop.Orders`. */
   readonly as: string;
   readonly isPattern: boolean;
   /** The same name, spelled as in the configuration. */
@@ -51,7 +51,7 @@ export interface FunctionExport {
   /** The function, spelled as in the route or rule. */
   readonly label: string;
   readonly pattern: FunctionPattern;
-  /** Whether the export comes from an `rpc` rule. A rule has one target, which all its functions share. */
+  /** Whether the export comes from an `rpc` rule instead of a route. All functions of a rule share one target. */
   readonly isRule: boolean;
   /** Sorted by priority. */
   readonly targets: readonly Target[];
@@ -118,8 +118,8 @@ function exportsTo(
 }
 
 /**
- * Returns a route's `{:global, name}` or `{:via, Module, name}`, if it has one. Earlier releases read every tuple as a plain atom. For
- * compatibility, a tuple that is not a usable via name is still read that way, and gets a warning.
+ * Returns a route's `{:global, name}` or `{:via, Module, name}`, or undefined. Earlier releases read every tuple as a plain atom. For
+ * compatibility, a tuple that cannot be used as a via name is still read as an atom, and causes a warning.
  */
 export function viaOf({ name, as }: RouteOptions, isRemote: boolean): ViaName | undefined {
   if (!isTuple(name) || as === undefined || isRemote) return undefined;
@@ -139,7 +139,7 @@ export function ruleId(rule: PolicyRule, index: number): string {
   return rule.id ?? `policy[${index}]`;
 }
 
-/** The functions that an `allow` rule exports. Without `nodes` it exports none, and only allows calls to mirrors. */
+/** The functions that an `allow` rule exports. A rule without `nodes` exports nothing, and only allows calls to mirrors. */
 function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteBridges): FunctionExport[] {
   const { mode, rpc = [], to: [to] = [] } = rule;
   if (mode === "log" || to === undefined || to === from) return [];

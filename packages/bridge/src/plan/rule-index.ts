@@ -1,9 +1,9 @@
 /**
  * Finds the few rules that may match a signal, so that a decision does not get slower as the configuration grows.
  *
- * The index is a tree with one level for each property of a {@link Lookup}. A branch groups its rules by the patterns that they have
- * for that property, and a rule without a condition on it goes under `*`. A lookup follows every pattern that may match, and merges
- * the rules of the leaves back into their original order. Branches are split on first use, and small ones are never split.
+ * The index is a tree with one level for each property of a {@link Lookup}. A branch groups its rules by their patterns for that
+ * property. Rules without a condition on the property go under `*`. A lookup follows every pattern that may match, and merges the
+ * rules in the leaves back into their original order. A branch is split on first use, unless it has only a few rules.
  */
 import { groupBy } from "./group-by.ts";
 import { intersection } from "./pattern.ts";
@@ -23,14 +23,17 @@ const LEVELS: readonly ((rule: CompiledRule) => readonly string[] | undefined)[]
 ];
 
 const FIRST_NODE_LEVEL = 3;
-/** Limits the cache of node patterns, because a peer can put a `*` into its node name. */
+/** The size limit of the cache of node patterns. A peer could otherwise fill the cache by putting a `*` into its node names. */
 const MAX_CACHED = 64;
 /** Checking this many rules one by one is faster than another lookup. */
 const MAX_LEAF = 4;
 
 type Leaf = readonly CompiledRule[];
 
-/** Merges the leaves of a lookup on demand. It is not a generator, because it runs for every signal that misses the router's cache. */
+/**
+ * Iterates in order over the rules in several leaves. A generator would be too slow, because this runs for every signal that misses
+ * the router's cache.
+ */
 class Candidates {
   readonly #leaves: readonly Leaf[];
   readonly #cursors: number[];
@@ -56,15 +59,15 @@ class Candidates {
   }
 }
 
-/** An index of rules, which is also a branch of a larger index. */
+/** An index of rules. Each branch of the index is itself a `RuleIndex`. */
 export class RuleIndex {
   readonly #rules: readonly CompiledRule[];
   readonly #level: number;
   #branches: PatternIndex<readonly [pattern: string, branch: RuleIndex]> | undefined;
-  /** For each pattern of nodes that was looked up, the rules that match at least one of those nodes. */
+  /** A cache from each node pattern that was looked up to the rules that apply to at least one matching node. */
   #overlapping: Map<string, RuleIndex> | undefined;
 
-  /** The same lookup is usually repeated for each operation. */
+  /** Caches the last lookup, because the same lookup is usually repeated for each operation. */
   #last: { readonly lookup: Lookup; readonly hasPatterns: boolean; readonly leaves: Leaf[] } | undefined;
 
   /** @param rules sorted by position */
@@ -75,7 +78,7 @@ export class RuleIndex {
 
   /**
    * Finds the rules that may match. The caller still has to check each of them.
-   * @param hasPatterns whether the lookup's nodes are patterns. A rule is then a candidate if it matches any of their nodes.
+   * @param hasPatterns whether the lookup's node names are patterns. A rule is then a candidate if it applies to any matching node.
    */
   candidates(lookup: Lookup, hasPatterns = false): Candidates {
     let last = this.#last;

@@ -33,7 +33,7 @@ export class CompiledRule {
   readonly isDryRun: boolean;
   /** Undefined for a rule that applies to everything. */
   readonly subject: Subject | undefined;
-  /** The patterns of its names or groups, or of its functions as `module:function`. */
+  /** The rule's patterns for names, groups or functions. Functions are written as `module:function`. */
   readonly targets: readonly Pattern[];
   readonly functions: readonly FunctionPattern[];
   readonly fromNodes: readonly Pattern[] | undefined;
@@ -41,7 +41,10 @@ export class CompiledRule {
   readonly toNodes: readonly Pattern[] | undefined;
   /** One bit for each index of {@link OPERATIONS}. */
   readonly operations: number;
-  /** Whether the rule is skipped at mirrors. A route to a global or via name needs this, because only the bridge knows its `as`. */
+  /**
+   * Whether the rule is skipped at mirrors. This is set for a route to a global or via name, because its `as` name exists only at the
+   * bridge's own node.
+   */
   readonly isBridgeOnly: boolean;
 
   /** @throws TypeError for an invalid function pattern */
@@ -89,7 +92,7 @@ export class CompiledRule {
     );
   }
 
-  /** Tells `--explain` why {@link CompiledRule.isAbout} was false, by naming the rule's own targets. */
+  /** Describes the rule's own targets. `--explain` prints this when {@link CompiledRule.isAbout} is false. */
   otherTargets(subject: Subject): string {
     if (this.subject !== subject) return `not about ${subject === "rpc" ? "function" : subject}s`;
     const written = this.rule.names ?? this.rule.rpc ?? this.rule.groups ?? [];
@@ -123,7 +126,8 @@ function operationBits({ action, operations }: PolicyRule, subject: Subject | un
   const given = operations ?? (action === "deny" ? OPERATIONS : DEFAULT_OPERATIONS[subject ?? "pid"]);
   let bits = 0;
   for (const word of given) bits |= word === "send" ? SEND : bitOf(word);
-  // A call to a process starts with a monitor. If the monitor were denied, the caller would get `noproc` for a call that ran.
+  // Allowing `call` also allows `monitor`, because a call starts with a monitor. Otherwise the call would run, but the caller would
+  // get `noproc`.
   const needsMonitor = action === "allow" && subject !== "rpc" && (bits & bitOf("call")) !== 0;
   return needsMonitor ? bits | bitOf("monitor") : bits;
 }

@@ -1,6 +1,6 @@
 /**
  * Puts all rules of a bridge in order: first `policy`, then the rules that routes and groups imply, then the defaults.
- * Between two clusters with full trust, a single rule that allows everything replaces them.
+ * Between two clusters with full trust, a single rule that allows everything replaces all other rules.
  */
 import { OPERATIONS } from "./operations.ts";
 import type { AnyBridgeOptions, PolicyRule } from "./options.ts";
@@ -32,7 +32,7 @@ export class Rules {
   readonly allowsForNodes: RuleIndex;
   readonly #ordered: readonly CompiledRule[];
   readonly #index: RuleIndex;
-  /** Directions with a route, mirror or group, and their opposites. */
+  /** The pairs of clusters that a route, mirror or group connects. Each pair is stored in both directions. */
   readonly #connected = new Set<string>();
   /** The `allow` rules that export functions. */
   readonly #exporting: readonly CompiledRule[];
@@ -71,8 +71,8 @@ export class Rules {
   }
 
   /**
-   * Returns the first rule for signals from one cluster to another that passes `test`. If none does, the result is the default deny.
-   * @param lookup skips most of the rules that cannot match it. Without it, even the rules for other clusters are tested.
+   * Returns the first rule that applies between two clusters and passes `test`, or the default deny rule if no rule passes.
+   * @param lookup lets the index skip most rules that cannot match. Without it, every rule is tested, even rules for other clusters.
    */
   find(
     from: string,
@@ -107,7 +107,7 @@ export function directionKey(from: string, to: string): string {
   return `${from.length} ${from}${to}`;
 }
 
-/** Functions of a cluster at another site are sent to that site's bridge, which checks them again by its own rules. */
+/** If a rule allows functions at another site, sets its `nodes` to that site's bridge. That bridge checks each call again by its own rules. */
 function atOtherSite(rule: PolicyRule, bridges: RemoteBridges): PolicyRule {
   const bridge =
     rule.action === "allow" && rule.rpc !== undefined ? bridges.get(rule.to?.[0] ?? "") : undefined;
@@ -119,7 +119,7 @@ function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): 
   return routes.map((route, i) => {
     const { from, to, nodes } = route;
     const id = `routes[${i}]`;
-    // At a mirror the sender chooses the node, and it must be one of the route's nodes.
+    // At a mirror the sender chooses the node, so the rule has to restrict the choice to the route's nodes.
     const toNodes = mirrored.has(directionKey(from, to)) && nodes !== undefined ? { toNodes: nodes } : {};
     const rule = { action: "allow", from: [from], to: [to], ...toNodes } as const;
     if (route.function !== undefined) return { id, rule: { ...rule, rpc: [route.function] } };

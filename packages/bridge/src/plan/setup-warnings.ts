@@ -5,7 +5,7 @@ import { isLoopback, type OptionPath } from "@isthmus/wire";
 import { isRemote, type OwnClusterOptions } from "./options.ts";
 import type { AnyCheckedOptions, Report } from "./problems.ts";
 
-/** OTP generates cookies of 20 characters. */
+/** Shorter cookies cause a warning. For comparison, OTP generates cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;
 const SPACE = 0x20;
 const DEFAULT_EPMD_PORT = 4369;
@@ -38,7 +38,7 @@ function checkCookies(own: OwnClusters, warn: Report): void {
     if (texts.some((text) => /^(["']).*\1$/.test(text.toString("latin1"))))
       warn(
         ["clusters", id, "cookie"],
-        "is in quotes, which are part of the cookie. Some programs do not strip the quotes in an environment file. Remove them.",
+        "is in quotes, which are part of the cookie. Remove the quotes. They may come from an environment file, where some programs do not strip them.",
       );
   }
 
@@ -62,7 +62,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     if (open.length > 0)
       warn(
         path,
-        `shows real node names to ${open.join(" and ")}, whose nodes may then dial the other cluster's hosts directly. A hostile node on such a host could use that connection to join them. Block those connections with a firewall, or use tls with verification in ${open.join(" and ")}.`,
+        `shows real node names to ${open.join(" and ")}, whose nodes may then dial the other cluster's hosts directly. A hostile node on such a host could use that connection to join the dialling node's cluster. Block those connections with a firewall, or use tls with verification in ${open.join(" and ")}.`,
       );
   };
   mirrors.forEach(({ from, as }, i) => {
@@ -71,7 +71,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
   if (policyMode === "log")
     warn(
       ["policyMode"],
-      "is log, so the bridge forwards signals even if the rules deny them. To try out a single rule, set mode: log on that rule instead.",
+      "is set to log, so the bridge forwards signals even if the rules deny them. To try out a single rule, set mode: log on that rule instead.",
     );
   groups.forEach(({ from, to, groups: patterns, presence }, i) => {
     const all = patterns.indexOf("*");
@@ -111,7 +111,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     );
 }
 
-/** If an epmd runs on this machine, nothing else can listen on its port. */
+/** Warns about listeners whose port is already taken by the local epmd, and about mirror port ranges that include a port in use. */
 function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnClusters, warn: Report): void {
   const epmds = own.flatMap(([, { epmd }]) =>
     epmd !== false && isLoopback(epmd?.host ?? "127.0.0.1") ? [epmd?.port ?? DEFAULT_EPMD_PORT] : [],
@@ -129,7 +129,10 @@ function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnC
     if (epmds.some(isWithin))
       warn(["mirrors", i, "ports"], "includes the port of epmd. Choose another range.");
     else if (other !== undefined)
-      warn(["mirrors", i, "ports"], `includes the port of ${other[0]}. Choose another range.`);
+      warn(
+        ["mirrors", i, "ports"],
+        `includes the port on which the bridge listens in ${other[0]}. Choose another range.`,
+      );
   });
 }
 
@@ -138,7 +141,7 @@ export function isVerified({ tls }: OwnClusterOptions): boolean {
   return tls !== undefined && tls.dial.verify !== false && tls.accept.verify !== false;
 }
 
-/** A `Cookie` reveals its bytes only to a hash, so this passes it a fake hash that collects them. */
+/** Returns a cookie's bytes. A `Cookie` only writes its bytes to a hash, so we pass it a fake hash that collects them. */
 function bytesOf(cookie: string | Cookie): Buffer {
   if (typeof cookie === "string") return Buffer.from(cookie, "latin1");
   const found: Buffer[] = [];

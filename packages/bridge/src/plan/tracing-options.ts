@@ -7,7 +7,7 @@ import type { OptionPath } from "@isthmus/wire";
 export interface TracingOptions {
   /** The fraction of calls to sample, from 0 to 1. If the caller sent a trace context, its sampled flag decides instead. @default 0.01 */
   readonly sample?: number;
-  /** @default none, and the slowest calls appear only in the status */
+  /** Where spans are exported. @default none, so the slowest calls appear only in the bridge's status */
   readonly otlp?: OtlpOptions;
 }
 
@@ -48,10 +48,10 @@ export function checkTracing(
   }
 }
 
-/** Checks a collector's URL. Returns the problem as the rest of a sentence, or undefined. */
+/** Checks a collector's URL. Returns the error message, or undefined if the URL is valid. */
 export function collectorProblem(url: string): string | undefined {
   try {
-    // Parse it the way a request does, which also decodes the password.
+    // Parse the URL the way an HTTP request does, so that a badly encoded password throws here.
     if (/^https?:$/.test(urlToHttpOptions(new URL(url)).protocol!)) return undefined;
   } catch {
     if (/^https?:.*@/.test(url))
@@ -60,7 +60,7 @@ export function collectorProblem(url: string): string | undefined {
   return "must be a URL that starts with http:// or https://, such as http://collector:4318.";
 }
 
-/** Checks that a header can be sent. Returns the problem as the rest of a sentence, or undefined. */
+/** Checks that a header can be sent. Returns the error message, or undefined if the header is valid. */
 export function headerProblem(name: string, value: string): string | undefined {
   try {
     validateHeaderName(name);

@@ -25,6 +25,6 @@ export interface SiteOptions extends CredentialOptions {
   readonly open?: readonly OpenWire[];
   /** Delays between attempts to connect. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
-  /** Limits for each pair of joined clusters. */
+  /** Limits that apply separately to each link between a local cluster and a cluster at this site. */
   readonly limits?: Partial<TrunkLimits>;
 }

@@ -19,7 +19,7 @@ export function isTuple(name: string): boolean {
 /**
  * Parses `{:global, name}` or `{:via, Module, name}`. The first element shows whether the tuple is in Elixir or Erlang syntax, which
  * matters because `"text"` is a binary in Elixir and a list in Erlang.
- * @returns the problem as the rest of a sentence, if the text has neither form
+ * @returns the parsed name, or an error message if the text has neither form
  */
 export function parseViaName(text: string): ViaName | string {
   if (text.includes("*")) return `must not contain a *, because ${FORMS} names exactly one process.`;

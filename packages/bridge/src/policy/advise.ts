@@ -6,8 +6,8 @@ import { shippedWith } from "./standard-modules.ts";
 /** A denied signal, and the configuration entry that would allow it. */
 export interface AdvisedDenial extends Denial {
   /**
-   * An entry to add to the configuration. It is missing if allowing the signal is risky or was ruled out on purpose: for OTP and Elixir
-   * functions, exits, system messages, OTP's registered names, and anything that a configured rule denies.
+   * An entry to add to the configuration. No entry is suggested if a configured rule denies the signal, or if allowing the signal is
+   * risky. OTP and Elixir functions, exits, system messages and OTP's registered names count as risky.
    */
   readonly allow?: {
     /** The top-level key to add the entry to. */
@@ -27,10 +27,13 @@ interface KnownCluster {
 
 /** The operations that a route allows. */
 const HARMLESS: ReadonlySet<string> = new Set(["call", "cast", "info", "monitor", "send"]);
-/** Only plain names are proposed. A peer could craft any other name to mislead YAML or the person who pastes the entry. */
+/**
+ * Only plain names are suggested. A peer could craft a name with special characters to inject YAML or mislead the person who pastes
+ * the entry.
+ */
 const PLAIN = /^[a-z][\w.@-]*$/i;
 const YAML_WORDS = /^(true|false|null|yes|no|on|off|y|n)$/i;
-/** A function of an Elixir module, in a spelling that needs no escaping. */
+/** Matches a function of an Elixir module, if the name needs no escaping. */
 const ELIXIR_FUNCTION = /^(Elixir(?:\.[A-Z]\w*){2,}):[a-z_]\w*[?!]?\/\d+$/;
 const MAX_NODES = 4;
 const STARTS_FUNCTIONS =
@@ -49,7 +52,8 @@ export function advise(
   const { cluster: from, to, operation, rule, reason } = denied;
   const target = writtenName(denied.target);
   const denial = { ...denied, target };
-  // Only an application's own functions are proposed. Libraries tend to use Erlang modules or top-level ones, which may run any code.
+  // Suggest only functions of nested Elixir modules, which are usually the application's own. Erlang modules and top-level Elixir
+  // modules often belong to libraries, which may run any code.
   const module = ELIXIR_FUNCTION.exec(denied.target)?.[1];
   const isFunction =
     module !== undefined && shippedWith(module) === undefined && !module.startsWith("Elixir.Hex.");

@@ -14,7 +14,7 @@ export interface AuditRecord {
   readonly target: string;
   /** The rule that decided. It is missing if no route exports the name. */
   readonly rule?: string;
-  /** Why the signal was denied, if the cause was not its operation or target. */
+  /** Why the signal was denied, if there is a special reason such as a size or rate limit. */
   readonly reason?: string;
 }
 

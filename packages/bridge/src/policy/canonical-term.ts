@@ -1,12 +1,12 @@
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import { atomFromBytes } from "@isthmus/etf/raw";
 
-/** Larger binaries may be attached to the writer instead of copied into its buffer. */
+/** A binary above this size may be kept by reference instead of being copied into the writer's buffer. */
 const ATTACHED_BYTES = 4096;
 
 /**
- * Tags of the external term format. A canonical copy uses a single tag for each type, except that atoms may
- * also be cache references.
+ * Tags of the external term format. A canonical copy (a message as the bridge has re-encoded it) uses only one tag for each type.
+ * Atoms are the exception, because they may also be cache references.
  */
 export const TAG = {
   PID: 88,
@@ -23,7 +23,7 @@ const ATOM = 119;
 const LONG_ATOM = 118;
 const ATOM_REF = 82;
 const ALIAS = atom("alias");
-/** Skipping this many terms takes a few milliseconds. In real messages, only a few terms precede the part that is classified. */
+/** The most terms that are skipped in one message, which takes a few milliseconds. Classifying a normal message skips only a few terms. */
 const MAX_TERMS = 1_000_000;
 
 /**
@@ -34,7 +34,7 @@ export class CanonicalTerm {
   #out!: TermWriter;
   #bytes!: Buffer;
   #atoms: readonly (Atom | undefined)[] = [];
-  /** The current index in the writer's buffer. Adding `#toMark` gives the position in its whole output. */
+  /** The current index in the writer's buffer. Add `#toMark` to get the position in the whole output, which includes attached binaries. */
   #at = 0;
   #toMark = 0;
   /** Number of terms that may still be skipped. */
@@ -70,7 +70,7 @@ export class CanonicalTerm {
     return this;
   }
 
-  /** Enters a tuple of 1 to 255 elements. @returns its size, or -1 without moving if the term is anything else */
+  /** If the next term is a tuple of 1 to 255 elements, moves to its first element and returns its size. Otherwise returns -1. */
   tuple(): number {
     if (this.tag !== TAG.TUPLE || this.#bytes[this.#at + 1] === 0) return -1;
     this.#at += 2;
@@ -96,7 +96,10 @@ export class CanonicalTerm {
     return this.tag === TAG.LIST || this.tag === TAG.NIL || this.tag === TAG.STRING;
   }
 
-  /** Whether the next term is the tag of a reply: `Ref`, `[alias|Ref]`, `[[alias|Ref]|Ref]`, or `{Ref, Node}` of `multi_call` in OTP 25. */
+  /**
+   * Whether the next term is the tag of a reply: `Ref`, `[alias|Ref]`, `[[alias|Ref]|Ref]`, or the `{Ref, Node}` that OTP 25's
+   * `multi_call` uses.
+   */
   get hasReplyTag(): boolean {
     if (this.tag === TAG.REFERENCE) return true;
     const bytes = this.#bytes;
@@ -112,7 +115,7 @@ export class CanonicalTerm {
 
   /**
    * Skips a term.
-   * @returns whether it is `{Pid, Tag}`, the `From` of an OTP call, or undefined if it is not a pair
+   * @returns true for `{Pid, Tag}` (the `From` of an OTP call), false for any other pair, and undefined for any other term
    */
   skipFrom(): boolean | undefined {
     const size = this.tuple();

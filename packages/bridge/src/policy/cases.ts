@@ -1,6 +1,7 @@
 /**
- * Works out where the router could send a signal, for `--explain` and the warnings. A signal can go to the bridge's node, where a route
- * or `rpc` rule must export its target, or to a mirror. For each path, `decide` is asked about every node that the rules distinguish.
+ * Works out where the router could send a signal, for `--explain` and the warnings. A signal can go to a mirror or to the bridge's own
+ * node. At the bridge's node, a route or `rpc` rule must export the signal's target. For both paths, we call `decide` once for each
+ * node that the rules treat differently.
  */
 import { anyMatches, groupPattern, intersection, nameByPattern } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -19,11 +20,11 @@ export interface Case {
    * rule allows it.
    */
   readonly isExported: boolean;
-  /** The name that callers have to use, if the user asked about the registered name of a route with `as`. */
+  /** The name that callers have to use (the route's `as`). It is set if the user asked about the process's registered name instead. */
   readonly exportedAs?: string;
 }
 
-/** Names that a mirror answers itself, unless the clusters have full trust. */
+/** Names whose requests a mirror handles itself instead of forwarding them, unless the clusters have full trust. */
 const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
 
 /**
@@ -32,7 +33,8 @@ const NOT_MIRRORED: ReadonlySet<string> = new Set(["net_kernel", "rex"]);
  */
 export function casesOf(plan: Plan, asked: Question): Case[] {
   const { from, to, subject } = asked;
-  // The rules see the nodes of another site only as that site's bridge. A group is shown to a whole cluster or not at all.
+  // The rules cannot tell another site's nodes apart, so that site's bridge counts as the sender. For groups the sender is ignored,
+  // because all nodes of a cluster see the same groups.
   const fromNode = plan.bridges.get(from) ?? (subject === "group" ? undefined : asked.fromNode);
   const question = { ...asked, fromNode, toNode: plan.bridges.get(to) ?? asked.toNode };
   let found: Case[];
@@ -41,7 +43,7 @@ export function casesOf(plan: Plan, asked: Question): Case[] {
   else {
     const atBridge = subject === "name" ? nameCases(plan, question) : functionCases(plan, question);
     const atMirrors = mirrorCases(plan, question, asked.toNode);
-    // If a route exports the target, leave out the mirrored nodes on which it is denied. They would only be noise.
+    // If a route exports the target, leave out the mirrors at which the signal is denied, to keep the answer short.
     found = [...atBridge, ...atMirrors.filter(({ rule }) => atBridge.length === 0 || rule.allows)];
   }
   return found.length > 0 ? found : [{ question, rule: decide(plan, question).rule, isExported: false }];
@@ -71,7 +73,7 @@ function nameCases(plan: Plan, question: Question): Case[] {
       const name = exported.isPattern ? nameByPattern(exported.as, target.name, asked) : target.name;
       return name === undefined ? [] : on(target, name);
     });
-  // The user may also have asked with the name in the receiving cluster, which is the name that rules use.
+  // The user may have given the process's registered name instead of its exported name, because rules use the registered name.
   return exports.names.flatMap(({ targets, label }) =>
     targets
       .filter((target) => target.to === to && target.name === asked)
@@ -79,7 +81,7 @@ function nameCases(plan: Plan, question: Question): Case[] {
   );
 }
 
-/** The export that serves a function can depend on the sender, so each kind of sender is followed separately. */
+/** Lists the cases for a function call. Different senders can be served by different exports, so each kind of sender is checked separately. */
 function functionCases(plan: Plan, question: Question): Case[] {
   const { from, to, target: mfa } = question;
   const on = ({ to, nodes }: Target, asked: Question): Case[] => casesOn(plan, { ...asked, to }, nodes);
@@ -98,8 +100,8 @@ function functionCases(plan: Plan, question: Question): Case[] {
 }
 
 /**
- * @param node the receiving node that the user asked about. For a cluster at another site, the rules see that
- *   site's bridge instead.
+ * Lists the cases for a signal that is sent to a mirror.
+ * @param node the receiving node that the user asked about. If that node is at another site, the rules match that site's bridge instead.
  */
 function mirrorCases(plan: Plan, question: Question, node = ANY_NODE): Case[] {
   const { from, to, subject, target } = question;

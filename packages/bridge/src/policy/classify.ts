@@ -1,7 +1,7 @@
 /**
- * Works out which operation a message is, from its shape alone. A plain send can be a call, a system message or a request that makes
- * a server run any function, and rules have to tell these apart. It reads the copy that will be forwarded, so that the policy judges
- * exactly the bytes that the receiver gets.
+ * Works out a message's operation from its shape alone. An ordinary send can carry a call, a system message, or a request that makes a
+ * server run any function, and rules have to tell these apart. We read the copy that will be forwarded, so the policy checks exactly
+ * the bytes that the receiver gets.
  */
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import type { TermCopier } from "@isthmus/etf/raw";
@@ -23,10 +23,9 @@ const FUN = 1;
 const CALL = 2;
 
 /**
- * Requests that make the servers of OTP 25 to 29 and Elixir run functions, start or stop processes, or list
- * all their processes. `elements` is the size of the request tuple, or 0 for a bare atom. `next` says what
- * must follow the name, which distinguishes these requests from those of other servers that use the same
- * name.
+ * Requests that make the servers of OTP 25 to 29 and Elixir run functions, start or stop processes, or list all their processes.
+ * `elements` is the size of the request tuple, or 0 for a bare atom. `next` says what must follow the request's name. Checking `next`
+ * avoids matching an unrelated request that happens to have the same name.
  */
 const REQUESTS: readonly (readonly [names: string, elements: number, wrapper: number, next: number])[] = [
   // supervisor, DynamicSupervisor, Task.Supervisor
@@ -44,7 +43,7 @@ const REQUESTS: readonly (readonly [names: string, elements: number, wrapper: nu
   ["which_handlers get_modules stop", 0, NOT_A_CALLER, ANY],
   // Agent
   ["get update get_and_update cast", 2, GEN, FUN],
-  // servers that run functions of their callers
+  // servers that run a function which the caller supplies
   ["apply", 4, GEN | PLAIN, CALL],
   // rex
   ["call block_call cast", 5, GEN | PLAIN, CALL],
@@ -68,7 +67,7 @@ const REQUESTS: readonly (readonly [names: string, elements: number, wrapper: nu
   // logger, global_name_server
   ["add_handler change_config", 4, GEN, ANY],
   ["registrar", 2, GEN, FUN],
-  // auth: with the cookie a node can run any code
+  // auth, because anyone who has the cookie can run any code
   ["get_cookie set_our_cookie", 2, GEN, ANY],
   ["set_cookie", 3, GEN, ANY],
   ["get_our_cookie", 0, GEN, ANY],
@@ -96,10 +95,7 @@ const IO_REPLY = atom("io_reply");
 const FILE_REPLY = atom("file_reply");
 const REX = atom("rex");
 const DOWN = atom("DOWN");
-/**
- * The messages of `net_kernel:monitor_nodes/2`. A forged one could make a server take over another server's
- * work.
- */
+/** The messages of `net_kernel:monitor_nodes/2`. A forged `nodedown` could make a server take over another server's work. */
 const NODE_DOWN = atom("nodedown");
 const NODE_UP = atom("nodeup");
 /**
@@ -108,7 +104,7 @@ const NODE_UP = atom("nodeup");
  */
 const ANSWERING: readonly (Atom | undefined)[] =
   "code_server init heart mnesia_locker mnesia_tm mnesia_controller mnesia_down".split(" ").map(atom);
-// One reader is enough, because signals are classified one at a time.
+// All calls share one reader, because signals are classified one at a time.
 const term = new CanonicalTerm();
 
 /**
@@ -152,9 +148,10 @@ function classifyPair(first: Atom | undefined, plain: number): number {
 }
 
 /**
- * Classifies `{'$gen_call', From, Request}`, `{From, Tag, Request}` and other three-element tuples. A server
- * sends its reply to `From` without checking it. If `From` held the name `rex` and the tag `$gen_cast`, that
- * reply would itself be a request. So `From` must look like a real caller.
+ * Classifies `{'$gen_call', From, Request}`, `{From, Tag, Request}` and other three-element tuples.
+ *
+ * `From` must look like a real caller, because a server replies to `From` without checking it. With a forged `From` such as `{rex,
+ * '$gen_cast'}`, the server's reply would reach `rex` as a request.
  */
 function classifyTriple(first: Atom | undefined, plain: number): number {
   if (first === SYSTEM) return OPERATION.SYSTEM;
@@ -164,14 +161,14 @@ function classifyTriple(first: Atom | undefined, plain: number): number {
   const isPid = term.tag === TAG.PID;
   const isCaller = term.skip().skipFrom();
   if (isCaller !== true && (isCall || first?.text.startsWith("$gen_") === true)) return OPERATION.SPAWN;
-  // `gen_event` ignores the first element, so even a `$gen_call` can be a plain request to it.
+  // `gen_event` ignores the tuple's first element, so it would also read a `$gen_call` as `{From, Tag, Request}`.
   const wrapper = (isCall ? GEN | PLAIN : PLAIN) | (isCaller === false ? NOT_A_CALLER : 0);
   if (runsFunction(wrapper)) return OPERATION.SPAWN;
   if (isCall || (isPid && isCaller !== undefined)) return OPERATION.CALL;
   return first === IO_REPLY || first === FILE_REPLY ? OPERATION.REPLY : plain;
 }
 
-/** Whether the next term is one of {@link REQUESTS} in this wrapper. */
+/** Whether the next term is one of the {@link REQUESTS} that can arrive in the given `wrapper`. */
 function runsFunction(wrapper: number): boolean {
   const elements = Math.max(term.tuple(), 0);
   const name = term.atom;
@@ -197,7 +194,10 @@ export interface FunctionCall {
   readonly leaderAt: number;
 }
 
-/** Finds the function that a spawn request would run, looking through `erpc`'s wrapper. `out` holds the request's arguments. */
+/**
+ * Finds the function that a spawn request would run. For `erpc`, this is the function that `erpc` is asked to call. `out` holds the
+ * request's arguments.
+ */
 export function spawnedCall(
   out: TermWriter,
   module: Atom,
@@ -219,7 +219,7 @@ export function spawnedCall(
 
 /**
  * The function that `rex` would call for the message in `out`.
- * @param inner the `inner` range of the copier that wrote the message, which lets us skip large arguments
+ * @param inner a byte range that the copier recorded in the message. It lets us jump over large arguments without reading them.
  */
 export function rexCall(out: TermWriter, inner?: TermCopier["inner"]): FunctionCall | undefined {
   const size = term.start(out).tuple();

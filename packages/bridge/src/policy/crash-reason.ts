@@ -1,16 +1,16 @@
 import { atom, type TermWriter, tuple } from "@isthmus/etf";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 
-/** A larger reason is treated as a crash, because searching it would block the event loop. */
+/** An exit reason with more terms than this is treated as a crash, because searching all of it would block the event loop. */
 const MAX_TERMS = 100_000;
-/** Used for an error that does not start with an atom, such as an Elixir exception. */
+/** The kind of crash that is reported if the reason does not start with an atom, as with an Elixir exception. */
 const ERROR = atom("error");
 const term = new CanonicalTerm();
 
 /**
  * Reduces the reason of a crash to its kind: `{{badmatch, State}, Stacktrace}` becomes `{badmatch, []}`. Stack traces and error
- * values would show the state of a server to the other cluster. A deliberate exit keeps its reason, and so does the result of
- * `erpc`, which starts with a reference.
+ * values would show the state of a server to the other cluster. The reason of a deliberate exit is not changed. Neither is an
+ * `erpc` result, which is an exit reason that starts with a reference.
  * @param out a canonical copy of the reason, and nothing else
  */
 export function keepKindOfCrash(out: TermWriter): void {
@@ -30,7 +30,7 @@ function isCrash(out: TermWriter): boolean {
   term.start(out);
   let left = 1;
   for (let terms = 0; left > 0; terms++) {
-    // the outermost tuple may be a deliberate reason that looks like a call site
+    // Do not test the outermost tuple, because a deliberate reason such as `{a, b, []}` looks like a stack trace entry.
     if (terms === MAX_TERMS || (terms > 0 && term.isCallSite)) return true;
     left += term.head() - 1;
   }

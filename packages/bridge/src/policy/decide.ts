@@ -1,9 +1,9 @@
 /**
- * The only place that answers "may this signal cross?". The router caches these answers, `--explain` prints
- * their trace, and the warnings and the console's advice use the same function.
+ * The only place that decides whether a signal may cross. The router, `--explain`, the warnings and the console's advice all use it.
  *
- * A question is always about one sending and one receiving node. An unknown node gets the name `*`, which only a match-all pattern
- * matches, so the verdict holds for every node that no rule mentions. `outcomes.ts` works out the verdicts for the other nodes.
+ * A question is always about one sending node and one receiving node. If a node is not given, its name is `*`. Only a pattern that
+ * matches everything matches that name, so the verdict holds for every node that no rule mentions. `outcomes.ts` works out the
+ * verdicts for the nodes that rules do mention.
  */
 import { matchesFunction } from "../plan/mfa.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -36,7 +36,7 @@ export interface Question {
 export interface Verdict {
   /** The rule that allows or denies the signal. */
   readonly rule: CompiledRule;
-  /** Earlier rules with `mode: log` that would have decided. */
+  /** Earlier dry-run rules (`mode: log`) that matched the signal. */
   readonly tried: readonly CompiledRule[];
 }
 
@@ -48,7 +48,7 @@ export interface Passed {
 
 /**
  * Finds the first rule that matches a signal.
- * @param trace receives every earlier rule. Without `trace`, the index skips most rules that cannot match.
+ * @param trace collects each earlier rule and the reason why it did not match. Without `trace`, the index skips most rules that cannot match.
  */
 export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdict {
   const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation } = question;
@@ -60,7 +60,8 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     if (!rule.between(from, to)) return "other clusters";
     if (!rule.isAbout(subject, target))
       return trace === undefined ? "other targets" : rule.otherTargets(subject);
-    if (rule.isBridgeOnly && question.isAtMirror) return "only at the bridge's own node";
+    if (rule.isBridgeOnly && question.isAtMirror)
+      return "it applies only at the bridge's own node, not at mirrors";
     if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) return "other operations";
     if (!listMatches(rule.fromNodes, fromNode)) return "other sending nodes";
     if (!listMatches(rule.toNodes, toNode)) return "other receiving nodes";
@@ -70,7 +71,7 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     }
     if (!rule.isDryRun) return undefined;
     tried.push(rule);
-    return `it has mode: log, and would ${rule.rule.action} this if it were enforced`;
+    return `it has mode: log, and would ${rule.rule.action} this signal if it were enforced`;
   };
 
   const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
@@ -83,8 +84,8 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
 }
 
 /**
- * Yields, in order, the rules that match a question apart from their conditions on nodes. Only these rules can make the verdict
- * differ between nodes.
+ * Yields, in order, the rules that have a condition on nodes and match the rest of the question. Only these rules can make the
+ * verdict differ between nodes.
  * @param last returns the last rule that the caller is interested in
  * @param index which of the plan's indexes to search
  */
@@ -126,8 +127,9 @@ export function functionExports(plan: Plan, from: string, mfa: string): Function
 }
 
 /**
- * Finds the export that serves a request to run a function: the first `rpc` rule that decides the request on one of its nodes, or
- * else the first matching route, if the rules allow one of its nodes.
+ * Finds the export that serves a function call. `rpc` rules come first: a rule serves the call if it is the rule that allows the call
+ * on one of its nodes. Otherwise the first matching route serves the call, provided that the call is allowed on one of the route's
+ * nodes.
  */
 export function servingExport(plan: Plan, question: FunctionQuestion): FunctionExport | undefined {
   const serves = ({ id, to, nodes }: Target, isRule: boolean): boolean =>

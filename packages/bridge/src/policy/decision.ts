@@ -39,7 +39,7 @@ export class Decision {
   readonly trace: boolean;
   /** How many signals the rule has allowed and denied. The audit log updates these counters. */
   readonly tally: Tally;
-  /** Earlier rules with `mode: log`, which would have decided. */
+  /** Earlier dry-run rules (`mode: log`) that matched the same signals. */
   readonly tried: readonly Decision[];
   /** The kinds of content that the rule denies, as `FOUND` bits. */
   readonly #deniedContent: number;

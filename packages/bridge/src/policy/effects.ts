@@ -7,7 +7,7 @@ import { type FunctionPattern, validFunctionPattern } from "../plan/mfa.ts";
 import type { PolicyRule } from "../plan/options.ts";
 import { shippedWith } from "./standard-modules.ts";
 
-/** Reports the access that a rule's key gives, as the rest of a sentence that starts with the key. */
+/** Reports a warning about the access that a rule's `key` gives. `at` is the index in the key's list, if it has a list. */
 export type ReportEffect = (key: keyof PolicyRule, at: number | undefined, effect: string) => void;
 
 /** What each operation lets the sender do. In a warning, the receiving cluster's name follows the phrase. */
@@ -15,13 +15,13 @@ const OPERATION_EFFECTS: Readonly<Record<string, string>> = {
   exit: "kill processes in",
   spawn: "run any code in",
   io: "run any code in",
-  system: "read and replace the state of processes, and suspend or stop them, in",
+  system: "suspend or stop processes and read or replace their state in",
   group_leader: "redirect the output of processes in",
 };
 
 /**
- * Functions that only compute a value or report the time or version. None of them takes a fun, a module or a struct (whose protocol
- * would run), or creates an atom. A function without an arity is harmless with every arity.
+ * Functions that only compute a value, or report the time or version. None of them creates an atom, or takes an argument that could
+ * run code (a fun, a module or a struct). If no arity is given, every arity is harmless.
  */
 const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
@@ -48,7 +48,8 @@ const FINDS_ALL =
   "can return the pids of processes that you did not export, which the caller can then call. Export a lookup function of your own instead";
 const EVALUATES = "loads or evaluates any code, so the caller controls the whole node";
 const RUNS_PROGRAMS = "runs any operating system command as the node's user";
-const USES_FILES = "reaches every file that the node's user can, including the cookie and the node's code";
+const USES_FILES =
+  "can access every file that the node's user can access, including the cookie and the node's code";
 const READS_SECRETS = "reveals the node's configuration, including its secrets";
 const CONFIGURES = "starts or stops applications, or changes their configuration";
 const STOPS = "stops the node";
@@ -56,7 +57,7 @@ const USES_TABLES = "reads or changes any table";
 const READS_STATE = "reveals the state and messages of any process";
 const MAKES_ATOMS = "creates atoms without a limit, which eventually crashes the node";
 
-/** The access that the best-known functions give. `*` stands for all functions of the modules, and the first match counts. */
+/** The warning text for well-known dangerous functions. `*` stands for all functions of the modules. The first matching row is used. */
 const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect: string])[] = [
   [
     "gen_server gen_statem gen_event gen Elixir.GenServer",
@@ -88,7 +89,7 @@ const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect
   [
     "erlang auth Elixir.Node",
     "get_cookie set_cookie cookie",
-    "reveals or changes the cookie, with which anyone can join the cluster",
+    "reveals or changes the cookie, and anyone who has the cookie can join the cluster",
   ],
   [
     "erlang code",
@@ -121,7 +122,7 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
   const where = rule.to?.join(" and ") ?? "every other cluster";
   operations.forEach((operation, at) => {
     const effect = OPERATION_EFFECTS[operation];
-    // With `rpc`, even `spawn` runs only the functions that the rule lists.
+    // An `rpc` rule allows only the functions that it lists, so even `spawn` needs no warning there.
     if (effect === undefined || rule.rpc !== undefined) return;
     const which = pid === true ? ", using any pid that it receives" : "";
     report("operations", at, `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`);
@@ -138,7 +139,7 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
     );
 }
 
-/** Returns the warning about letting the clusters `who` call a function in `where`, or undefined if no warning is needed. */
+/** Returns the warning for a function that the clusters in `who` may call in the clusters in `where`, or undefined if none is needed. */
 export function functionEffect(text: string, who: string, where: string): string | undefined {
   const compiled = validFunctionPattern(text);
   const { module, function: pattern } = compiled;
@@ -151,7 +152,7 @@ export function functionEffect(text: string, who: string, where: string): string
     const name = functions === "*" ? pattern.text : functions.split(" ").find((one) => pattern.matches(one));
     if (name !== undefined) return `${lets(name)} That function ${effect}.`;
   }
-  return `${lets(pattern.text)} That function is part of ${source}. Such functions trust their arguments, and many give access to the whole node. Wrap it in a function of your own that checks its arguments, and export that instead.`;
+  return `${lets(pattern.text)} That function is part of ${source}. Such functions trust their arguments, and many give access to the whole node. Write a wrapper function that checks the arguments, and export the wrapper instead.`;
 }
 
 function isHarmless({ module, function: { text }, arity }: FunctionPattern): boolean {

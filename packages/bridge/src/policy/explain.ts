@@ -1,4 +1,4 @@
-/** `isthmus check --explain`: parses a question, and prints what `decide` answers for it. It decides nothing itself. */
+/** Implements `isthmus check --explain`: parses the user's question, passes it to `decide`, and formats the answer. */
 import { inspectTerm, parseTerm } from "@isthmus/etf";
 import {
   functionName,
@@ -55,8 +55,9 @@ const QUESTION = /^\s*([\w.-]+)(?:\/(\S+))?\s*->\s*([\w.-]+)(?:\/(\S+))?\s+(\w+)
 
 /** The reason that is printed when a default rule decides. */
 const DEFAULTS: Readonly<Record<string, string>> = {
-  "default:pids": "a route, mirror or group between the clusters allows messages, monitors and links by pid",
-  "default:replies": "a cluster that may run functions gets the replies",
+  "default:pids":
+    "messages, monitors and links to pids are allowed, because a route, mirror or group connects the clusters",
+  "default:replies": "replies are allowed to a cluster that may call functions",
   "default:deny": "no rule allows it",
 };
 
@@ -110,7 +111,7 @@ function describeCases(plan: Plan, cases: readonly Case[]): string[] {
   return [...new Set([...lines, ...names]), "to see why, name the nodes: CLUSTER/NODE -> CLUSTER/NODE"];
 }
 
-/** If the question used a process's registered name but its route has `as`, says which name callers have to use. */
+/** Tells the user which name callers have to use, if the question gave the registered name of a process that a route renames with `as`. */
 function describeRenaming(plan: Plan, one: Case): string[] {
   if (one.exportedAs === undefined || !crosses(plan, one)) return [];
   return [`callers in ${one.question.from} use the name ${one.exportedAs}`];
@@ -124,12 +125,13 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   const trace: Passed[] = [];
   decide(plan, question, trace);
   const isTrusted = plan.rules.isTrusted(from, to);
-  const reason = isTrusted ? "trust: full, which no rule can restrict" : DEFAULTS[rule.id];
+  const reason = isTrusted ? "the clusters have trust: full, which no rule can restrict" : DEFAULTS[rule.id];
   const lines = [`${rule.id} decides${reason === undefined ? "" : `: ${reason}`}`];
   if (question.operation === OPERATION.CALL && !rule.has(OPERATION.CALL))
-    lines.push("it denies monitor, and every call starts with a monitor");
+    lines.push("the rule denies monitor, and every call starts with a monitor");
   const others = new Set(cases.flatMap((one) => (one.rule === rule ? [] : [one.rule.id])));
-  if (others.size > 0) lines.push(`for some nodes ${[...others].join(" or ")} decides, with the same result`);
+  if (others.size > 0)
+    lines.push(`for some nodes, ${[...others].join(" or ")} decides instead, with the same result`);
   if (rule.allows && !isExported) lines.push(`but ${missingExport(question, shown)}`);
   lines.push(...describeRenaming(plan, first));
   if (rule.allows && isExported) lines.push(...describeAllowed(plan, cases));
@@ -154,19 +156,23 @@ function describeAllowed(plan: Plan, cases: readonly Case[]): string[] {
   const { maxBytes, rate } = rule.rule;
   const lines: string[] = [];
   if (subject === "name" && isAtMirror)
-    lines.push(`only at mirrors of ${to}'s nodes, because no route exports it at the bridge's node`);
+    lines.push(
+      `the name works only at mirrors of ${to}'s nodes, because no route exports it at the bridge's node`,
+    );
   if (maxBytes !== undefined) lines.push(`up to ${maxBytes} bytes`);
   if (rate !== undefined)
-    lines.push(`up to ${rate.perSecond} per second from all of ${from}, in bursts of up to ${rate.burst}`);
+    lines.push(
+      `up to ${rate.perSecond} per second from all nodes of ${from} together, in bursts of up to ${rate.burst}`,
+    );
   if (subject !== "rpc") return lines;
   const nodes = new Set(cases.flatMap((one) => (one.question.isAtMirror ? [] : [one.question.toNode])));
   if (isAtMirror)
     lines.push(
-      `on ${question.toNode === ANY_NODE ? "any mirrored node" : question.toNode}, by a call to its mirror`,
+      `the function runs on ${question.toNode === ANY_NODE ? "any mirrored node" : question.toNode} when the caller calls that node's mirror`,
     );
   else if (plan.bridges.has(to))
-    lines.push("on a node that the other site's bridge chooses by its own rules");
-  else lines.push(`on ${[...nodes].join(", ")}`);
+    lines.push("the function runs on a node that the other site's bridge chooses");
+  else lines.push(`the function runs on ${[...nodes].join(" or ")}`);
   return lines;
 }
 
@@ -196,16 +202,16 @@ function howToAllow(
   });
   const denied = { cluster: from, to, node: "", operation, target, count: 1, secondsAgo: 0 };
   const { allow, reason } = advise(rule === undefined ? denied : { ...denied, rule }, known);
-  // A second route for the same function would be refused, or never used.
+  // Do not suggest a second route for the same function, because it would be refused or never used.
   const route = subject === "rpc" && functionExports(plan, from, target).find(({ isRule }) => !isRule);
   if (allow !== undefined && route)
     return [
-      `to allow it, change the keys to and nodes of ${route.targets[0]!.id}, which already exports the function`,
+      `to allow it, change "to" and "nodes" in ${route.targets[0]!.id}, which already exports the function`,
     ];
   if (allow !== undefined) return [`to allow it, add under ${allow.under}:`, ...allow.entry.split("\n")];
   if (reason !== undefined) return [reason];
   return subject === "rpc" && rule === "default:deny"
-    ? ["to allow it, add a route with the key function. Check first what the function lets the caller do"]
+    ? ["to allow it, add a function route, but first check what the function lets the caller do"]
     : [];
 }
 
@@ -216,7 +222,7 @@ function parseQuestion(
 ): { question: Question; shown: string } | string {
   const match = QUESTION.exec(text);
   if (match === null)
-    return `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, pid, module:function/arity, or for the operation group the name of a process group.`;
+    return `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, the word pid, or module:function/arity. If OPERATION is group, TARGET is the name of a process group.`;
   const [, from = "", fromNode, to = "", toNode, word = "", written = ""] = match;
   for (const id of [from, to])
     if (!clusters.includes(id)) return `There is no cluster ${id}.${hint(id, clusters)}`;

@@ -1,4 +1,4 @@
-/** The policy without a bridge, for programs that check or explain configurations. @packageDocumentation */
+/** Checks and explains configurations without starting a bridge. @packageDocumentation */
 
 export { OPERATIONS, type Operation } from "../plan/operations.ts";
 export { type Pattern, pattern } from "../plan/pattern.ts";

@@ -1,7 +1,9 @@
 /**
- * Answers a question for many nodes at once. The rules divide all possible nodes into classes that they treat alike, and we ask `decide`
- * about one example of each class. A pattern serves as its own example: used as a node name, `billing*` matches only the patterns that
- * cover every node starting with `billing`.
+ * Answers a question for many nodes at once. The rules divide all possible nodes into classes that they treat alike, so we only ask
+ * `decide` about one example of each class.
+ *
+ * The example is the pattern's own text. A node that is literally named `billing*` matches exactly those patterns that cover every
+ * node starting with `billing`.
  */
 import { intersection } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -21,7 +23,7 @@ export interface Outcome {
  */
 export function* outcomes(plan: Plan, question: Question, index = plan.rules.forNodes): Generator<Outcome> {
   const { fromNode: senders = ANY_NODE, toNode: receivers = ANY_NODE } = question;
-  // A rule after every deciding rule is never reached, so it cannot change an outcome.
+  // Rules that come after the last deciding rule are never reached, so they cannot change an outcome.
   let last = decide(plan, question).rule;
   yield { fromNode: senders, toNode: receivers, rule: last };
   const asked = new Set([`${senders} ${receivers}`]);
@@ -37,8 +39,8 @@ export function* outcomes(plan: Plan, question: Question, index = plan.rules.for
 }
 
 /**
- * Returns the denying rule if a signal is denied on every node. If several rules deny it, the result is the rule for nodes that no
- * rule mentions.
+ * Returns the denying rule if a signal is denied on every node. If different rules deny it on different nodes, returns the rule that
+ * decides for nodes without a rule of their own.
  */
 export function deniedEverywhere(plan: Plan, question: Question): CompiledRule | undefined {
   let first: CompiledRule | undefined;
@@ -49,7 +51,7 @@ export function deniedEverywhere(plan: Plan, question: Question): CompiledRule |
   return first;
 }
 
-/** The parts of the pattern `nodes` that a rule's `patterns` match. */
+/** Intersects the pattern `nodes` with each of a rule's `patterns`. */
 function within(nodes: string, patterns: CompiledRule["toNodes"]): string[] {
   if (!nodes.includes("*")) return listMatches(patterns, nodes) ? [nodes] : [];
   return patterns?.flatMap(({ text }) => intersection(nodes, text) ?? []) ?? [nodes];

@@ -23,7 +23,7 @@ export interface RuleCount {
 /** One decision for each of {@link OPERATIONS}. */
 export type Decisions = readonly Decision[];
 
-/** Limits each cache, because a peer can invent names. */
+/** The size limit of each cache. A peer could otherwise fill the memory by sending to made-up names. */
 const MAX_CACHED = 65_536;
 
 /** The policy of a running bridge. A reload replaces it. */
@@ -68,14 +68,14 @@ export class Policy {
     return this.#decisionOf(verdict, from);
   }
 
-  /** Returns one of the clusters in which `from` may run functions, if there is any. */
+  /** Returns a cluster in which `from` may run functions, or undefined if there is no such cluster. */
   runsAt(from: string): string | undefined {
     return this.plan.exports.get(from)?.functions[0]?.targets[0]?.to;
   }
 
   /**
    * Counts a signal to a name or function that nothing exports.
-   * @returns the rule that denies it in every other cluster, if there is one. A route would not help then.
+   * @returns the rule that denies the signal to all other clusters, if there is such a rule. Adding a route would then not help.
    */
   countDenied(signal: AuditRecord): { readonly rule?: string } {
     const others = Object.keys(this.plan.options.clusters).filter((id) => id !== signal.cluster);
@@ -156,8 +156,8 @@ export class DirectionPolicy {
 
   /**
    * The decisions about signals from the node `sender` to the registered name `name` on `node`.
-   * @param isAtMirror whether the signal was sent to the node's mirror. At a mirror, the name of a via route
-   *   is an ordinary registered name, and so refers to a different process.
+   * @param isAtMirror whether the signal was sent to the node's mirror. Routes to global or via names
+   *   do not apply at mirrors, where every name is an ordinary registered name.
    */
   name(name: Atom, sender: Atom, node: Atom, isAtMirror = false): Decisions {
     const names = isAtMirror ? this.#namesAtMirrors : this.#names;
@@ -222,7 +222,7 @@ export class DirectionPolicy {
     fromNode?: string,
     toNode?: string,
   ): Verdict[] {
-    // Object spreads are too slow here: a peer that invents names causes a cache miss with every message.
+    // Avoid object spreads, which are slow. This code runs for every message if a peer keeps sending to new names.
     return OPERATIONS.map((_name, operation) =>
       decide(this.#plan, { from, to, fromNode, toNode, subject, target, operation, isAtMirror }),
     );

@@ -36,14 +36,14 @@ export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
     if (denial?.isAll)
       warn(
         path,
-        `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove one of them.`,
+        `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove the route or the rule.`,
       );
     checkNodes(plan, hosts, route, path, warn);
     yield;
   }
 }
 
-/** Warns about a name in a route or an `allow` rule that gives access to far more than one server. */
+/** Warns if a route or an `allow` rule exposes every name (`*`) or one of OTP's own processes. */
 export function warnAboutName(name: string, path: OptionPath, warn: Report): void {
   if (name === "*")
     warn(path, "opens every registered name, including those that are added later. List the names instead.");
@@ -64,7 +64,10 @@ function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn:
     );
 }
 
-/** Warns about a tuple that cannot be used as a global or via name. It is not an error, because earlier releases read it as an atom. */
+/**
+ * Warns about a tuple that cannot be used as a global or via name. This is only a warning, because earlier releases accepted such a
+ * tuple as an atom.
+ */
 function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath, warn: Report): void {
   const via = parseViaName(name);
   const asAtom = "It is treated as a locally registered atom, which probably does not exist.";
@@ -72,16 +75,16 @@ function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath
   else if (plan.bridges.has(to))
     warn(
       path,
-      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Put the tuple in the route at that site, export it there under a plain name with the key as, and use that name here.`,
+      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Move the tuple to a route at that site, give that route a plain name with the key as, and use the plain name here.`,
     );
   else if (as === undefined)
     warn(
       path,
-      `is a tuple, but the route lacks the key as. ${asAtom} Add the key as with the name that callers should use.`,
+      `is a tuple, but the route lacks the key as. ${asAtom} Add the key as, and set it to the name that callers will use.`,
     );
 }
 
-/** Warns about a route's nodes that are missing from the receiving cluster's `hosts`, or are listed in the sending cluster's. */
+/** Warns if a route's node is missing from the `hosts` of the `to` cluster, or is listed in the `hosts` of the `from` cluster. */
 function checkNodes(
   plan: Plan,
   hostsOf: ReadonlyMap<string, ReadonlySet<string>>,
@@ -97,7 +100,7 @@ function checkNodes(
     if (hostsOf.get(from)!.has(node))
       warn(
         [...path, "nodes", at],
-        `is listed among the hosts of ${from}, but the route leads to ${to}. Swap from and to.`,
+        `is listed among the hosts of ${from}, but the route leads to ${to}. Swap the values of from and to.`,
       );
     else if (hosts.length > 0 && Object.keys(discovery).length === 0)
       warn(

@@ -23,7 +23,7 @@ interface Direction {
   readonly to: string;
 }
 
-/** The key of a rule that lists its targets. */
+/** For each kind of target, the rule key that lists such targets. */
 const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const;
 
 /** Reports the warnings about all rules of a plan. It yields after each rule, so that the caller can pause. */
@@ -56,7 +56,7 @@ function usedDirections({ options, exports }: Plan): Direction[] {
   return [...new Map(all.map(({ from, to }) => [directionKey(from, to), { from, to }])).values()];
 }
 
-/** Returns a function that lists the directions which are in use and to which a rule applies. */
+/** Returns a function that lists the directions (pairs of `from` and `to`) that a rule applies to. Unused directions are left out. */
 function ruleDirections(plan: Plan): (rule: CompiledRule) => readonly Direction[] {
   const used = usedDirections(plan);
   const indexed = (all: readonly Direction[]) => ({
@@ -65,7 +65,7 @@ function ruleDirections(plan: Plan): (rule: CompiledRule) => readonly Direction[
     byTo: groupBy(all, ({ to }) => [to]),
   });
   const oneWay = indexed(used);
-  // A pid rule also applies in the reverse direction, because pids cross in both.
+  // A pid rule also applies in the reverse direction, because pids cross in both directions.
   const bothWays = indexed([...used, ...used.map(({ from, to }) => ({ from: to, to: from }))]);
   return (rule) => {
     const { all, byFrom, byTo } = rule.subject === "pid" ? bothWays : oneWay;
@@ -80,7 +80,7 @@ function ruleDirections(plan: Plan): (rule: CompiledRule) => readonly Direction[
   };
 }
 
-/** Warns about each target of a rule for which earlier rules always decide the opposite. */
+/** Warns if a rule never takes effect for one of its targets, because earlier rules always decide the opposite. */
 function checkOrder(
   plan: Plan,
   rule: CompiledRule,
@@ -90,7 +90,7 @@ function checkOrder(
 ): void {
   const { subject } = rule;
   if (subject === undefined) return;
-  // A pattern can be used as the target: an earlier rule that matches the pattern's text also matches every name that the pattern does.
+  // Test each pattern's text as if it were a name. If an earlier rule matches that text, it matches every name that the pattern covers.
   const targets =
     subject === "pid"
       ? [""]
@@ -111,7 +111,10 @@ function checkOrder(
   });
 }
 
-/** Yields the signals that a rule covers. For a `deny` without `operations`, it leaves out those that are denied by default. */
+/**
+ * Yields a question for each signal that a rule covers. If a `deny` rule has no `operations`, the operations that are denied by
+ * default are left out.
+ */
 function* questionsFor(
   rule: CompiledRule,
   directions: readonly Direction[],
@@ -128,7 +131,7 @@ function* questionsFor(
   }
 }
 
-/** If earlier rules decide every question the opposite way to `rule`, returns the first of those rules. */
+/** Returns an earlier rule that overrules `rule`, but only if `rule` is overruled for every question. */
 function overruledBy(
   plan: Plan,
   rule: CompiledRule,
@@ -138,7 +141,7 @@ function overruledBy(
   for (const question of questions) {
     const deniesFunction = question.subject === "rpc" && !rule.allows;
     if (deniesFunction && deniedEverywhere(plan, question) !== undefined) return undefined;
-    // A function runs only on the nodes that export it, so a `deny` has no effect on any others.
+    // A function runs only on the nodes that export it, so check a `deny` rule only against these nodes.
     const verdicts = deniesFunction ? casesOf(plan, question) : [decide(plan, question)];
     if (verdicts.some((one) => one.rule.allows === rule.allows)) return undefined;
     first ??= verdicts[0]!.rule;
@@ -146,7 +149,7 @@ function overruledBy(
   return first;
 }
 
-/** A `deny` with a misspelt name denies nothing, so compare its names with those of the routes. */
+/** Returns a check that compares a `deny` rule's names with the routes' names, because a misspelt name would deny nothing. */
 function deniedNameCheck(
   plan: Plan,
   warn: Report,
@@ -168,7 +171,7 @@ function deniedNameCheck(
     const problem =
       renamed === undefined
         ? "is not the name of any route"
-        : `is the name that a route exports with the key as, but rules match the name that the process has in ${renamed.to}`;
+        : `is the value of a route's key as, but rules match the name that the process has in ${renamed.to}`;
     warn(path, `${problem}. Did you mean ${writtenName(guess)}?`);
   };
 }
@@ -188,7 +191,7 @@ function checkNodeConditions(
     if (remote !== undefined)
       warn(
         [...path, key],
-        `never matches in ${remote}, because the rules see another site only as its bridge. Put this rule in that site's configuration.`,
+        `never matches in ${remote}, because the bridge cannot tell the nodes of another site apart. Put this rule in that site's configuration.`,
       );
   }
   if (rule.fromNodes === undefined) return;

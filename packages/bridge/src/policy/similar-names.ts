@@ -6,8 +6,9 @@ const MAX_CLOSE = 4;
 const BASE = 0x01000193;
 
 /**
- * Finds the name that was probably meant by a mistyped one. In a large file, comparing all pairs would take minutes. There, only
- * names that become equal when a letter is removed from each are compared, which still covers every single typo.
+ * Suggests the intended name for a mistyped name. In a large file, comparing all pairs of names would take minutes. So in large files,
+ * two names are compared only if removing at most one letter from each makes them equal. That still finds every name with a single
+ * typo.
  */
 export class SimilarNames<T extends { readonly name: string }> {
   readonly #known: readonly T[];
@@ -45,8 +46,8 @@ export class SimilarNames<T extends { readonly name: string }> {
 }
 
 /**
- * Hashes of the name in lower case and of each string that results from removing one letter. Building those strings would take most of
- * the time of a large reload, and a collision only adds a candidate.
+ * Hashes the lower-case name, and each variant of it with one letter removed. The variants are never built as strings, because that
+ * would take most of the time of a large reload. A hash collision is harmless, because it only adds a candidate.
  */
 function shortened(name: string): number[] {
   const text = name.replace(/^Elixir\./, "").toLowerCase();

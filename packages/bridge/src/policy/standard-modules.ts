@@ -1,6 +1,6 @@
 /** The modules that ship with OTP 25 to 29 and with Elixir. A test compares these lists with the installed releases. */
 
-/** Prefixes that belong to one application of OTP, and the capitalized modules that OTP generates from ASN.1. */
+/** Matches the module prefixes of OTP's applications, and the capitalized modules that OTP generates from ASN.1. */
 const OTP_PREFIXES =
   /^(?:asn1|cerl|dialyzer|diameter|edoc|eunit|megaco|mnesia|observer|reltool|snmp|systools|tftp|wx|xmerl|xref|(?:beam|cdv|ct|cth|dbg|dets|disk_log|docgen|dtls|edlin|erl|erts|et|etop|ftp|httpc|httpd|inet|inet6|inets|io_lib|odbc|prim|pubkey|raw_file_io|ssh|ssl|test_server|tls|typer)(?:_|$)|[A-Z][^.]*$)/;
 
@@ -32,7 +32,7 @@ const OTP_MODULES = wordsOf([
   "zlib zstd",
 ]);
 
-/** Elixir's top-level modules, apart from its exceptions. Each includes its submodules. */
+/** Elixir's top-level modules, without the exception modules. Each entry also covers its submodules. */
 const ELIXIR_MODULES = wordsOf([
   "Access Agent Application Atom Base Behaviour Bitwise Calendar Code Collectable Config Date DateTime Dict",
   "Duration DynamicSupervisor EEx Enum Enumerable ExUnit Exception File Float Function GenEvent GenServer",

@@ -10,8 +10,8 @@ import { warnAboutRules } from "./rule-warnings.ts";
 const SLICE_MS = 5;
 
 /**
- * Checks the options of a bridge. It returns the errors that keep the bridge from starting. If there are none, it returns the warnings
- * about probable mistakes and about options that give more access than they seem to.
+ * Checks the options of a bridge, and returns the errors that keep the bridge from starting. If there are no errors, it returns
+ * warnings about probable mistakes and about options that give more access than they seem to.
  */
 export function checkOptions(options: AnyCheckedOptions): OptionProblem[] {
   const problems: OptionProblem[] = [];

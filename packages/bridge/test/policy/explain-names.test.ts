@@ -99,7 +99,9 @@ describe("the explanation of a name", () => {
     for (const question of ["exit pid", "call far_orders", "system pid"])
       expect(of(question)).toMatchObject({
         allowed: true,
-        text: expect.stringContaining("pairs[0] decides: trust: full, which no rule can restrict"),
+        text: expect.stringContaining(
+          "pairs[0] decides: the clusters have trust: full, which no rule can restrict",
+        ),
       });
   });
 

@@ -54,7 +54,9 @@ describe("a rule with mode: log", () => {
     expect(audit.denials.recent()).toContainEqual(expect.objectContaining({ rule: "new", forwarded: true }));
     expect(ask("shop -> billing cast orders")).toMatchObject({
       allowed: true,
-      text: expect.stringContaining("not new: it has mode: log, and would deny this if it were enforced"),
+      text: expect.stringContaining(
+        "not new: it has mode: log, and would deny this signal if it were enforced",
+      ),
     });
   });
 

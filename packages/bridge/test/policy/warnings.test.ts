@@ -128,7 +128,9 @@ describe("a route", () => {
         { ...TO_BILLING, function: "Elixir.Api:get/1" },
       ],
     ] as const) {
-      expect(problemsOf({ routes: [first, second] })).toEqual(only("a second time, after routes[0]"));
+      expect(problemsOf({ routes: [first, second] })).toEqual(
+        only("a second time: routes[0] already exports it"),
+      );
       expect(problemsOf({ routes: [first, { ...second, priority: 1 }] })).toEqual([]);
       expect(problemsOf({ routes: [{ ...first, weight: 9 }, second] })).toEqual([]);
     }

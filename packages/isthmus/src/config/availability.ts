@@ -39,7 +39,7 @@ export const leaseSchema = map({
     v.pipe(textOf("a name for the lease"), v.maxLength(200, "is longer than 200 characters.")),
   ),
   secret: about(
-    "Keeps pids from other clusters valid after a takeover. Give all bridges the same string of at least 16 characters, or `{ file: PATH }`.",
+    "A secret that keeps pids from other clusters valid when another bridge takes over. Give all bridges the same string of at least 16 characters, or `{ file: PATH }`.",
     v.optional(secret),
   ),
   ttl_seconds: about(
@@ -47,23 +47,23 @@ export const leaseSchema = map({
     v.optional(seconds(1, 600)),
   ),
   url: about(
-    "For `consul`, an agent or server. The default is `http://127.0.0.1:8500`. For `kubernetes`, the API server. The default is the pod's own, and no token is sent to an `http://` URL such as that of `kubectl proxy`.",
+    "The URL of the Consul agent (by default `http://127.0.0.1:8500`) or of the Kubernetes API server (by default the server of the pod's cluster). For `kubernetes`, no token is sent to an `http://` URL, such as the URL of `kubectl proxy`.",
     v.optional(textOf("the service's URL, http://host:port or https://host:port")),
   ),
   token: about(
-    "A string or `{ file: PATH }`. For `consul`, a token that may write the key `isthmus/lease/NAME`. For `kubernetes`, a fixed token to use instead of the service account's.",
+    "A string or `{ file: PATH }`. For `consul`, a token that may write the key `isthmus/lease/NAME`. For `kubernetes`, a fixed token to use instead of the service account's token.",
     v.optional(secret),
   ),
   token_file: about(
-    "For `kubernetes`, a token file that is read again for every request. Default: the service account's.",
+    "For `kubernetes`, a token file that is read again for every request. Default: the service account's token file.",
     v.optional(filePath),
   ),
   namespace: about(
-    "For `kubernetes`, the namespace of the Lease. Default: the pod's.",
+    "For `kubernetes`, the namespace of the Lease. Default: the pod's namespace.",
     v.optional(textOf("the name of a namespace")),
   ),
   ca: about(
-    "The certificate authority (CA) of the service's certificate. Default: the system's CAs, or for `kubernetes` the service account's.",
+    "The certificate authority (CA) that signed the lease service's certificate. Default: the system's CAs for `consul`, and the service account's CA for `kubernetes`.",
     v.optional(filePath),
   ),
   database: about(
@@ -77,7 +77,7 @@ type LeaseInput = v.InferOutput<typeof leaseSchema>;
 /** The lease settings, with secrets and certificates loaded. */
 export interface AvailabilityConfig {
   readonly lease: LeaseInput["lease"];
-  /** Changes when the settings change in a way that needs a restart. It reveals no secrets. */
+  /** A hash of the settings that cannot change without a restart. It reveals no secrets. */
   readonly fingerprint: string;
   /** The name of the lease. */
   readonly name: string;
@@ -91,7 +91,7 @@ export interface AvailabilityConfig {
 
 type Read = (reader: ConfigReader, given: LeaseInput) => object;
 
-/** A random key is enough, because fingerprints are only compared within one process. */
+/** The HMAC key for fingerprints. It can be random, because fingerprints are only compared within one process. */
 const KEY = randomBytes(32);
 const AT: OptionPath = ["high_availability"];
 
@@ -120,7 +120,7 @@ export function readAvailability(reader: ConfigReader, given: LeaseInput): Avail
   // the lease's options inherit from `access`, so that a reload can replace the credentials of a running lease
   const open: AvailabilityConfig["open"] = (context) =>
     create(Object.assign(Object.create(access), common, context) as never);
-  // creating a lease validates its options, and has no other effect until it is acquired
+  // Create the lease now to validate its options. A lease does nothing until it is acquired.
   reader.attempt(
     () => open({ logger: silentLogger, clock: systemClock }),
     (message) => reader.add(AT, `is not valid. ${message}`, "key"),
@@ -160,7 +160,10 @@ function postgres(reader: ConfigReader, given: LeaseInput): object {
     ssl: authority === undefined ? undefined : { ca: authority },
   };
   const ignored = (part: keyof typeof options): void =>
-    reader.warn([...at, part], "has no effect, because url sets a different value. Remove one of them.");
+    reader.warn(
+      [...at, part],
+      "has no effect, because url sets a different value. Remove this key, or remove the value from url.",
+    );
   const database = reader.attempt(
     () => (reader.withoutSecrets ? {} : databaseConfig(options, ignored)),
     (message) => reader.add([...at, "url"], `is not valid. ${message}`),

@@ -6,12 +6,12 @@ export interface OwnCertificate extends Validity {
   readonly key: string;
 }
 
-/** We warn two weeks before a certificate expires. For a short-lived one, we wait until the last fifth of its lifetime. */
+/** We warn two weeks before a certificate expires. For a short-lived certificate, we wait until the last fifth of its lifetime. */
 const SOON_MS = 14 * 86_400_000;
 
 /**
- * Picks the certificate that determines when a PEM file stops working. Every certificate of a chain must be valid, but
- * in a CA bundle one is enough.
+ * Picks the certificate that determines when a PEM file stops working. A chain works only while all its certificates are valid. A CA
+ * bundle works while any of its certificates is valid.
  */
 export function decidingCertificate(all: readonly Validity[], isChain: boolean): Validity {
   const byEnd = all.toSorted((a, b) => a.to.getTime() - b.to.getTime());
@@ -21,7 +21,10 @@ export function decidingCertificate(all: readonly Validity[], isChain: boolean):
     : (byEnd.findLast(isUsable) ?? byEnd.at(-1)!);
 }
 
-/** A warning if the certificate is not valid now, or expires soon. @param effect what happens while it is not valid */
+/**
+ * Returns a warning if the certificate is not valid now, or expires soon.
+ * @param effect describes what happens while the certificate is not valid
+ */
 export function expiryWarning(certificate: Validity, effect: string): string | undefined {
   const { from, to } = certificate;
   const problem = dateProblem(certificate, Date.now());

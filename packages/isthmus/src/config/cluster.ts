@@ -19,7 +19,7 @@ import { readTopology, topologyEntries } from "./topology.ts";
 const listen = {
   host: about("The address to listen on. Default: all addresses.", v.optional(textOf("an address"))),
   port: about(
-    "The port to listen on. Default: `0`, which takes any free port. Nodes look it up in epmd.",
+    "The port to listen on. Default: `0`, which takes any free port. Nodes look the port up in epmd.",
     v.optional(listenPort),
   ),
 };
@@ -33,11 +33,11 @@ const epmd = {
     v.optional(port),
   ),
   register: about(
-    "If `false`, the bridge does not register. Nodes then cannot look it up, so the bridge has to connect to them. Default: `true`, or `false` if `discovery.port` is set.",
+    "If `false`, the bridge does not register. Nodes then cannot find the bridge, so the bridge has to open every connection. Default: `true`, or `false` if `discovery.port` is set.",
     v.optional(flag),
   ),
   embedded: about(
-    "Whether the bridge runs its own epmd: `always`, `never`, or `auto` to run one only if `epmd.port` is free. The embedded epmd listens on loopback and on `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Default: `auto`, or `never` if `epmd.host` is not a loopback address.",
+    "Whether the bridge runs its own epmd: `always`, `never`, or `auto` to run it only if `epmd.port` is free. The embedded epmd listens on loopback and on `listen.host` (by default all addresses), unless `ERL_EPMD_ADDRESS` is set. Default: `auto`, or `never` if `epmd.host` is not a loopback address.",
     v.optional(oneOf(["auto", "always", "never"])),
   ),
 };
@@ -45,7 +45,7 @@ const epmd = {
 const topology = map(topologyEntries);
 const discovery = {
   strategy: about(
-    "A strategy that finds more nodes, by our name (`dns-poll`) or by libcluster's (`Cluster.Strategy.DNSPoll`). Default: `epmd`, which without `config` uses only the nodes in `hosts`.",
+    "A discovery strategy that finds more nodes. Use its Isthmus name (`dns-poll`) or its libcluster name (`Cluster.Strategy.DNSPoll`). Default: `epmd`, which uses only the nodes in `hosts` unless you set `config`.",
     v.optional(topologyEntries.strategy),
   ),
   config: about(
@@ -59,11 +59,11 @@ const discovery = {
     v.optional(flag),
   ),
   topologies: about(
-    "Runs several strategies. Each has a name of your choice and the keys `strategy`, `config`, `removal`, `guard` and `compat`.",
+    "Several strategies that run side by side. Each entry has a name of your choice and the keys `strategy`, `config`, `removal`, `guard` and `compat`.",
     v.optional(mapOf(topology, "must be a map of names to topologies.")),
   ),
   hosts: about(
-    "Nodes that the bridge stays connected to, in addition to those that routes name.",
+    "Nodes that the bridge stays connected to, in addition to the nodes that are listed in routes.",
     v.optional(v.array(nodeName, "must be a list of node names."), []),
   ),
   port: about(
@@ -75,7 +75,7 @@ const discovery = {
     v.optional(mapOf(port, "must be a map of node names to ports.")),
   ),
   addresses: about(
-    "A map of hosts to addresses, for hosts in node names that do not resolve on the bridge's machine: `{ shop-3: 10.0.0.13 }`.",
+    "A map of hosts to addresses, such as `{ shop-3: 10.0.0.13 }`. Use it if the host in a node's name does not resolve on the bridge's machine.",
     v.optional(mapOf(textOf("an address"), "must be a map of hosts to addresses."), {}),
   ),
 };
@@ -83,7 +83,7 @@ const discovery = {
 /** A cluster in which the bridge has a node. */
 const ownSchema = map({
   node: about(
-    "The bridge's node name in this cluster, `name@host`. If the cluster uses long names, the host must contain a dot or be an IP address. Otherwise it must not.",
+    "The bridge's node name in this cluster, `name@host`. If the cluster uses long names, the host must contain a dot or be an IP address. With short names, the host must not contain a dot.",
     nodeName,
   ),
   cookie: about(
@@ -182,7 +182,7 @@ function ownCluster(
   };
 }
 
-/** Reads a cluster's topologies. The fixed list in `hosts` is not one of them. */
+/** Reads a cluster's topologies. The fixed list in `hosts` does not count as a topology. */
 async function readDiscovery(
   reader: ConfigReader,
   given: DiscoveryInput,
@@ -207,7 +207,7 @@ async function readDiscovery(
   for (const [name, one] of Object.entries(several ?? {})) {
     const at: OptionPath = [...path, "topologies", name];
     if (name === "hosts" || (name === ONLY_TOPOLOGY && strategies.has(name)))
-      reader.add(at, "is the name of another topology. Rename one of them.", "key");
+      reader.add(at, "is the name of another topology. Rename one of the two topologies.", "key");
     await add(name, one, at);
   }
   return { topologies, strategies };

@@ -1,4 +1,4 @@
-// Loads isthmus.yaml: turns its sections into the bridge's options, has the bridge check them, and reports each problem at its line.
+// Loads isthmus.yaml. It converts the file's sections to the bridge's options, checks them, and reports each problem with its line number.
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type {
@@ -144,7 +144,7 @@ async function readBridge(
   if (file.pool !== undefined && high_availability !== undefined)
     reader.add(
       ["pool"],
-      "cannot be combined with high_availability. All bridges of a pool are active, so a pool needs no lease. Remove high_availability, or remove pool if you need presence, full trust or mirrors under their own names.",
+      "cannot be combined with high_availability. All bridges of a pool are active, so a pool needs no lease. Remove high_availability, or remove pool if you need presence, full trust, or mirrors that have the real nodes' names.",
       "key",
     );
   return {
@@ -179,7 +179,7 @@ async function readClusters(
   return clusters;
 }
 
-/** Keys that are shorthand for another key, so an entry cannot have both. */
+/** Shorthand keys and their long forms. An entry may not have both forms of a key. */
 const SHORT = [
   ["node", "nodes"],
   ["phoenix_pubsub", "groups"],
@@ -197,7 +197,7 @@ function readList<Item extends object, Options>(
       if (short in item && long in item)
         reader.add(
           [key, i, short],
-          `is shorthand for ${long}, so they cannot be used together. Remove one of them.`,
+          `is shorthand for ${long}, so the two keys cannot be used together. Remove one of them.`,
           "key",
         );
     return optionsOf(item);
@@ -214,7 +214,7 @@ async function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptio
   }
 }
 
-/** The bridge's options whose key in the file is not just their snake_case form. */
+/** Where to find an option in the file, for options whose key is not simply the snake_case form of their name. */
 const PLACES: Readonly<Record<string, OptionPath>> = {
   hosts: ["discovery", "hosts"],
   embeddedEpmd: ["epmd", "embedded"],

@@ -10,7 +10,7 @@ const cookieText = v.pipe(
   v.nonEmpty("is empty."),
   v.maxLength(255, "is longer than 255 characters."),
   v.check(
-    // A Kubernetes Secret made with `echo` ends in a newline, and an Elixir release keeps that as part of RELEASE_COOKIE.
+    // Allow one trailing newline. A Kubernetes Secret made with `echo` has such a newline, and an Elixir release keeps it in its cookie.
     (value) => !hasControlCharacter(value.replace(/(?<=.)\r?\n$/, "")),
     "contains a line break or another control character. Write the cookie as one line of text.",
   ),

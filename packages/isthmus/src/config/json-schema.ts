@@ -14,7 +14,7 @@ const LIMITS: Readonly<Record<string, string>> = {
   max_length: "maxLength",
 };
 
-/** Derives a JSON schema for editors from the schema that checks the file. Only `isthmus check` knows how the keys depend on each other. */
+/** Derives a JSON schema for editors from the valibot schema. Dependencies between keys are left out, so only `isthmus check` checks them. */
 export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
   return {
     $schema: "http://json-schema.org/draft-07/schema#",
@@ -25,7 +25,7 @@ export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
   };
 }
 
-/** The options of each strategy. An option has several spellings, so missing and unknown options are left to `isthmus check`. */
+/** The JSON schema for each strategy's options. It does not report missing or unknown options, because each option has several spellings. */
 function topology(): JsonSchema {
   const cases = STRATEGY_FACTS.map(({ name, modules, options }) => {
     const properties = options.flatMap(({ name: option, aliases, shape, description }) =>
@@ -74,7 +74,7 @@ function convert(part: Shape): JsonSchema {
   return {};
 }
 
-/** Converts a valibot pipe: its first schema, plus the limits that follow. A later schema in the pipe is more specific, and wins. */
+/** Converts a valibot pipe, which is a schema followed by constraints. If the pipe contains another schema, the later schema is used. */
 function piped([first, ...rest]: readonly Shape[]): JsonSchema {
   const found = rest.find(({ kind }) => kind === "schema");
   if (found !== undefined) return convert(found);

@@ -4,7 +4,7 @@
 // 1. `YamlSource` parses the text and replaces environment variables.
 // 2. The schema checks each value by itself.
 // 3. The file kind's `read` loads the files that the values name, and checks how the values fit together. It runs only if all values
-//    are valid, so it never sees a half-valid one.
+//    are valid, so it does not have to validate them again.
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
@@ -110,7 +110,7 @@ function addIssue(
   }: Omit<v.BaseIssue<unknown>, "path"> & { readonly path?: readonly v.IssuePathItem[] | undefined },
 ): void {
   const path = places.map(({ key }) => key as string | number);
-  // a missing key has no position, so it is reported at its map
+  // a missing key has no position in the file, so the problem points at the enclosing map
   const place = type === "strict_object" && expected !== "never" ? path.slice(0, -1) : path;
   yaml.add(
     place,

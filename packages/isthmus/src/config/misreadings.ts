@@ -1,8 +1,8 @@
 // Recognises strings that are valid, but almost certainly not what their author meant: a list that YAML read as one name, or a
 // placeholder that no tool replaced. A deny rule with such a name denies nothing, and such a secret can be guessed.
 //
-// These are warnings, because a name or secret may really look like that. Each continues a sentence that starts with the key, and none
-// quotes a secret.
+// These are only warnings, because a name or secret may really look like that. Each message is printed after the key's name. No
+// message quotes a secret.
 import type { OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
 import { holdsSecret } from "./secrets.ts";
@@ -29,7 +29,7 @@ const PLACEHOLDERS: Signs = [
   [/\{\{[^{},]+\}\}|\{%[^{}]+%\}|<%[^<>]+%>|#\{[^{}]+\}|\bSystem\.(?:get|fetch)_env\b/, TEMPLATE],
 ];
 
-const FROM_FILE = "To read it from a file, write { file: PATH }.";
+const FROM_FILE = "To read the secret from a file, write { file: PATH }.";
 
 /** Dummy values that people write instead of a real secret. A random secret does not look like any of these. */
 const DUMMY_SECRETS: Signs = [
@@ -39,7 +39,7 @@ const DUMMY_SECRETS: Signs = [
   ],
   [
     /^(?:ENC\[|\$ANSIBLE_VAULT|op:\/\/|ref\+\w+:\/\/|vault:|arn:aws:|<path:)/,
-    "looks like an encrypted value or a reference to a secret store, but is used as the secret itself. Resolve it before Isthmus reads it.",
+    "looks like an encrypted value or a reference to a secret store, but is used as the secret itself. Decrypt or fetch the secret before Isthmus starts.",
   ],
   [
     /^(?:\/(?:run|etc|var|mnt|opt|home|root|srv|secrets?|vault)\/|~\/|\.\.?\/|file:)/,
@@ -51,7 +51,7 @@ const DUMMY_SECRETS: Signs = [
   ],
   [
     /[^\n]\n$/,
-    "ends in a newline, which is part of the secret. That is right only if the other side's secret has it too.",
+    "ends in a newline, which is part of the secret. Remove the newline, unless the other side's secret also ends in a newline.",
   ],
 ];
 
@@ -59,11 +59,11 @@ const DUMMY_SECRETS: Signs = [
 const STRAY_CHARACTERS: Signs = [
   [
     /^(?:".*"|'.*')$/s,
-    "is enclosed in quotes that are part of the secret. Remove them, unless the other side has them too.",
+    "is enclosed in quotes that are part of the secret. Remove the quotes, unless the other side's secret has them too.",
   ],
   [
     /^\s|\s$/,
-    "starts or ends with whitespace, which is part of the secret. Remove it, unless the other side has it too.",
+    "starts or ends with whitespace, which is part of the secret. Remove the whitespace, unless the other side's secret has it too.",
   ],
 ];
 
@@ -78,11 +78,11 @@ export function secretWarning(text: string): string | undefined {
 /** Returns a warning if the string at `path` is probably not what its author meant. */
 export function valueWarning(text: string, path: OptionPath, schema: v.GenericSchema): string | undefined {
   const key = path.findLast((one) => typeof one === "string");
-  // shell syntax is expected in a command, and we do not know what a custom module expects
+  // skip commands, which may contain shell syntax, and the options of custom modules, whose format we do not know
   if (key === "command" || path.includes("options")) return undefined;
   if (key === "cookie" && /^:["\w]/.test(text))
     return "starts with a colon, which is part of the cookie here. Write the cookie without Elixir's atom syntax.";
-  // the bridge warns about quotes and spaces around a cookie, because it also sees the cookies that come from files
+  // Quotes and spaces around a cookie are checked by the bridge instead, because it also sees cookies that come from files.
   if (key === "cookie" && path[0] === "clusters") return firstOf([...PLACEHOLDERS, ...DUMMY_SECRETS], text);
   if (holdsSecret(path)) return secretWarning(text);
   const placeholder = firstOf(PLACEHOLDERS, text);
@@ -93,10 +93,13 @@ export function valueWarning(text: string, path: OptionPath, schema: v.GenericSc
   return nameWarning(text, String(key), takesList);
 }
 
-/** Nearly every value matches this, which saves looking it up in the schema. */
+/** Matches values that need no warning. Nearly every value matches, so the slower schema lookup is rarely needed. */
 const ORDINARY_NAME = /^(?![-.])(?:[\w@:/*-]|\.(?!\*))*$/;
 
-/** Regular expressions and shell globs. `Billing.*` and `shop@10.0.0.*` are fine, but `billing.*` and `Billing_.*` are suspect. */
+/**
+ * Matches names that look like a regular expression or a shell glob. `billing.*` and `Billing_.*` match, but the valid patterns
+ * `Billing.*` and `shop@10.0.0.*` do not.
+ */
 const OTHER_PATTERN = /^\^|\$$|[?[\\(#]|.\{[^{}]*,|\.\+|(?:^[a-z]\w*|^|[_@-])\.\*/;
 
 function nameWarning(text: string, key: string, takesList: boolean): string | undefined {
@@ -106,19 +109,19 @@ function nameWarning(text: string, key: string, takesList: boolean): string | un
       parts.length < 2
         ? `Did you mean ${JSON.stringify(parts[0] ?? "")}?`
         : takesList || key === "node"
-          ? `For several, write ${key === "node" ? "nodes" : key}: [${parts.slice(0, 5).map(asYaml).join(", ")}${parts.length > 5 ? ", ..." : ""}].`
-          : "For several, write a separate entry for each.";
+          ? `For several names, write ${key === "node" ? "nodes" : key}: [${parts.slice(0, 5).map(asYaml).join(", ")}${parts.length > 5 ? ", ..." : ""}].`
+          : "For several names, write a separate entry for each name.";
     return `is read as the single name ${JSON.stringify(text.slice(0, 100))}. ${advice}`;
   }
   if (key === "names" && text.startsWith("{"))
-    return "is a tuple, but rules match plain names. For a global or via name, use the name that its route exports with the key as.";
+    return "is a tuple, but rules match plain names. For a global or via name, use the value of its route's key as.";
   const isPlain = /^[:'"{]/.test(text) || ["groups", "rpc", "function"].includes(key);
   if (!isPlain && OTHER_PATTERN.test(text))
     return "is read literally, except that * matches any characters. Regular expressions and other wildcards are not supported.";
   return undefined;
 }
 
-/** Splits text at the separators that people put into lists, except inside quoted atoms, tuples and binaries. */
+/** Splits a list that was written as one string. Separators inside quoted atoms, tuples and binaries are ignored. */
 export function listItems(text: string): string[] {
   const items = [""];
   let depth = 0;

@@ -26,7 +26,7 @@ export const readNamedFile: ReadNamedFile = (path, { checkPermissions }) => {
     if (checkPermissions && process.platform !== "win32" && (stats.mode & 0o077) !== 0)
       throw unreadable(path, `The file ${path} must be accessible by its owner only. Run: chmod 400 ${path}`);
   });
-  // OpenSSL finds nothing in a file that starts with a byte order mark
+  // remove a byte order mark, which would keep OpenSSL from reading the file
   return bytes.subarray(0, 3).equals(BYTE_ORDER_MARK) ? bytes.subarray(3) : bytes;
 };
 

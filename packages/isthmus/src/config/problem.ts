@@ -10,7 +10,7 @@ export interface ConfigProblem {
   readonly column: number;
   /** The value's path, such as `clusters.shop.cookie` or `routes[0].to`. It is empty for the file as a whole. */
   readonly key: string;
-  /** What is wrong and how to fix it. It continues a sentence that starts with the key. */
+  /** What is wrong and how to fix it. The message is printed after the key, so it starts with a verb: "must be a number." */
   readonly message: string;
 }
 
@@ -27,7 +27,7 @@ export function inFileOrder(problems: readonly ConfigProblem[]): ConfigProblem[]
   return problems.toSorted((a, b) => a.line - b.line || a.column - b.column);
 }
 
-/** `isthmus.yaml:3:5: routes[0].to names no cluster.`, a form that editors can jump to. */
+/** Formats a problem as `FILE:LINE:COLUMN: KEY MESSAGE`, so that editors can jump to the location. */
 function problemText(file: string, { line, column, key, message }: ConfigProblem): string {
   return `${file}:${line}:${column}: ${key === "" ? message : `${key} ${message}`}`;
 }

@@ -1,5 +1,5 @@
-// The configuration loader as the package exports it. Programs written before function routes existed read `route.name`
-// as a string. To keep them compiling, the route type is a type parameter that defaults to a route with a name.
+// The public types and functions of the configuration loader. Programs that were written before function routes existed expect every
+// route to have a `name`. To keep these programs compiling, the route type is a type parameter whose default has a `name`.
 import type { AnyRouteOptions, RouteOptions } from "@isthmus/bridge";
 import * as config from "./config.ts";
 import type { LoadOptions } from "./load.ts";

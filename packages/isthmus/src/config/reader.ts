@@ -41,8 +41,8 @@ export interface ReadConfigOptions {
 }
 
 /**
- * Reads the cookies, secrets and certificates that a configuration names, and reports problems to its {@link YamlSource}. A value that cannot
- * be read is replaced by a placeholder, so that the rest of the file is still checked.
+ * Reads the cookies, secrets and certificates that a configuration names, and reports problems to the {@link YamlSource}. If a value
+ * cannot be read, a placeholder is used instead, so that the rest of the file can still be checked.
  */
 export class ConfigReader {
   readonly yaml: YamlSource;
@@ -80,9 +80,9 @@ export class ConfigReader {
   }
 
   /**
-   * Reads the PEM file that is named at `path`.
+   * Reads the PEM file whose name is the configuration value at `path`.
    * @param what the expected content. `certificate` is our own certificate, and `authorities` are the CAs that verify peers.
-   * @returns undefined if there is no name, or the file cannot be used
+   * @returns undefined if no file is named, or if the file cannot be used
    */
   pem(
     name: string | undefined,
@@ -100,12 +100,12 @@ export class ConfigReader {
     return pem;
   }
 
-  /** Resolves a path that may start from the configuration's folder, or from the home folder with `~/`. */
+  /** Resolves a relative path against the configuration's folder, and `~/` against the home folder. */
   path(name: string): string {
     return resolvePath(name, this.#sources);
   }
 
-  /** Records a file that other code is about to read, so that a refused reload is retried when that file changes. */
+  /** Records a file that other code will read. If a reload fails, a change to this file triggers another attempt. */
   dependsOn(path: string): void {
     this.#sources.onRead(path);
   }
@@ -139,7 +139,7 @@ export class ConfigReader {
     }
   }
 
-  /** The epmd port to use where the file sets none. */
+  /** The epmd port to use if the configuration does not set a port. */
   epmdPort(): number {
     const port = this.attempt(
       () => epmdEnvironment({ ...this.#sources.env }).port,
@@ -148,7 +148,7 @@ export class ConfigReader {
     return port ?? 0;
   }
 
-  /** Reports a problem with the value or the key at `path`. The message continues a sentence that starts with the key. */
+  /** Reports a problem with the value or the key at `path`. The message is printed after the key, so it must start with a verb. */
   add(path: OptionPath, message: string, on: "key" | "value" = "value"): void {
     this.yaml.add(path, message, on);
   }

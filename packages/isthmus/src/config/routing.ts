@@ -27,7 +27,7 @@ const NAME = "the registered name of a process";
 export const routeSchema = map({
   ...between,
   name: about(
-    'The registered name of the process in `to`. A `*` matches any characters and exports every matching name. A `"{:global, name}"` or `"{:via, module, name}"` tuple is written in quotes and needs `as`. A route has either `name` or `function`.',
+    'The registered name of the process in `to`. A `*` matches any characters and exports every matching name. For `"{:global, name}"` or `"{:via, module, name}"`, put the tuple in quotes and also set `as`. A route has either `name` or `function`.',
     v.optional(name(`${NAME}. Put a {:global, name} or {:via, module, name} tuple in quotes`)),
   ),
   function: about(
@@ -35,7 +35,7 @@ export const routeSchema = map({
     v.optional(pattern("a function, such as Billing.Invoices.create/2")),
   ),
   as: about(
-    "The name that callers in `from` use, as in `{as, bridge_node}`. It needs as many `*` as `name` has. Default: the same as `name`.",
+    "The name under which the process is exported. Callers in `from` send to `{exported_name, bridge_node}`. It must contain the same number of `*` as `name`. Default: the same as `name`.",
     v.optional(name("the name that callers use")),
   ),
   node: about(
@@ -44,15 +44,15 @@ export const routeSchema = map({
   ),
   nodes: about("Several nodes or patterns, instead of `node`.", v.optional(oneOrMany(nodePattern))),
   balance: about(
-    "How a node is chosen: `first_up` takes the first that can answer, `round_robin` takes turns, and `least_busy` takes the one with the fewest calls in flight. Default: `first_up`.",
+    "How a node is chosen: `first_up` takes the first node that can answer, `round_robin` takes each node in turn, and `least_busy` takes the node with the fewest calls in flight. Default: `first_up`.",
     balance,
   ),
   ready: about(
-    "A node gets calls only while this name is registered on it. Use the last child of your supervision tree. Default: none. Function routes then prefer nodes that have finished booting.",
+    "A node gets calls only while this name is registered on it. Use the name of the last child in your supervision tree. Without `ready`, function routes prefer nodes that have finished booting. Default: none.",
     v.optional(name(NAME)),
   ),
   priority: about(
-    "If several routes export the same name or function, the available route with the lowest priority gets the calls. Default: `0`.",
+    "If several routes export the same name or function, the available route with the lowest `priority` number gets the calls. Default: `0`.",
     v.optional(whole(0, 1_000_000)),
   ),
   weight: about(
@@ -102,7 +102,7 @@ export const groupSchema = map({
     v.optional(groupPatterns),
   ),
   phoenix_pubsub: about(
-    "The name of a Phoenix.PubSub, instead of `groups` and `scope`. It implies `mode: fan_out` and `named: true`.",
+    "The name of a Phoenix.PubSub server. Use it instead of `groups` and `scope`. It implies `mode: fan_out` and `named: true`.",
     v.optional(
       v.pipe(
         v.string(MODULE),
@@ -112,7 +112,7 @@ export const groupSchema = map({
     ),
   ),
   presence: about(
-    "Set it to `true` for Phoenix.Presence. In both directions, the bridge then also mirrors the nodes under their own names and allows messages to processes that are named after the groups. Default: `false`.",
+    "Set it to `true` for Phoenix.Presence. The bridge then also mirrors each cluster's nodes in the other cluster under their real names, and allows messages in both directions to processes that have the same name as a group. Default: `false`.",
     v.optional(flag),
   ),
   mode: about(
@@ -149,7 +149,7 @@ export const ruleSchema = map({
   ),
   action: about("What happens to a signal that matches: `allow` or `deny`.", oneOf(["allow", "deny"])),
   mode: about(
-    "Use `log` for a dry run. The rule's decisions are counted and logged, but the rules after it decide. Default: `enforce`.",
+    "Use `log` for a dry run. The rule's decisions are counted and logged, but not enforced, and the next matching rule decides. Default: `enforce`.",
     v.optional(oneOf(["enforce", "log"])),
   ),
   from: about("The sending cluster, or a list of clusters. Default: any.", v.optional(clusterNames)),
@@ -163,7 +163,7 @@ export const ruleSchema = map({
     v.optional(oneOrMany(nodePattern)),
   ),
   names: about(
-    "Applies the rule to registered names that match these patterns. Use the name that the process has in its own cluster. A pattern never allows OTP's own names, such as `rex` and `init`. Those must be listed in full.",
+    "Applies the rule to registered names that match these patterns. Use the name that the process has in its own cluster. To allow one of OTP's own names, such as `rex` or `init`, list the exact name, because a pattern never allows these names.",
     v.optional(oneOrMany(name("a registered name, or a pattern of names"))),
   ),
   groups: about(
@@ -179,11 +179,11 @@ export const ruleSchema = map({
     v.optional(oneOrMany(pattern("a function, written as module:function/arity"))),
   ),
   operations: about(
-    "The operations that the rule covers: `call`, `cast`, `info`, `reply` (or `send` for these four), `io`, `system`, `spawn`, `monitor`, `link`, `exit`, `group_leader`, and `group` for rules with `groups`. Default: a `deny` rule covers all of them. An `allow` rule covers `send` and `monitor`, with `pid` also `link`, and with `rpc` only `call` and `cast`.",
+    "The operations that the rule covers: `call`, `cast`, `info`, `reply`, `io`, `system`, `spawn`, `monitor`, `link`, `exit`, `group_leader` and `group`. `send` is short for the first four. `group` is only for rules with `groups`. Default: a `deny` rule covers all operations. An `allow` rule covers `send` and `monitor`. If it has `pid`, it also covers `link`. If it has `rpc`, it covers only `call` and `cast`.",
     v.optional(oneOrMany(oneOf(["send", ...OPERATIONS]))),
   ),
   nodes: about(
-    "For `rpc` rules: the nodes of `to` that run the functions.",
+    "For `rpc` rules: the nodes in the `to` cluster that run the functions.",
     v.optional(oneOrMany(nodePattern)),
   ),
   balance: about(
@@ -195,7 +195,7 @@ export const ruleSchema = map({
     v.optional(flag),
   ),
   records: about(
-    "If `true`, OTP 29's native records are delivered to older releases as tuples, `{Name, Value, ...}`. Otherwise such messages are denied. Default: `false`.",
+    "If `true`, OTP 29's native records are delivered to nodes on older OTP releases as tuples, `{Name, Value, ...}`. Otherwise such messages are denied. Default: `false`.",
     v.optional(flag),
   ),
   max_bytes: about(
@@ -211,7 +211,7 @@ export const ruleSchema = map({
     v.optional(flag),
   ),
   trace: about(
-    "If `true`, `seq_trace` tokens are forwarded with the signals that the rule allows. With `tracing`, the calls that a server makes then appear under the call that it is handling. Default: `false`.",
+    "If `true`, `seq_trace` tokens are forwarded with the signals that the rule allows. If `tracing` is on, the calls that a server makes while it handles a request then become child spans of that request. Default: `false`.",
     v.optional(flag),
   ),
 });

@@ -1,5 +1,5 @@
 // Building blocks for the schemas of isthmus.yaml and form.yaml: maps, lists, names and secrets. The schemas of single values (`flag`,
-// `whole`, `oneOf` and so on) come from `@isthmus/strategies`. Every message continues a sentence that starts with the key.
+// `whole`, `oneOf` and so on) come from `@isthmus/strategies`. Every error message is printed after the key's name.
 import {
   about,
   accepted,
@@ -32,7 +32,7 @@ const REMOVED_KEYS: ReadonlyMap<string, string> = new Map([
   ["long_message_bytes", "was removed. Fragments are now reassembled up to max_message_bytes. Remove it."],
 ]);
 
-/** A map with exactly these keys. */
+/** A schema for a map with fixed keys. Unknown keys are errors. */
 export const map = <const T extends v.ObjectEntries>(entries: T) =>
   v.pipe(
     v.custom<Record<string, unknown>>(isRecord, "must be a map of keys and values."),
@@ -66,7 +66,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ["rules", "policy"],
 ]);
 
-/** The keys that someone who wrote `key` probably meant. A singular or an abbreviation is more likely than a typing mistake. */
+/** Guesses which known keys the user meant by `key`. A singular form or an abbreviation is preferred over a typo. */
 export function likelyKeys(key: string, known: readonly string[]): string[] {
   const word = snakeCase(key).replaceAll("-", "_");
   const exact = [word, SYNONYMS.get(word)].find((one) => one !== undefined && known.includes(one));
@@ -94,7 +94,7 @@ export const mapOf = <T extends v.GenericSchema>(
       for (const key of IMPOSSIBLE)
         if (Object.hasOwn(input, key))
           addIssue({
-            message: "cannot be used as a name. Choose another one.",
+            message: "cannot be used as a name. Choose another name.",
             path: [{ type: "object", origin: "key", input, key, value: input[key] }],
           });
     }),
@@ -120,7 +120,7 @@ export const textOrFalse = (what: string) =>
     textOf(`${what}, or false`),
   );
 
-/** Builds a schema entry with a snake_case key for each limit in `defaults`. @param facts the description of each limit */
+/** Builds one snake_case schema entry for each limit in `defaults`. `facts` holds the limits' descriptions. */
 export const limitsOf = <T extends object>(
   defaults: T,
   min: number,
@@ -154,7 +154,7 @@ export const oneOrMany = <T extends string>(item: v.GenericSchema<unknown, T>) =
 /** A reference to a file that holds a secret. */
 export const secretFile = map({
   file: about(
-    "The path of a file that holds the secret on one line. Only its owner may have access to it. A relative path starts from the configuration's folder.",
+    "The path of a file that holds the secret on one line. Only the file's owner may have access to the file. A relative path starts from the configuration's folder.",
     filePath,
   ),
   check_permissions: about(
@@ -187,7 +187,7 @@ export const log = map({
     v.optional(oneOf(["debug", "info", "warn", "error", "silent"]), "info"),
   ),
   format: about(
-    "`json` writes one object per line, and `pretty` one readable line. `auto` chooses `pretty` on a terminal and `json` elsewhere. `--log-format` overrides it.",
+    "`json` writes one object per line, and `pretty` writes lines for people to read. `auto` chooses `pretty` on a terminal and `json` elsewhere. `--log-format` overrides it.",
     v.optional(oneOf(["auto", "json", "pretty"]), "auto"),
   ),
 });
@@ -200,12 +200,12 @@ export const shutdownEntries = {
   ),
 };
 
-/** The result of {@link withoutUndefined}, in which every field that may be undefined is optional instead. */
+/** The result of {@link withoutUndefined}: every field of `T` that may be undefined becomes an optional field. */
 export type Given<T> = { readonly [K in keyof T as undefined extends T[K] ? never : K]: T[K] } & {
   readonly [K in keyof T as undefined extends T[K] ? K : never]?: Exclude<T[K], undefined>;
 };
 
-/** Removes fields that are undefined, because many option types accept a missing field but not an undefined one. */
+/** Removes the fields whose value is undefined, because many option types allow a field to be missing but not to be undefined. */
 export function withoutUndefined<T extends object>(fields: T): Given<T> {
   return Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined),

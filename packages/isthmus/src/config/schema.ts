@@ -34,11 +34,11 @@ const admin = map({
     ),
   ),
   hosts: about(
-    "The host names that clients use for the server, such as `bridge.internal`. IP addresses and `localhost` always work. A request for any other name gets status 421, which stops web pages from reading the server through DNS rebinding.",
+    "The host names that clients use for the server, such as `bridge.internal`. IP addresses and `localhost` always work. A request for any other name gets status 421, to protect against DNS rebinding attacks.",
     v.optional(oneOrMany(pattern("a host name"))),
   ),
   socket: about(
-    "The path of a Unix socket that serves the same pages to the bridge's own user only. `isthmus tap` needs it to show the content of messages.",
+    "The path of a Unix socket that also serves the admin pages, but only to the user who runs the bridge. `isthmus tap` needs this socket to show the content of messages.",
     v.optional(filePath),
   ),
 });
@@ -52,9 +52,9 @@ const pool = map({
 
 const limits = map(
   limitsOf(DEFAULT_BRIDGE_LIMITS, 1, {
-    maxMessageBytes: "The largest message, in bytes. The sender of a larger one gets `system_limit`.",
+    maxMessageBytes: "The largest message, in bytes. The sender of a larger message gets `system_limit`.",
     maxIdentities:
-      "How many nodes of other clusters a cluster may see pids from. A node counts again after each restart.",
+      "The maximum number of nodes in other clusters whose pids a cluster may receive. A node counts again after each restart.",
     maxRelations:
       "How many links, monitors and function calls in flight a cluster may have. Each needs 1 KB of memory.",
     maxWaitingBytes: "How many bytes may be queued for nodes that the bridge is still connecting to.",
@@ -89,7 +89,7 @@ export const wholeSchema = map({
     v.optional(oneOf(["enforce", "log"]), "enforce"),
   ),
   silent_after_ms: about(
-    `A node that has not responded at all for this long gets no new calls while another node can take them. A node that is only slow to answer a call is not affected. \`0\` turns the check off. Default: \`${DEFAULT_SILENT_AFTER_MS}\`.`,
+    `If a node does not respond at all for this many milliseconds, new calls go to another node where possible. A node that is only slow to answer a call is not affected. \`0\` turns the check off. Default: \`${DEFAULT_SILENT_AFTER_MS}\`.`,
     v.optional(milliseconds(0)),
   ),
   trunk: about("The connections to the bridges of other sites.", v.optional(trunkSchema)),
@@ -98,7 +98,7 @@ export const wholeSchema = map({
     v.optional(pool),
   ),
   high_availability: about(
-    "Runs several bridges with the same configuration, of which only the one that holds a lease is active. Use it for features that a `pool` does not support, such as full trust and `presence`.",
+    "Runs several bridges with the same configuration. Only the bridge that holds a lease is active. Use this for features that a `pool` does not support, such as full trust and `presence`.",
     v.optional(leaseSchema),
   ),
   admin: about(
@@ -111,7 +111,7 @@ export const wholeSchema = map({
   ),
   limits: about("Limits that apply to each cluster separately.", v.optional(limits)),
   watch_config: about(
-    "If `true`, the bridge reloads when this file, or a certificate or secret that it names, changes. SIGHUP always reloads.",
+    "If `true`, the bridge reloads after any change to this file or to its certificate and secret files. SIGHUP always triggers a reload.",
     v.optional(flag, false),
   ),
   state_file: about(

@@ -1,34 +1,37 @@
-// Decides which values of a configuration file may be secrets, so that no message shows one.
+// Decides which values of a configuration file may be secrets, so that error messages can hide them.
 import { createHash } from "node:crypto";
 import { nearest, type OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
 import { likelyKeys } from "./schema-types.ts";
 import { keysAt, shapesAt } from "./shapes.ts";
 
-/** Keys whose value is a secret of any form. */
+/** Keys that hold a secret, either directly or as a reference to a file. */
 const SECRET_KEYS: readonly string[] = ["cookie", "secret", "token", "password", "passphrase", "headers"];
-/** Keys whose value is a secret, or a URL that may contain one. */
+/** Keys whose value is a secret, or a URL that may contain a secret. */
 const HIDDEN_KEYS = [...SECRET_KEYS, "connect", "proxy", "servers", "url", "otlp"];
 /** Names of strategy options that hold secrets. */
 const SECRET_OPTION = /cookie|secret|token|pass(word|phrase)|credential|(access|api|private)_?key/i;
 
-/** A placeholder for an unavailable secret, so that the rest of the file can be checked. The same reference gives the same placeholder. */
+/**
+ * Returns a placeholder for a secret that cannot be read, so that the rest of the file can be checked. Equal references get equal
+ * placeholders.
+ */
 export function placeholderFor(reference: unknown): string {
   return `a-secret-that-is-not-on-this-machine: ${createHash("sha256").update(JSON.stringify(reference)).digest("hex")}`;
 }
 
-/** Whether the value at `path` is a secret in any form, including the path of a file that holds one. */
+/** Whether the value at `path` is a secret, or is part of a reference to a secret such as `{ file: PATH }`. */
 export function isSecret(path: OptionPath): boolean {
   return path.slice(-2).some((key) => SECRET_KEYS.includes(String(key)));
 }
 
-/** Whether the value at `path` is the secret itself, in our own keys or in a strategy's options. */
+/** Whether the value at `path` is the secret itself instead of a file reference. This also covers a strategy's options. */
 export function holdsSecret(path: OptionPath): boolean {
   const key = String(path.findLast((one) => typeof one === "string"));
   return path.at(-2) === "headers" || (SECRET_OPTION.test(key) && !/_?(file|path)$/i.test(key));
 }
 
-/** Whether a URL contains a password that is not an environment variable. */
+/** Whether a URL contains a literal password. A `${VARIABLE}` in the password's place does not count. */
 export function hasPassword(text: string): boolean {
   return /:\/\/[^/\s@:]*:(?!\$\{\w+\}@)[^/\s@]*@/.test(text);
 }
@@ -40,7 +43,7 @@ export function isShown(schema: v.GenericSchema, path: OptionPath): boolean {
   const shapes = shapesAt(schema, path);
   if (shapes.length > 0)
     return shapes.some(({ entries, value, type }) => !entries && !value && type !== "custom");
-  // the value of an unknown key is shown unless it could be a secret under a mistyped key, or at the wrong indentation
+  // Hide the value of an unknown key if it could be a secret whose key is mistyped or wrongly indented.
   if (SECRET_OPTION.test(key) || nearest(key, HIDDEN_KEYS) !== undefined) return false;
   const at = path.lastIndexOf(key);
   const parent = path.slice(0, at);

@@ -1,4 +1,4 @@
-// Looks inside valibot schemas, so that error messages, the JSON schema and the reference can be derived from the schema that checks a file.
+// Inspects valibot schemas. Error messages, the JSON schema and the reference documentation are all derived from these schemas.
 import type { OptionFacts } from "@isthmus/strategies/internal";
 import type { OptionPath } from "@isthmus/wire";
 import type * as v from "valibot";
@@ -7,7 +7,7 @@ import type * as v from "valibot";
 export interface Shape extends OptionFacts {
   readonly type: string;
   readonly kind: "schema" | "validation" | "transformation";
-  /** Whether the value is one name or pattern. Any string is valid there, so a mistyped list would go unnoticed. */
+  /** Whether the value is one name or pattern. Such values get an extra check, because a list written as one string would pass as a name. */
   readonly isName?: boolean;
   readonly wrapped?: Shape;
   readonly default?: unknown;

@@ -1,5 +1,5 @@
-// Prepares a strategy's options. The strategy validates them itself, but it does not know the configuration file. So this module
-// resolves relative paths from the file's folder, and restores the original spelling of numbers.
+// Prepares a strategy's options. The strategy validates its own options, but knows nothing about the configuration file. So this
+// module resolves relative paths against the file's folder, and restores the original spelling of numbers.
 import { existsSync } from "node:fs";
 import { isAbsolute, resolve } from "node:path";
 import type { OptionSchemas } from "@isthmus/strategies";
@@ -10,7 +10,7 @@ import type { ConfigReader } from "./reader.ts";
 import { isRecord } from "./schema-types.ts";
 import type { Shape } from "./shapes.ts";
 
-/** Returns the options as the strategy should get them. Invalid ones are passed on unchanged, for the strategy to refuse. */
+/** Returns the options to pass to the strategy. Invalid options are left unchanged, so that the strategy reports them. */
 export function strategyOptions(
   reader: ConfigReader,
   specs: OptionSchemas,
@@ -28,7 +28,7 @@ export function strategyOptions(
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    // warn only if the option is a plain list, because other options may split a string themselves
+    // warn only for options that are plain lists, because the strategy may split the string of any other option itself
     const isList = options?.some((one) => typeof one === "object" && one.type === "array");
     if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
@@ -48,7 +48,7 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (isAbsolute(name) || old === path) return path;
   const rule = "Relative paths start from the configuration's folder.";
   if (!existsSync(old)) {
-    // warn even though the file may appear later, because its writer may expect the working directory
+    // The file may be created later. Warn anyway, because the program that creates it may write to the working directory.
     if (!reader.withoutSecrets && !existsSync(path))
       reader.warn(at, `refers to ${path}, which does not exist. ${rule}`);
     return path;
@@ -56,15 +56,21 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (existsSync(path)) {
     reader.warn(
       at,
-      `refers to ${path}, and not to ${old}, which also exists. ${rule} Write the full path of the one you mean.`,
+      `refers to ${path}, and not to ${old}, which also exists. ${rule} Write the full path of the file that you mean.`,
     );
     return path;
   }
-  reader.warn(at, `was found only in the working directory. ${rule} Write ${old}, or move it to ${path}.`);
+  reader.warn(
+    at,
+    `was found only in the working directory. ${rule} Write the full path ${old}, or move the file to ${path}.`,
+  );
   return old;
 }
 
-/** A program without a slash is looked up in PATH. Arguments and shell commands are left alone, because we cannot tell what is a path. */
+/**
+ * Resolves the path of a command's program. A name without a slash is left for the PATH lookup. Arguments and shell commands are not
+ * changed, because we cannot tell which parts are paths.
+ */
 function withProgramResolved(
   reader: ConfigReader,
   command: unknown,
@@ -76,7 +82,7 @@ function withProgramResolved(
   return [resolved(reader, program, at), ...args];
 }
 
-/** YAML reads `012345678901` and `1.10` as numbers, which would lose their zeros. */
+/** Restores the original spelling of values such as `012345678901` and `1.10`, which lose their zeros when YAML reads them as numbers. */
 function asWritten(
   reader: ConfigReader,
   map: Record<string, unknown>,
@@ -95,6 +101,6 @@ function warnAboutList(reader: ConfigReader, value: unknown, at: OptionPath): vo
   if (typeof joined === "string")
     reader.warn(
       at,
-      `has the single entry ${JSON.stringify(joined)}. For several, write [${listItems(joined).join(", ")}].`,
+      `has the single entry ${JSON.stringify(joined)}. For several entries, write [${listItems(joined).join(", ")}].`,
     );
 }

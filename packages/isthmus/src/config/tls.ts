@@ -11,7 +11,7 @@ const version = v.optional(oneOf(["TLSv1.2", "TLSv1.3"]));
 
 /** The keys that can be set for outgoing connections, for incoming connections, or for both. */
 const tlsSide = {
-  certificate: about("A PEM file with our certificate and its chain.", v.optional(filePath)),
+  certificate: about("A PEM file with the bridge's certificate and its chain.", v.optional(filePath)),
   key: about(
     "A PEM file with the private key. Default: the key in the `certificate` file.",
     v.optional(filePath),
@@ -40,7 +40,7 @@ const tlsSide = {
     v.optional(textOf("OpenSSL cipher names, separated by colons")),
   ),
   honor_cipher_order: about(
-    "Whether the accepting side's order of ciphers takes precedence. Default: `false`.",
+    "Whether the server's cipher order takes precedence over the client's. Default: `false`.",
     v.optional(flag),
   ),
   dhparam: about("A PEM file with Diffie-Hellman parameters.", v.optional(filePath)),

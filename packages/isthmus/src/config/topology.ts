@@ -18,16 +18,16 @@ const guard = Object.fromEntries(Object.entries(GUARD_OPTIONS).map(([key, one]) 
 /** The keys that a topology has in both isthmus.yaml and form.yaml. */
 export const topologyEntries = {
   strategy: about(
-    "The strategy, by our name (`dns-poll`) or by libcluster's (`Cluster.Strategy.DNSPoll`).",
+    "The discovery strategy. Use its Isthmus name (`dns-poll`) or its libcluster name (`Cluster.Strategy.DNSPoll`).",
     textOf("the name of a strategy"),
   ),
   config: about(
-    "The strategy's options. `isthmus explain strategy.dns-poll` lists them, and libcluster's names work too.",
+    "The strategy's options. To list them, run for example `isthmus explain strategy.dns-poll`. libcluster's option names work too.",
     v.optional(anyMap, {}),
   ),
   removal: REMOVAL_OPTIONS.removal,
   guard: about(
-    "Which discovery results must be confirmed before nodes are disconnected. Default: only an empty result.",
+    "Protects against wrong discovery results. It sets which results must be confirmed before nodes are disconnected. Default: only an empty result must be confirmed.",
     v.optional(map(guard)),
   ),
   compat: REMOVAL_OPTIONS.compat,
@@ -47,7 +47,7 @@ export async function readTopology(
   { strategy, config, removal, guard, compat }: TopologyEntries,
   path: OptionPath,
 ): Promise<TopologyConfig> {
-  // in earlier releases, setting guard or compat made a topology disconnect removed nodes
+  // For compatibility with earlier releases, setting `guard` or `compat` also makes the topology disconnect removed nodes.
   const closes = guard !== undefined || compat;
   return {
     strategy,

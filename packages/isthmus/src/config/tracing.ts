@@ -1,7 +1,7 @@
-// The `tracing` key, and the OpenTelemetry environment variables that fill in what it leaves out.
+// The `tracing` section. Settings that it leaves out come from the OpenTelemetry environment variables.
 //
-// A mistake in the file is an error. A variable that we do not understand only gets a warning and is ignored, as the OpenTelemetry
-// specification requires: such variables are often set for every program in a namespace.
+// A mistake in the file is an error. An invalid environment variable is ignored with a warning, as the OpenTelemetry specification
+// requires, because such variables are often shared by many programs.
 
 import querystring from "node:querystring";
 import type { OtlpOptions, TracingOptions } from "@isthmus/bridge";
@@ -15,7 +15,7 @@ import { map, mapOf, secret, withoutUndefined } from "./schema-types.ts";
 const SAMPLE = "must be a percentage from 0% to 100%, or a number from 0 to 1.";
 const TRACES_PATH = "/v1/traces";
 const GRPC_PORT = "4317";
-/** The longest delay that a timer supports. It stands in for the timeout 0, which means no limit. */
+/** The longest delay that a timer supports. It is used when the timeout is 0, which means "no limit". */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 
 /** Reads `1%`, `0.5 %` or `0.01`. Anything else gives NaN. */
@@ -70,7 +70,10 @@ export function readTracing(
   });
 }
 
-/** The bridge always follows the caller's sampling decision, so every sampler behaves like its `parentbased_` form. */
+/**
+ * Reads the sampling ratio from `OTEL_TRACES_SAMPLER`. The bridge always follows the caller's sampling decision, so a sampler's
+ * `parentbased_` prefix makes no difference.
+ */
 function readSampler(variables: Variables): number | undefined {
   const sampler = variables.word("OTEL_TRACES_SAMPLER")?.replace(/^parentbased_/, "");
   if (sampler === undefined) return undefined;
@@ -81,7 +84,7 @@ function readSampler(variables: Variables): number | undefined {
   if (ratio >= 0) return ratio;
   variables.ignore(
     "OTEL_TRACES_SAMPLER_ARG",
-    "must be a number from 0 to 1. The default of 1 samples every call.",
+    "must be a number from 0 to 1. The default of 1 is used instead, which samples every call.",
   );
   return 1;
 }
@@ -95,7 +98,7 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
   if (url.port === GRPC_PORT || (given.otlp === undefined && variables.word(protocol) === "grpc"))
     reader.warn(
       ["tracing"],
-      "seems to point to a collector's gRPC port. The bridge sends OTLP over HTTP, and its usual port is 4318.",
+      "seems to point to a collector's gRPC port. The bridge sends OTLP over HTTP, for which the usual port is 4318.",
     );
   const pem = (name: string, what: "authorities" | "certificate" | "private key") =>
     url.protocol === "https:"
@@ -127,7 +130,7 @@ function readTimeout(variables: Variables, name: string): number | undefined {
   return Math.min(Number(ms) || MAX_TIMEOUT_MS, MAX_TIMEOUT_MS);
 }
 
-/** `OTEL_TRACES_EXPORTER` is a list of exporters, of which the bridge has only `otlp`. */
+/** Whether `OTEL_TRACES_EXPORTER` turns exporting off. The variable is a list of exporters, and the bridge supports only `otlp`. */
 function isExportOff(variables: Variables): boolean {
   const exporters = variables.word("OTEL_TRACES_EXPORTER")?.split(/\s*,\s*/) ?? ["otlp"];
   if (exporters.includes("otlp")) return false;
@@ -136,7 +139,7 @@ function isExportOff(variables: Variables): boolean {
   return false;
 }
 
-/** `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is used as it is. Every other URL gets the path for traces. */
+/** Returns the collector's URL with `/v1/traces` appended. Only `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is used unchanged. */
 function readUrl(reader: ConfigReader, { otlp }: Given, variables: Variables): URL | undefined {
   const name = variables.ofExporter("ENDPOINT");
   const written = otlp ?? (isExportOff(variables) ? undefined : variables.get(name));
@@ -199,7 +202,10 @@ class Variables {
     return this.ignore(name, `must be ${words.join(" or ")}.`);
   }
 
-  /** The name of the variable for an exporter setting. The variable for traces takes precedence over the general one. */
+  /**
+   * Returns the name of the environment variable for an exporter setting. `OTEL_EXPORTER_OTLP_TRACES_*` takes precedence over
+   * `OTEL_EXPORTER_OTLP_*`.
+   */
   ofExporter(setting: string): string {
     const own = `OTEL_EXPORTER_OTLP_TRACES_${setting}`;
     return this.get(own) === undefined ? `OTEL_EXPORTER_OTLP_${setting}` : own;

@@ -27,12 +27,12 @@ import {
   withoutUndefined,
 } from "./schema-types.ts";
 
-const certificate = about("A PEM file with our client certificate.", v.optional(filePath));
+const certificate = about("A PEM file with the bridge's client certificate.", v.optional(filePath));
 const KEY = "A PEM file with the certificate's private key.";
 const passphrase = about("The key's passphrase: a string or `{ file: PATH }`.", v.optional(secret));
 
 const listenTls = map({
-  certificate: about("A PEM file with our certificate and its chain.", filePath),
+  certificate: about("A PEM file with the bridge's certificate and its chain.", filePath),
   key: about(KEY, filePath),
   passphrase,
   ca: about(
@@ -48,23 +48,26 @@ const listen = map({
     v.optional(v.pipe(textOf("a path"), v.startsWith("/", "must start with a slash."))),
   ),
   max_connections: about(
-    "The maximum number of unauthenticated connections. When the limit is reached, a new connection closes the oldest one. Default: `256`.",
+    "The maximum number of unauthenticated connections. When the limit is reached, the oldest is closed to make way for a new connection. Default: `256`.",
     v.optional(whole(1, 100_000)),
   ),
-  tls: about("With a certificate, other sites connect with `wss://`.", v.optional(listenTls)),
+  tls: about(
+    "The listener's certificate. If it is set, other sites connect with `wss://`.",
+    v.optional(listenTls),
+  ),
 });
 const natsTls = map({
   ca: about("The CA of the servers' certificates. Default: the system's CAs.", v.optional(filePath)),
   certificate,
   key: about(KEY, v.optional(filePath)),
   handshake_first: about(
-    "Set it to `true` if the servers have `handshake_first`, and so start TLS before they send anything. Default: `false`.",
+    "Set it to `true` if the NATS servers use `handshake_first`, which means that they start TLS before they send anything. Default: `false`.",
     v.optional(flag),
   ),
 });
 const nats = map({
   servers: about(
-    "One or more servers of one NATS system, such as `nats://host:4222`. `tls://` requires encryption. `user:password@` or `token@` in the URL replaces the keys below. Sites without `connect` can connect through these servers.",
+    "One or more servers of one NATS system, such as `nats://host:4222`. A `tls://` URL makes encryption mandatory. Credentials in the URL (`user:password@` or `token@`) replace the credential keys of this section. Sites that have no `connect` key here can reach this site through these servers.",
     oneOrMany(textOf("a server URL, such as nats://host:4222")),
   ),
   token: about("The NATS token: a string or `{ file: PATH }`.", v.optional(secret)),
@@ -112,7 +115,7 @@ const site = map({
     v.optional(secret),
   ),
   certificate: about(
-    "If `true`, the site authenticates with a certificate that has its name. A site needs `secret`, `certificate` or both. Default: `false`.",
+    "If `true`, the site authenticates with a certificate that contains the site's name. A site needs `secret`, `certificate` or both. Default: `false`.",
     v.optional(flag),
   ),
   limits: about("Limits for the link to this site.", v.optional(limits)),
@@ -154,7 +157,7 @@ export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
           [...AT, "sites", site, "connect"],
           `has the unencrypted URL ${address}, so anyone on the network path can read all messages. Use wss://.`,
         );
-  // a site that connects to all others needs no listener
+  // if this site dials all the other sites, it does not need to listen on NATS
   const listeners = withoutUndefined({ listen, nats: acceptsSites ? nats : undefined });
   return { options: { site: trunk.site, ...listeners, sites: Object.fromEntries(sites) }, addresses };
 }
@@ -246,14 +249,14 @@ function readSite(
 
 function readSiteTls(reader: ConfigReader, name: string, { tls, certificate }: SiteInput, at: OptionPath) {
   if (tls?.server_name !== undefined && isIP(tls.server_name) !== 0)
-    reader.add([...at, "server_name"], "must be a host name. For an IP address, leave it out.");
+    reader.add([...at, "server_name"], "must be a host name. For an IP address, remove this key.");
   const read = withoutUndefined({
     ca: reader.pem(tls?.ca, [...at, "ca"], "authorities"),
     cert: reader.pem(tls?.certificate, [...at, "certificate"], "certificate"),
     key: reader.pem(tls?.key, [...at, "key"], "private key"),
     passphrase: reader.secret(tls?.passphrase, [...at, "passphrase"]),
     servername: tls?.server_name,
-    // if the certificate must carry the site's name, it does not also need the host name
+    // if the certificate must contain the site's name, we check that name instead of the host name
     site: certificate === true ? name : undefined,
   });
   return Object.keys(read).length === 0 ? undefined : read;

@@ -7,7 +7,7 @@ const MALFORMED = `has a "\${" without a valid variable name. Write \${NAME} or 
 /**
  * Replaces `${NAME}` and `${NAME:-default}` with environment variables. `$${` is a literal `${`. A default may contain variables, but a
  * variable's value is not expanded again. An empty variable counts as unset, as it does for `:-` in a shell.
- * @param fail is called for a reference that cannot be replaced, with the rest of a sentence that starts with the key
+ * @param fail is called with an error message for each reference that cannot be replaced
  */
 export function expandVariables(
   text: string,
@@ -47,6 +47,6 @@ function closingBrace(text: string, start: number): number {
     if (text[i] === "$" && text[i + 1] === "{") open++;
     else if (text[i] === "}" && --open === 0) return i;
   }
-  // `${A:-${B}` has always been accepted without its last brace
+  // for compatibility, accept `${A:-${B}` although its last brace is missing
   return text.endsWith("}") ? text.length : -1;
 }

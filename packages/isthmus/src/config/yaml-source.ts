@@ -28,11 +28,11 @@ export class YamlSource {
   readonly #builder = new TreeBuilder();
   #root: Tree | undefined;
   #value: unknown;
-  /** The paths at which each scalar is used. With aliases there can be several. */
+  /** The paths at which each scalar is used. YAML aliases can give one scalar several paths. */
   readonly #uses = new Map<Span, OptionPath[]>();
   /** The paths of values with a variable that could not be replaced. */
   readonly #unresolved = new Set<string>();
-  /** Warnings that a value was probably misread, by its path. */
+  /** For each path, the warning that its value was probably not read as the author meant. */
   readonly #misreadings = new Map<string, string>();
 
   private constructor(text: string, options: YamlOptions) {
@@ -59,8 +59,8 @@ export class YamlSource {
   }
 
   /**
-   * Adds a problem, unless it is only a consequence of an unset variable. If the value was probably misread, the
-   * message says that too.
+   * Adds a problem, unless an unset environment variable caused it. If the value has a warning in `#misreadings`, that warning is
+   * appended to the message.
    */
   add(path: OptionPath, message: string, on: "key" | "value" = "value"): void {
     if (on === "value" && this.#unresolved.has(pathText(path))) return;
@@ -100,7 +100,7 @@ export class YamlSource {
         column: Math.min(column, key.length + 1),
       };
     }
-    // in a file that is one long line, only the part around the problem is shown
+    // if the line is very long, show only the part around the problem
     const from = Math.max(0, column - 1 - CONTEXT);
     const part = text.slice(from, column + CONTEXT);
     const offset = start + from;
@@ -118,7 +118,7 @@ export class YamlSource {
       this.problems.push({ ...this.#position(error.at), key: "", message: error.message });
       return;
     }
-    const message = "appears twice here. Merge the two into one key.";
+    const message = "appears twice here. Merge the two entries into one.";
     for (const { at, key } of this.#builder.duplicates)
       this.problems.push({ ...this.#position(at), key: keyText([key]), message });
     await setImmediate();
@@ -130,7 +130,7 @@ export class YamlSource {
     if (items !== undefined) return items.map((item, i) => this.#plain(item, [...path, i]));
     if (entries !== undefined) {
       if (entries.has(COMPLEX_KEY)) this.#warnOfMisreading(path, TEMPLATE);
-      // as in Docker Compose, top-level keys that start with x- only hold anchors
+      // as in Docker Compose, top-level keys that start with x- are ignored, so that they can hold YAML anchors
       const used = [...entries].filter(([key]) => path.length > 0 || !key.startsWith("x-"));
       return Object.fromEntries(used.map(([key, { value }]) => [key, this.#plain(value, [...path, key])]));
     }
@@ -166,7 +166,7 @@ export class YamlSource {
     return !this.#uses.get(span)?.every((path) => isShown(this.#options.schema, path));
   }
 
-  /** Creates a problem that points at the value or its key. If the path does not exist, it points at the nearest key above it. */
+  /** Creates a problem that points at the value or its key. If the path does not exist, the problem points at the nearest parent key. */
   #problem(path: OptionPath, message: string, on: "key" | "value"): ConfigProblem {
     const { tree, keyAt, isExact } = this.#find(path);
     const at = (on === "key" || !isExact ? keyAt : undefined) ?? tree?.at ?? 0;
@@ -222,8 +222,8 @@ function mask(line: string, column: number, offset: number, spans: readonly Span
 }
 
 /**
- * Whether the text is only a variable reference, possibly after an authorization scheme. That is safe to show, but a
- * variable with a default may reveal a secret.
+ * Whether the text is only a variable reference, such as `${TOKEN}` or `Bearer ${TOKEN}`, which is safe to show. A reference with a
+ * default does not count, because the default may be a secret.
  */
 function isReference(text: string): boolean {
   return /^["']?(Bearer |Basic )?\$\{[A-Za-z_][A-Za-z0-9_]*\}["']?$/.test(text);

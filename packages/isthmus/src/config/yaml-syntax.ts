@@ -9,13 +9,13 @@ export const MAX_DEPTH = 100;
 /** Every key, value, punctuation mark, space and line break is a token. A route has about 30 tokens. */
 const MAX_TOKENS = 3_000_000;
 /**
- * Once a file reaches this many tokens, we count the rest before we continue parsing. Counting is much cheaper than
- * parsing.
+ * After this many tokens, we count the remaining tokens before parsing them. Counting is much faster than parsing, so an oversized
+ * file is rejected quickly.
  */
 const LARGE_FILE_TOKENS = 100_000;
 /**
- * The parser yields to the event loop after this many tokens, which take a few milliseconds. A reload runs inside the
- * bridge, which should keep forwarding messages.
+ * The parser yields to the event loop after this many tokens (a few milliseconds of work), so that the bridge keeps forwarding
+ * messages during a reload.
  */
 const TOKENS_PER_TURN = 2000;
 
@@ -45,7 +45,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   BAD_DQ_ESCAPE: "This is not a valid escape in double quotes. Use single quotes, or \\\\ for a backslash.",
   BLOCK_AS_IMPLICIT_KEY:
     'This line has a second ":", or the next line is indented too far. A value that contains ": " must be in quotes.',
-  BLOCK_IN_FLOW: 'A "," is missing inside { } or [ ], or a list in there is written with "-".',
+  BLOCK_IN_FLOW: 'A "," is missing inside { } or [ ], or a list inside the brackets is written with "-".',
   TAG_RESOLVE_FAILED: "This tag is unknown. If the value starts with a !, put it in quotes.",
   UNEXPECTED_TOKEN: "This is not allowed here.",
 };
@@ -55,7 +55,7 @@ export const KEY_WITH_VALUE = /^([\w-]+:)(?=[^\s/])/;
 
 /**
  * Returns the contents of the text's only document, and records the line starts in `lines`.
- * @throws YamlSyntaxError for the first error only, because later ones are mostly its consequences
+ * @throws YamlSyntaxError for the first error only, because it usually causes the later errors
  */
 export async function parseYaml(text: string, lines: LineCounter): Promise<unknown> {
   const parser = new Parser(lines.addNewLine);
@@ -64,7 +64,7 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
   let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
-    // a log file that was given by mistake can have millions of errors
+    // stop at the first error, because a file that is not YAML at all can have millions of errors
     if (tokens.at(-1)?.type === "error") break;
     if (parser.stack.length > MAX_DEPTH + 2) throw new YamlSyntaxError(parser.offset - 1, TOO_DEEP);
     if (++count % TOKENS_PER_TURN === 0) await setImmediate();
@@ -72,14 +72,14 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
   }
   tokens.push(...parser.end());
   refuseLookalikes(text);
-  // the library's check for duplicate keys takes quadratic time, so yaml-tree.ts has its own
+  // the library's check for duplicate keys takes quadratic time, so yaml-tree.ts checks for duplicates instead
   const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);
   const [error] = document!.errors;
   if (error !== undefined) throw new YamlSyntaxError(error.pos[0], describe(error, text));
   if (second !== undefined)
     throw new YamlSyntaxError(
       second.range[0],
-      'The file has several documents, separated by "---". Keep one.',
+      'The file has several documents, separated by "---". Keep only one document.',
     );
   await setImmediate();
   return document!.contents;
@@ -114,13 +114,13 @@ function describe({ code, pos: [at], message }: YAMLError, text: string): string
 /** A word processor's quote at the start of a value. YAML treats it as an ordinary letter. */
 const TYPOGRAPHIC_QUOTE = /[“”„«‘’](?<=[:\-[{,][ \t]*.)/u;
 
-/** Rejects lookalike characters outside comments. An invisible character in a name is almost always a copy-and-paste mistake. */
+/** Rejects invisible characters and typographic quotes outside comments. They are almost always a copy-and-paste mistake. */
 function refuseLookalikes(text: string): void {
   const values = text.replace(/(?<=^|[ \t])#.*/gm, (comment) => " ".repeat(comment.length));
   const found = invisibleCharacter(values);
   if (found !== undefined) {
     const escaped = `\\u${text.charCodeAt(found.at).toString(16).padStart(4, "0")}`;
-    const advice = `Replace it with a space, or remove it. If you need it, write "${escaped}" in double quotes.`;
+    const advice = `Replace it with a space, or remove it. If you need this character, write "${escaped}" in double quotes.`;
     throw new YamlSyntaxError(found.at, `This is ${found.shown}. ${advice}`);
   }
   const at = values.search(TYPOGRAPHIC_QUOTE);

@@ -6,7 +6,7 @@ import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } f
 
 /** The most values that a file may have once its aliases are expanded. */
 const MAX_VALUES = 1_000_000;
-/** A long string counts as several values, because it is processed again wherever an alias refers to it. */
+/** For `MAX_VALUES`, a string counts as one value per this many characters, because each alias to the string processes it again. */
 const CHARACTERS_PER_VALUE = 32;
 
 /** The place of a single value in the text. */
@@ -28,7 +28,7 @@ export interface Tree {
   readonly entries?: ReadonlyMap<string, { readonly keyAt: number; readonly value: Tree }> | undefined;
 }
 
-/** Replaces a key that is itself a map or list, which is how YAML reads an unquoted `{{ template }}`. */
+/** The placeholder for a key that is itself a map or list. YAML produces such a key for an unquoted `{{ template }}`. */
 export const COMPLEX_KEY = "{...}";
 
 export class TreeBuilder {
@@ -67,7 +67,10 @@ export class TreeBuilder {
     return tree;
   }
 
-  /** A map's own keys win over merged ones, and an earlier merged map wins over a later one. */
+  /**
+   * Collects a map's entries and applies merge keys (`<<`). The map's own keys override merged keys, and earlier merges override later
+   * merges.
+   */
   #entries(map: YAMLMap, at: number): NonNullable<Tree["entries"]> {
     const entries = new Map<string, { keyAt: number; value: Tree }>();
     const own = new Set<string>();
@@ -99,7 +102,7 @@ export class TreeBuilder {
   }
 }
 
-/** A string's value, or the spelling of anything else: `1.10` and not `1.1`. */
+/** Returns a scalar as a string. Numbers keep their original spelling, so `1.10` does not become `1.1`. */
 function writtenAs({ value, source }: Scalar): string {
   return typeof value === "string" ? value : (source ?? String(value));
 }

@@ -203,7 +203,7 @@ warnings
     expect(await answer("shop -> billing call orders:lookup/1")).toMatchObject({
       allowed: true,
       text: expect.stringContaining(
-        "policy[2] decides\n  up to 100 bytes\n  up to 5 per second from all of shop, in bursts of up to 5\n  on billing2@10.0.1.22\n",
+        "policy[2] decides\n  up to 100 bytes\n  up to 5 per second from all nodes of shop together, in bursts of up to 5\n  the function runs on billing2@10.0.1.22\n",
       ),
     });
   });
@@ -214,7 +214,7 @@ warnings
     [
       "shop->billing link pid",
       true,
-      "default:pids decides: a route, mirror or group between the clusters allows messages",
+      "default:pids decides: messages, monitors and links to pids are allowed",
     ],
     ["billing -> shop reply pid", true, "default:pids decides"],
     ["shop -> billing call os:cmd/1", false, "default:deny decides"],
@@ -241,7 +241,7 @@ warnings
     const allowed = explain(withRoute, "shop -> billing call Billing.Report.get/1");
     expect(allowed).toMatchObject({ allowed: true });
     expect(await text("shop -> billing call System.version/0")).toMatch(
-      /^shop -> billing call System:version\/0: denied\n[\s\S]* {2}to allow it, add a route with the key function/,
+      /^shop -> billing call System:version\/0: denied\n[\s\S]* {2}to allow it, add a function route/,
     );
     expect(await text("shop -> billing cast orders")).not.toContain("to allow it");
     expect(await text("shop -> billing cast ordinary")).toBe(

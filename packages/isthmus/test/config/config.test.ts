@@ -187,7 +187,7 @@ watch_config: true
     ],
     [
       "{ action: allow, rpc: 'm:f/1', nodes: a@10.0.0.1 }",
-      "policy[0]: must name exactly one cluster under to",
+      "policy[0]: must name exactly one cluster in the key to",
     ],
     ["{ action: deny, rpc: 'm' }", "policy[0].rpc: must be module:function/arity"],
     [
@@ -451,7 +451,7 @@ describe("problems", () => {
     [
       "an epmd that is not used",
       small("cookie: abc", "cookie: abc\n    epmd: { register: false, embedded: always }"),
-      "5:40 clusters.shop.epmd.embedded: starts an epmd, but the bridge is set not to register with one. Remove one of the two settings.",
+      "5:40 clusters.shop.epmd.embedded: starts an epmd, but registration with epmd is turned off. Remove one of the two settings.",
     ],
     [
       "one host that is no list",
@@ -496,7 +496,7 @@ describe("problems", () => {
     [
       "one identity in one epmd",
       small("billing_bridge", "bridge"),
-      "7:11 clusters.billing.node: registers bridge with the epmd at 127.0.0.1:4369, and so does the cluster shop. Give one of them another node name or another epmd.port.",
+      "7:11 clusters.billing.node: registers bridge with the epmd at 127.0.0.1:4369, and so does the cluster shop. Give one of the two clusters another node name or another epmd.port.",
     ],
     [
       "one port for two",
@@ -504,12 +504,12 @@ describe("problems", () => {
         "cookie: def",
         "cookie: def\n    listen: { port: 9100 }",
       ),
-      "10:21 clusters.billing.listen.port: is also the port of shop. Give each its own port, or use 0 for any free port.",
+      "10:21 clusters.billing.listen.port: is also the port of shop. Choose another port, or use 0 for any free port.",
     ],
     [
       "a name that no cluster can have",
       small("  shop:", "  __proto__:"),
-      "2:3 clusters.__proto__: cannot be used as a name. Choose another one.",
+      "2:3 clusters.__proto__: cannot be used as a name. Choose another name.",
     ],
     [
       "a name of a cluster that starts with a digit",
@@ -532,7 +532,7 @@ describe("problems", () => {
         "to: billing, name: orders, node: billing1@10.0.1.21",
         "to: shop, name: orders, node: s@10.0.0.1",
       ),
-      "10:23 routes[0].to: is the same cluster as from. A route needs two different clusters.",
+      "10:23 routes[0].to: names the same cluster as the key from. A route needs two different clusters.",
     ],
     [
       "a route without a node",
@@ -547,7 +547,7 @@ describe("problems", () => {
     [
       "node and nodes",
       small("node: billing1@10.0.1.21", "node: a@10.0.0.1, nodes: [b@10.0.0.1]"),
-      "10:46 routes[0].node: is shorthand for nodes, so they cannot be used together. Remove one of them.",
+      "10:46 routes[0].node: is shorthand for nodes, so the two keys cannot be used together. Remove one of them.",
     ],
     [
       "an unknown balance",
@@ -562,7 +562,7 @@ describe("problems", () => {
     [
       "the bridge's own name",
       small("name: orders", "name: net_kernel"),
-      "10:38 routes[0].name: is a name that the bridge's own node uses. Use the key as to export the process under another name.",
+      "10:38 routes[0].name: is a name that the bridge's own node uses. Export the process under another name with the key as.",
     ],
     [
       "a name that no atom can have",
@@ -593,7 +593,7 @@ describe("problems", () => {
     [
       "a key given twice",
       small("cookie: abc", "cookie: abc\n    cookie: xyz"),
-      "5:5 cookie: appears twice here. Merge the two into one key.",
+      "5:5 cookie: appears twice here. Merge the two entries into one.",
     ],
     [
       "a tab",
@@ -628,7 +628,7 @@ describe("problems", () => {
     [
       "a missing comma",
       small("from: shop,", "from: shop"),
-      '10:13 : A "," is missing inside { } or [ ], or a list in there is written with "-".',
+      '10:13 : A "," is missing inside { } or [ ], or a list inside the brackets is written with "-".',
     ],
     [
       "no space after a colon",
@@ -659,7 +659,7 @@ describe("problems", () => {
     [
       "two documents",
       `${SMALL}---\na: 1\n`,
-      '11:1 : The file has several documents, separated by "---". Keep one.',
+      '11:1 : The file has several documents, separated by "---". Keep only one document.',
     ],
   ];
   it.each(cases)("are found: %s", async (_what, text, ...expected) => {

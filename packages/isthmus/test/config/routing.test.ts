@@ -35,9 +35,9 @@ describe("routes with patterns", () => {
   });
 
   it.each([
-    ['name: "a*", as: b', "routes[0].as must have as many * as name (1)"],
+    ['name: "a*", as: b', "routes[0].as must have as many * as the key name has (1)"],
     ["name: a, form: shop", 'routes[0].form is not a key here. Did you mean "from"?'],
-    ['name: a, as: "b*"', "routes[0].as must have as many * as name (0)"],
+    ['name: a, as: "b*"', "routes[0].as must have as many * as the key name has (0)"],
   ])("report the problem of %s", async (names, message) => {
     expect(await problems(`routes: [{ from: shop, to: billing, ${names}, node: b@10.0.1.1 }]`)).toContain(
       message,
@@ -76,7 +76,7 @@ describe("mirrors", () => {
     ["{ from: shop, to: billing, ports: 9299-9200 }", "mirrors[0].ports must be a range of ports"],
     ["{ from: shop, to: billing, ports: 0-70000 }", "mirrors[0].ports must be a range of ports"],
     ["{ from: shop, to: billing, ports: { from: 1 } }", "mirrors[0].ports lacks the key to"],
-    ["{ from: shop, to: shop }", "mirrors[0].to is the same cluster as from. A mirror needs"],
+    ["{ from: shop, to: shop }", "mirrors[0].to names the same cluster as the key from. A mirror needs"],
     ["{ from: shop, to: billng }", 'Did you mean "billing"?'],
     ["{ from: shop, to: billing, as: x@10.0.0.5 }", "mirrors[0].as must contain {name}"],
     ['{ from: shop, to: billing, as: "{name}" }', "mirrors[0].as must be a node name"],
@@ -139,7 +139,7 @@ describe("groups", () => {
     ["{ from: shop, to: billing, groups: [] }", "groups[0].groups must not be an empty list"],
     [
       "{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, groups: a }",
-      "groups[0].phoenix_pubsub is shorthand for groups, so they cannot be used together. Remove one of them.",
+      "groups[0].phoenix_pubsub is shorthand for groups, so the two keys cannot be used together. Remove one of them.",
     ],
     ["{ from: shop, to: billing, phoenix_pubsub: shop }", "groups[0].phoenix_pubsub must be the name of"],
     [

@@ -81,7 +81,7 @@ ${rest}${TRUNK}`;
     ["{ site: sout, joins: crm }", 'clusters.billing.site names no site. Did you mean "south"?'],
     [
       "{ site: south }",
-      "clusters.billing lacks the key joins. Set it to the local cluster that this one is linked to: shop or crm.",
+      "clusters.billing lacks the key joins. Set it to the local cluster to link this cluster to: shop or crm.",
     ],
     ["{ site: south, joins: billing }", "clusters.billing.joins names no local cluster"],
     ["{ site: south, joins: crm, cookie: s3cret }", "Use one of site, joins, as."],

@@ -95,7 +95,10 @@ admin: {}
       'groups: [{ from: shop, to: billing, groups: "*" }]',
       "groups[0].groups lets shop see and send to the members of every group in billing",
     ],
-    ["policy_mode: log", "policy_mode is log, so the bridge forwards signals even if the rules deny them."],
+    [
+      "policy_mode: log",
+      "policy_mode is set to log, so the bridge forwards signals even if the rules deny them.",
+    ],
     ["admin: { listen: { port: 4369 } }", "admin.listen.port is the port of epmd on this machine."],
     [
       "mirrors: [{ from: shop, to: billing, ports: 4300-4400 }]",
@@ -214,7 +217,7 @@ describe("a probable mistake", () => {
     expect(
       await warningsOf("routes: [{ from: shop, to: billing, name: orders, node: shop1@10.0.0.6 }]\n", listed),
     ).toEqual([
-      "4 routes[0].node is listed among the hosts of shop, but the route leads to billing. Swap from and to.",
+      "4 routes[0].node is listed among the hosts of shop, but the route leads to billing. Swap the values of from and to.",
     ]);
   });
 
@@ -234,7 +237,7 @@ describe("a probable mistake", () => {
       parseConfig(`${SAFE}${route}policy: [${rule}]\n`, { file: "isthmus.yaml", env });
     const denied = await parse("{ id: closed, action: deny, to: billing }");
     expect(shown(denied)).toEqual([
-      "4 routes[0] allows nothing: closed denies it, and rules come before routes. Remove one of them.",
+      "4 routes[0] allows nothing: closed denies it, and rules come before routes. Remove the route or the rule.",
     ]);
     expect(describeConfig(denied)).toContain("  may not use  orders of billing: closed denies it\n");
     expect(describeConfig(await parse("{ id: quiet, action: deny, operations: [call, cast] }"))).toContain(
