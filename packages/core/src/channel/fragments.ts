@@ -116,8 +116,8 @@ export const DEFAULT_FRAGMENT_LIMITS: FragmentLimits = {
 };
 
 /**
- * The minimum number of bytes that a fragment counts against the limits, and the fixed overhead of an incomplete
- * message. A BEAM sends fragments of 64 KiB, so these values matter only with abusive peers.
+ * `MIN_CHARGE` is the minimum size that is counted for a fragment. `MESSAGE_CHARGE` is the fixed overhead of an
+ * incomplete message. A BEAM sends fragments of 64 KiB, so these values matter only with abusive peers.
  */
 const MIN_CHARGE = 256;
 const MESSAGE_CHARGE = 4096;
@@ -193,7 +193,7 @@ export class Fragments {
   /** The incomplete messages, keyed by {@link keyOf}. */
   #open = new Map<string, Sequence>();
   #held = 0;
-  /** `#cached` is the memory that the atom cache uses. The next field is the part that counts against the shared budget. */
+  /** `#cached` is the atom cache's size in bytes. `#cachedInBudget` of those bytes count against the shared budget. */
   #cached = 0;
   #cachedInBudget = 0;
   /** The message whose next fragment is currently arriving in several chunks. */
@@ -344,8 +344,8 @@ export class Fragments {
   }
 
   /**
-   * Whether most of the counted memory is message data. A peer that sends many nearly empty fragments causes mostly
-   * overhead.
+   * Whether more than half of the counted memory is message data rather than overhead. If it is mostly overhead, the
+   * peer is sending many nearly empty fragments, so exceeding the limit closes the connection.
    */
   get #holdsData(): boolean {
     let bytes = 0;
@@ -370,9 +370,10 @@ export class Fragments {
 }
 
 /**
- * Removes an entry from a map, and returns the map to use from now on. If this was the last entry, the result is a new
- * map. Emptying a `Map` would allocate a new hash table, which V8 keeps until the next full garbage collection. With
- * large messages, those tables would cause a full collection for every 200 MB received.
+ * Removes an entry from a map, and returns the map to use from now on.
+ *
+ * Instead of deleting the last entry, we return a new map. Deleting it would make V8 allocate a hash table that only a
+ * full garbage collection can free. With large messages, that would cause a full collection for every 200 MB received.
  */
 export function without<K, V>(map: Map<K, V>, key: K): Map<K, V> {
   if (map.size === 1 && map.has(key)) return new Map();

@@ -125,7 +125,8 @@ export class FrameReader {
     if (message === undefined) return undefined;
     const signal = this.#signals.read(message.bytes, 0, message.bytes.length, false, message.atomRefs);
     signal.missingBytes += message.missingBytes;
-    // If the message was skipped, its first bytes may be in a pooled buffer that also holds other data.
+    // Check that the message has a buffer of its own. The first bytes of a skipped message may be in Node's shared
+    // buffer pool instead.
     signal.isGathered = message.bytes.byteOffset === 0;
     return signal;
   }

@@ -21,8 +21,9 @@ const ATOM_CACHE_REF = 82;
  */
 const MAX_ELEMENTS = 2 ** 16;
 /**
- * If a trace label has more than `MAX_ELEMENTS` elements, its signal is refused. We still scan up to this many elements
- * to find the body, which we need in order to tell the sender.
+ * The maximum number of elements that we scan to find the end of an oversized term, such as a trace label. A term with
+ * more than `MAX_ELEMENTS` elements gets its signal refused. We still look for the body that follows the term, because
+ * the body tells us which call has failed.
  */
 const MAX_REFUSED_ELEMENTS = 2 ** 20;
 

@@ -10,10 +10,7 @@ import { Turns } from "./turns.ts";
 
 /** The receiving side of a connection. It turns bytes into signals, unless the connection is paused. */
 export class Incoming {
-  /**
-   * Counts the chunks that arrive. `Connection.receive` cannot count them, because data from TLS sockets and trunks
-   * does not pass through it.
-   */
+  /** The number of chunks received so far, on any kind of stream. It wraps around at 2^30. */
   chunks = 0;
   readonly #parts: ConnectionParts;
   readonly #reader: FrameReader;
@@ -30,7 +27,7 @@ export class Incoming {
    */
   #shared: Buffer | undefined;
   #copy: Buffer | undefined;
-  /** The bytes of an incomplete frame that count against the memory limit that connections share. */
+  /** How many bytes of the current incomplete frame are counted against the shared memory budget. */
   #held = 0;
 
   /** @param flags the flags that both sides announced */
@@ -154,8 +151,8 @@ export class Incoming {
     const signal = this.#reader.read(bytes, start, end);
     if (signal === undefined) return;
     this.#signals++;
-    // A call starts with a monitor, and its reply goes to an alias. So anything but a plain message shows that the
-    // traffic is not one-way.
+    // Calls are two-way traffic. A call starts with a monitor and its reply goes to an alias, so only messages to a pid
+    // or a name count as one-way.
     if (signal.kind !== SIGNAL.SEND || signal.to instanceof Reference) this.#parts.oneWay.answered = true;
     if (signal.bytes === this.#shared) signal.bytes = this.#copy ??= Buffer.from(bytes);
     this.#emit(signal);

@@ -37,8 +37,8 @@ const TURN_STEPS = 2;
 /** Sent parts are removed from the front of the queue once there are this many. */
 const MAX_SENT_PARTS = 1024;
 /**
- * The buffers of sent messages are freed when the backlog is empty, which may never happen. So we keep at most this
- * many bytes for freeing, and leave the rest to the garbage collector.
+ * The maximum total size of the buffers that are waiting to be freed. We free them only when the backlog is empty,
+ * which may never happen on a busy connection. Buffers beyond this limit are left to the garbage collector.
  */
 const MAX_SPENT_BYTES = 16 * 1024 * 1024;
 
@@ -46,10 +46,7 @@ const MAX_SPENT_BYTES = 16 * 1024 * 1024;
 interface Receipt {
   /** The queued frame that holds the signal. Undefined if no frame was queued. */
   readonly frame: { readonly bytes: number } | undefined;
-  /**
-   * The signal has been written once this many bytes in total have been written to the stream. Undefined while `frame`
-   * is still queued.
-   */
+  /** The position in the outgoing byte stream at which the signal is complete. Undefined while `frame` is queued. */
   end: number | undefined;
   readonly done: (error?: IsthmusError) => void;
 }
@@ -74,7 +71,7 @@ export class Outgoing {
   /** The size of the largest message since the backlog was last below `highWaterBytes`. */
   #largest = 0;
   #isFull = false;
-  /** The part of the backlog that is counted against the limit that connections share. */
+  /** How many bytes of the backlog are counted against the shared limit (`ConnectionLimits.backlogs`). */
   #waiting = 0;
   /** The buffers of large messages, which are freed once they have been sent. */
   #spent: Buffer[] = [];
@@ -101,8 +98,8 @@ export class Outgoing {
     this.signals = new SignalWriter(this.#out, flags, (bytes) => {
       if (!this.#flushing) {
         this.#flushing = true;
-        // Check the limit only for the first message of a turn, because no data can be sent between the messages of one
-        // turn.
+        // Check `maxBacklogBytes` only for the first message of a turn. Nothing is sent until the turn ends, so a
+        // backlog that builds up within one turn does not mean that the peer is slow.
         const waiting = this.backlog - bytes;
         if (waiting <= limits.highWaterBytes) this.#largest = 0;
         else if (waiting > limits.maxBacklogBytes + this.#largest) this.#isFull = true;

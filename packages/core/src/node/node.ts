@@ -212,8 +212,8 @@ export class HiddenNode implements AsyncDisposable {
       whenConnected: (node, run) => {
         const before = this.#self;
         this.#peers.whenConnected(node, (connection, error) => {
-          // Skip the connection if this node was renamed in the meantime. The queued signals carry our old pids, which
-          // would make the peer close the connection.
+          // If our own node was renamed while we were connecting, report an error instead of the connection. The queued
+          // signals carry our old pids, which would make the peer close the connection.
           if (before === this.#self) run(connection, error);
           else run(undefined, error ?? renamed(before.text, this.name));
         });
@@ -478,8 +478,8 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Adopts a name that was assigned to us. If the name is unchanged, we keep our old creation, which no other node has
-   * used. Our pids then stay valid.
+   * Switches to a new name and creation. If we are assigned the name that we already have, we ignore the new creation
+   * so that our pids stay valid.
    */
   #named(name: string, creation: number): void {
     const before = this.#self;

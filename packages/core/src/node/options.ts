@@ -116,9 +116,9 @@ export interface NodeOptions {
    */
   readonly maxPendingHandshakes?: number;
   /**
-   * The maximum number of concurrent outgoing connection attempts. A peer can trigger an attempt by sending a request
-   * whose answer goes to a third node. A signal that would need an attempt beyond this limit fails with
-   * `NO_CONNECTION`. The limit does not apply to `connect`.
+   * The maximum number of outgoing connection attempts in progress at once. The limit exists because a peer can make us
+   * connect to other nodes, by sending requests with those nodes' pids as the reply address. At the limit, a signal
+   * that needs a new connection fails with `NO_CONNECTION`. Calls to `connect` are not limited.
    * @default 1000
    */
   readonly maxDialling?: number;

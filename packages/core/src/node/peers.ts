@@ -194,8 +194,8 @@ export class Peers implements ConnectionSink {
               clock: options.clock,
             });
       if (stream !== socket) {
-        // The peer has completed TLS, so make its connection the newest. If there are too many handshakes, older idle
-        // connections are then closed first.
+        // When there are too many handshakes, we close the oldest. This peer has completed TLS, so move its socket to
+        // the end of the list, behind any sockets that are merely idle.
         this.handshaking.delete(socket);
         this.handshaking.add(socket);
       }

@@ -38,8 +38,8 @@ export async function hasTwin(
     // Check first, because calling a node that is not connected would make the peer try to connect to it.
     const connected = await erpc.call(peer, "erlang", "nodes", [atom("connected")], ask);
     if (!Array.isArray(connected) || !connected.includes(twin)) return false;
-    // Avoid `net_adm:ping`. If the ping fails, the peer disconnects the node with that name, which could by then be our
-    // new connection.
+    // Avoid `net_adm:ping`, because a failed ping makes the peer close its connection to the pinged name. By that time,
+    // we may have connected under that name ourselves.
     const question = tuple(atom("is_auth"), internWeakly(peer));
     const called = tuple(atom("net_kernel"), twin);
     const answer = await erpc.call(peer, "gen_server", "call", [called, question, ANSWER_TIMEOUT_MS], ask);

@@ -83,7 +83,8 @@ function ordered(term: Term, depth: number): Term {
   // This matches both `Map` and `TermMap`.
   if ("entries" in term && "has" in term) {
     const entries = Array.from(term, ([key, value]): [Term, Term] => [next(key), next(value)]);
-    // Unlike a `Map`, a `TermMap` caches the order of its keys for the next comparison.
+    // This map may be a key of an outer map, and sorting the outer map compares it many times. A `TermMap` makes that
+    // faster than a `Map`, because it caches the order of its keys.
     return new TermMap(entries.sort(([a], [b]) => compareTermsExact(a, b)));
   }
   return term;

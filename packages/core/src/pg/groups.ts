@@ -54,9 +54,11 @@ export class MemberSource {
 }
 
 /**
- * The limits on the members that one node may announce. Further members are ignored. A peer that knows the cookie can
- * connect under many made-up names, so the total is limited too. Once all nodes together exceed ten times a limit, the
- * limit for each node drops to a hundredth.
+ * Limits how many members one node may announce, and how much memory its group names may use. Further members are
+ * ignored.
+ *
+ * A peer that knows the cookie could evade these limits by connecting under many made-up names. So when the total over
+ * all nodes reaches ten times either limit, both limits drop to 1% of their configured values.
  */
 export class SourceLimits {
   readonly maxMembers: number;

@@ -52,8 +52,8 @@ export type PgMessage =
 export type KeyReader = (reader: TermReader) => string | undefined;
 
 /**
- * Reads a message sent to a scope process. We do not decode the name of a group without members. Such a group counts
- * against no limit, so a sender could otherwise cause unlimited decoding work.
+ * Reads a message sent to a scope process. If the message lists a group without members, we skip the group's name.
+ * Empty groups do not count against any limit, so decoding their names would let a sender cause unlimited work.
  * @throws IsthmusError if the message is invalid
  */
 export function* readMessage(reader: TermReader, keyOf: KeyReader): Steps<PgMessage> {

@@ -9,9 +9,10 @@ export interface PgOptions {
   /** Name of the scope, such as `Phoenix.PubSub`. @default "pg" */
   readonly scope?: string | Atom;
   /**
-   * The maximum number of memberships that another node may announce. Further memberships are ignored and logged. Once
-   * all nodes together have announced ten times this many, the limit for each node drops to a hundredth. The same rule
-   * applies to `maxNameBytesPerNode`.
+   * The maximum number of memberships that another node may announce. Further memberships are ignored and logged.
+   *
+   * When the total over all nodes reaches ten times `maxMembersPerNode` or ten times `maxNameBytesPerNode`, both limits
+   * drop to 1% of their configured values.
    * @default 100000
    */
   readonly maxMembersPerNode?: number;

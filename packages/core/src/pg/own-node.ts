@@ -2,8 +2,8 @@ import { ProcessTable } from "../calls/process-table.ts";
 import { coreError } from "../errors.ts";
 
 /**
- * Throws if `node` was started by another version of this package. The node's messages would use that version's
- * classes, and `pg` would silently ignore all of them.
+ * Throws if `node` was started by another version of this package. Such a node decodes messages into its own version's
+ * term classes. Our `pg` code would not recognize those classes, and would silently ignore every message.
  * @throws IsthmusError `OPTION_INVALID`
  */
 export function checkOwnNode(node: { readonly processes: unknown }): void {

@@ -33,7 +33,7 @@ interface LocalMember {
  *   scope's name
  */
 export function startPg(node: ScopeNode, options: PgOptions = {}): PgScope {
-  // The bridge passes a wrapper around its node instead of a `ProcessTable`, so there is nothing to check.
+  // Only a real `ProcessTable`, which has `erpc`, can be checked. The bridge passes its own wrapper instead.
   if ("erpc" in node.processes) checkOwnNode(node);
   return new PgScope(node, completeOptions(options));
 }

@@ -40,8 +40,9 @@ interface Peer {
   /** Whether the next message to this peer must be a full sync. */
   needsSync: boolean;
   /**
-   * How many of the pending events this peer must not get, because a full sync already included them. Before the first
-   * sync the value is `Infinity`, because OTP 25 to 27 crash if a member that they do not know leaves.
+   * How many pending events to skip for this peer, because its last full sync already included them. Until the first
+   * sync it is `Infinity`, so the peer gets no events. An event could otherwise report that an unknown member has left,
+   * which crashes the scope in OTP 25 to 27.
    */
   skips: number;
   /** Whether changes are withheld from this peer until `PgScope.refresh` is called for its node. */
@@ -79,7 +80,10 @@ export class ScopePeers {
   #events: KeyedEvent[] = [];
   #isAnnouncing = false;
   readonly #onSent: (() => void)[] = [];
-  /** How many members we have processed for peers since the last pause. The more members, the longer the next pause. */
+  /**
+   * The number of members in our announcements since the last pause, summed over all peers and including hidden
+   * members. It determines how long we pause before the next announcement (see `MEMBERS_PER_MS`).
+   */
   #sent = 0;
 
   constructor(options: ScopePeersOptions) {

@@ -67,7 +67,7 @@ export class LocalProcess implements Process {
   #trace: TraceToken | undefined;
   #pid: Pid | undefined;
   #groupLeader: Pid | undefined;
-  /** The pending calls. This and the next two fields are created on first use. */
+  /** The pending calls. `#replies`, `#exitListeners` and `#exited` are created on first use. */
   #replies: Replies | undefined;
   #exitListeners: ExitListeners | undefined;
   #exited: Promise<Term> | undefined;
@@ -410,10 +410,10 @@ export class LocalProcess implements Process {
   }
 
   /**
-   * Handles a message from `node` that cannot be delivered, by failing the call that it belongs to. `ref` is a
-   * reference near the start of the message. If the message is a reply, our own call fails. If it is a request, the
-   * sender's call fails.
-   * @returns false if the message is neither
+   * Fails a call because its request or reply from `node` cannot be delivered. For a reply, our own call fails. For a
+   * request, the sender's call fails.
+   * @param ref the alias that the message was sent to, or a reference near the start of the message
+   * @returns false if `ref` does not belong to any call
    */
   refuse(ref: Reference, node: Atom, error: IsthmusError): boolean {
     return (
