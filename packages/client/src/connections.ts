@@ -145,8 +145,8 @@ export class ClientConnections {
   }
 
   /**
-   * Whether any node reports that our node name is already taken. One node may accept the name even though another
-   * client is using it on a different node. Nodes that are slow to answer are ignored.
+   * Whether another client is using our node name. We ask all nodes, because the other client may be connected to only
+   * some of them. Nodes that are slow to answer are ignored.
    */
   async isNameTaken(): Promise<boolean> {
     const attempts = this.names.map((name) =>

@@ -15,8 +15,8 @@ import { atom, tuple } from "@isthmus/etf";
 /** How often we note that the process is running. */
 const HEARTBEAT_MS = 500;
 /**
- * If no heartbeat has run for longer than this, we assume that the process was frozen, as serverless platforms do
- * between requests.
+ * If no heartbeat has run for longer than this, we assume that the process was frozen. Serverless platforms freeze a
+ * process between requests.
  */
 const FROZEN_MS = 2000;
 /** How long requests wait for the nodes to answer a ping after the process was frozen. */

@@ -24,8 +24,8 @@ import { clientError } from "./errors.ts";
 import type { EventSink, EventSource } from "./subscription.ts";
 
 /**
- * A PubSub server has one `pg` group for each partition of its `pool_size`. We join this many groups until a node has told
- * us the real size. Joining too many does no harm.
+ * The number of `pg` groups that we join while a PubSub server's real `pool_size` is unknown. The server has one group
+ * for each partition of its pool. Joining too many groups does no harm.
  */
 const POOL_SIZE = 64;
 /** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
@@ -230,8 +230,8 @@ export class PubSubs {
   }
 
   /**
-   * Reports a pending gap before an event is delivered. We can do this only with a single node, because only then does
-   * the event prove that this node is back.
+   * Reports a pending gap before an event is delivered. This works only if exactly one node is connected. The event
+   * must then have come from that node, which proves that the node's gap is over.
    */
   #beforeEvent(server: Server): void {
     if (server.away.size === 0) return;
@@ -306,9 +306,9 @@ export class PubSubs {
       return (await ask()) as Pid[];
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
-      // The peer may be another Node.js node, for example in a test. Such a node has no `pg:get_members`, so use our
-      // own list of the group's members. Once we have the peer's member list, one more round trip ensures that the peer
-      // has our list too.
+      // The peer may be another Node.js node, for example in a test. Such a node has no `pg:get_members`, so use the
+      // members that our own `pg` scope knows. Then repeat the failing call, only to wait for a round trip. After that,
+      // the peer has received our joins.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);

@@ -19,9 +19,10 @@ const MIRRORED = 0;
 const NAMED = 1;
 
 /**
- * Exchanges node names between the bridges of two sites, through a `pg` scope. For each node there is a group with the
- * node's name, whose member is a fake pid. The fake pid's id holds the node's real creation. Its creation field
- * holds the creation of the node's proxy pids.
+ * Exchanges node names between the bridges of two sites, through a `pg` scope. Each node is announced as a group that
+ * is named after the node. The group's member is a fake pid, which carries two numbers:
+ * - `id` is the node's real creation.
+ * - `creation` is the creation that the node's proxy pids have.
  */
 export class SiteNodes {
   readonly #scope: PgScope;
@@ -109,8 +110,8 @@ export class SiteNodes {
   }
 
   /**
-   * Calls `listener` when a node's members change. Changes that arrive together cause only one call, because another
-   * site may announce many members at once.
+   * Calls `listener` when the other site announces or withdraws fake pids with the given `serial`. All pids of one `pg`
+   * event are passed in a single call, because the other site may announce many pids at once.
    */
   #onMembers(
     serial: number,

@@ -166,7 +166,7 @@ export class TestClusters implements AsyncDisposable {
     } satisfies Omit<NodeOptions, "name">;
   }
 
-  /** Finds a running node. A node that has no processes counts as closed. */
+  /** Finds a running node. A node always runs some built-in processes, so a node without processes has been closed. */
   async #find(cluster: string, name: string): Promise<HiddenNode> {
     const isBridge = name === BRIDGE_NODE;
     const node = isBridge ? (await this.#starting)?.node(cluster) : this.#nodes.get(name);

@@ -16,7 +16,10 @@ const SYSTEM = atom("system");
 const ALIAS = atom("alias");
 const ERPC = atom("erpc");
 const EXECUTE_CALL = atom("execute_call");
-/** The offset just after a tuple header (2 bytes) and a list header (5 bytes). */
+/**
+ * The offset of the inner list in `{[[alias|Alias]|Monitor], Answer}`. It follows the tuple's header (2 bytes) and the
+ * outer list's header (5 bytes).
+ */
 const INNER_LIST_AT = 2 + 5;
 const HEAD = { maxElements: 16, maxDepth: 4 };
 /**
@@ -28,8 +31,8 @@ const EXCEPTIONS: readonly string[] = ["error", "throw", "exit"];
 const reader = new TermReader(HEAD);
 
 /**
- * Whether a signal could be a call's request. The body is not read. With full trust the policy has not determined the
- * operation, so only the receiver is checked.
+ * Whether a signal could be a call's request, judging by its operation and receiver. The body is not read. With full
+ * trust the operation is unknown, so any signal qualifies unless it is sent to an alias.
  */
 export function mayBeRequest({ operation, to }: Delivery): boolean {
   if (operation === OPERATION.CAST || operation === OPERATION.INFO || operation === OPERATION.REPLY)
@@ -89,7 +92,8 @@ export function factsOf(delivery: Delivery, mfa: string | undefined): CallFacts 
   // A via name has already been resolved to a pid, so take the name from the route.
   const to = route?.name ?? delivery.to;
   const isRpc = delivery.isRpc || mfa !== undefined || signal.kind === SIGNAL.SPAWN_REQUEST;
-  // For a name or function at another site, only that site's bridge knows the node.
+  // A pid tells us the receiver's node. For a name or function at another site, the node stays unknown, because the
+  // other site's bridge chooses it.
   const toNode = to instanceof Pid ? (resolved?.to.nodeOf(to) ?? node) : node;
   return {
     from: cluster.id,

@@ -65,8 +65,8 @@ export class Calls implements CallObserver {
   readonly #open = new Map<BridgedCluster, Map<string, OpenCall>>();
   #size = 0;
   /**
-   * Counts the open calls by a small hash of their reference and of their caller. If an answer's slot is 0, as it
-   * usually is, no map lookup is needed.
+   * A quick filter for answers. Each open call is counted in two slots, chosen by hashing its reference and its
+   * caller's pid. Most answers hash to a slot whose count is 0, and then need no lookup in `#open`.
    */
   readonly #slots = new Uint32Array(SLOTS);
   /**
@@ -76,8 +76,9 @@ export class Calls implements CallObserver {
   readonly #labelSentAt = new WeakMap<Connection, number>();
   readonly #labelReceivedAt = new WeakMap<Connection, number>();
   /**
-   * The reference of the most recent monitor on a process that does not exist. We remember the reference because the
-   * monitor's DOWN may arrive before the call's request.
+   * The reference of the last monitor that ended with `noproc`. A caller monitors the server before it sends the
+   * request, so the DOWN may reach the bridge first. When the request arrives with this reference, we end its call at
+   * once.
    */
   #missing: Reference | undefined;
 
@@ -98,7 +99,7 @@ export class Calls implements CallObserver {
     } else otherWork.received(to);
     if (answered !== undefined) return token;
     if (!isGroupMessage && mayBeRequest(delivery)) return this.#request(delivery, target);
-    // If the call is not tracked, its caller sent no token, so the answer must not carry a token either.
+    // Drop the token from the answer to an untracked call. The caller sent no token, so it must not get a token back.
     if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
     return copyToken(this.#context(), delivery, target);
   }

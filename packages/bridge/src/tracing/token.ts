@@ -28,10 +28,10 @@ export interface Label extends SpanContext {
 
 /** The serial of a token that was set on purpose (see {@link Label.isDeliberate}). */
 export const FIRST_SERIAL = 1;
-/** A larger token cannot contain our label, and is not saved for the call's answer. */
+/** The size limit for a token. We do not search a larger token for our label, or save it for the call's answer. */
 const MAX_TOKEN_BYTES = 1024;
 const ISTHMUS = atom("isthmus");
-/** The W3C `traceparent` format. Later versions may add fields, and an id is never all zeros. */
+/** Matches a W3C `traceparent`. It accepts extra fields in versions after `00`, and rejects an id that is all zeros. */
 const TRACEPARENT =
   /^(?!ff|00.{53}.)[\da-f]{2}-(?!0{32})([\da-f]{32})-(?!0{16})([\da-f]{16})-([\da-f]{2})(?:-|$)/;
 

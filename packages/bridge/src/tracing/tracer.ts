@@ -6,10 +6,10 @@
 //   - The sender set the label on purpose. Other bridges, clients and applications do that (`Label.isDeliberate`).
 //   - The sender later replies to the labeled span's call. We only know that when the call ends, so possible children wait until then.
 //
-// A server that defers its reply (`noreply`) may get the label back from a worker pool while it is handling a different
-// call. So if the sender got the label from another process rather than from the bridge, the sender must also have had
-// no other work. We assume so if no other message has crossed to the server, or if the sender has replied to nothing
-// else.
+// The second case needs one more check. A server that defers its reply (`noreply`) may get the label back from a worker
+// pool while it is handling a different call. So if the label came from another process rather than from the bridge,
+// the sender must not have been busy with other calls. We assume that it was not busy if the bridge has forwarded no
+// other message to the server, or if the sender has not replied to any other call recently.
 //
 // In all other cases, the label becomes a span link instead of a parent.
 
@@ -44,7 +44,7 @@ interface PossibleChild {
   readonly sender: Sender;
   /** Whether the caller received its most recent token directly from the bridge. */
   readonly isDirect: boolean;
-  /** Whether the server that handles the possible parent call has received no other message since that call began. */
+  /** Whether the possible parent's server has received no other message since the parent call began. */
   readonly isAlone: boolean;
 }
 
@@ -56,8 +56,8 @@ interface OpenSpan {
   /** The server's message count when this request arrived. */
   readonly messages: number | undefined;
   /**
-   * The serial in the token of the server's most recent nested call. The reply to that call brings the token back to
-   * the server.
+   * The token serial of the server's last nested call. If the next nested call has this value as its `previousSerial`,
+   * the server got its token back from the bridge, with the reply (see `PossibleChild.isDirect`).
    */
   serial: number | bigint;
 }
@@ -85,7 +85,10 @@ export class Tracer {
   readonly #slowest = new Slowest();
   readonly #open = new Map<string, OpenSpan>();
   readonly #undecided = new Set<Span>();
-  /** Counts, by span ID, the calls that carried the label of a span that is not open on this bridge. */
+  /**
+   * Counts how many calls have carried each stale label, keyed by the label's span ID. An inherited label is stale if
+   * its span has ended or belongs to another bridge. See {@link MAX_FOLLOWERS}.
+   */
   readonly #followers = new Map<string, number>();
   /** The offset from the monotonic clock to milliseconds since 1970. */
   #epoch = 0;

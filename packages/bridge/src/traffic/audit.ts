@@ -7,7 +7,7 @@ import type { Traffic } from "./traffic.ts";
 /** A signal that can describe itself for the log. */
 export interface Described {
   describe(): AuditRecord;
-  /** The counters of the signal's route. Metrics report a denial under the name of these counters. */
+  /** The counters of the signal's route. If the signal is denied, metrics report the denial under `traffic.name`. */
   readonly traffic?: Traffic | undefined;
 }
 

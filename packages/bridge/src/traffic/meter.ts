@@ -3,8 +3,8 @@
 // A caller monitors its server, sends the request, and gets a reply that carries the monitor's reference. A call can
 // therefore be looked up by that reference or by its caller. These lookups use fixed-size tables, so a call allocates
 // nothing. If a call is still in flight when a newer call needs its slot, the older call moves to a map. Slow calls are
-// therefore counted correctly even during a flood of fast calls. Remote function calls always use the map, because its
-// cost is small compared with theirs.
+// therefore counted correctly even during a flood of fast calls. Remote function calls always use the map, because they
+// are so expensive that a map entry makes no difference.
 
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, Pid, Reference } from "@isthmus/etf";
@@ -73,7 +73,7 @@ export class TrafficMeter {
     return traffic;
   }
 
-  /** Drops the counters of the cluster `from` that are not in `used`. */
+  /** Of the counters for traffic from the cluster `from`, keeps those listed in `used` and drops the rest. */
   keep(from: string, used: readonly Traffic[]): void {
     const kept = new Set(used);
     for (const [key, one] of this.#named) if (one.from === from && !kept.has(one)) this.#named.delete(key);

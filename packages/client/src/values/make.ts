@@ -24,8 +24,8 @@ export type KeywordOf<Fields extends object> = [keyof Fields & string, Fields[ke
 export type StructOf<Name extends string> = TermMap & { readonly [KIND]: Name };
 
 /**
- * Stands for an element of unknown type in the term that a value remembers. That element is converted by the default
- * rules.
+ * A placeholder for an element whose type is unknown. For example, `tuple(1, 2)` remembers the term `{ANY, ANY}`. This
+ * makes the array a tuple, but says nothing about the types of its elements.
  */
 const ANY = undefined as unknown as Term;
 

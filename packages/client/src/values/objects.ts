@@ -72,9 +72,9 @@ export function isPlainObject(value: object): value is Plain {
 }
 
 /**
- * Whether a value has no type information of its own, and so must take its types from the term that it replaces or from
- * its siblings. This can be true for the result of `struct()`, which knows the struct's name but not the types of its
- * fields.
+ * Whether a value must take its types from the term that it replaces or from its siblings. A value without an origin
+ * always must. So must the result of `struct()` if it replaces, or is next to, a struct of the same name, because
+ * `struct()` does not know the types of the fields.
  */
 export function takesTypes(
   origin: Term | undefined,

@@ -65,7 +65,11 @@ export class Siblings {
   #tagged: ReadonlyMap<string, Siblings> | undefined;
   #fields: ReadonlyMap<string, Field> | undefined;
 
-  /** @param terms the group's terms. `undefined` and the atom for `null` (`none`) imply no type, so they are left out. */
+  /**
+   * @param terms the siblings. Entries that are `undefined` or equal to `none` are left out, because they imply no
+   *   type.
+   * @param none the atom that represents JavaScript's `null`, such as `nil`
+   */
   constructor(terms: readonly (Term | undefined)[], none: Atom) {
     this.terms = terms.filter((term) => term !== undefined && term !== none) as Term[];
     this.none = none;
@@ -77,7 +81,7 @@ export class Siblings {
     return this.#types;
   }
 
-  /** Returns the terms in this group that have a type to which this kind of JavaScript value can be converted. */
+  /** Keeps only the terms whose type suits the given kind of JavaScript value. A string suits an atom, for example. */
   written(written: JsKind): Siblings {
     return this.#part(written, (term) => (jsKindsOf(term).includes(written) ? [term] : []));
   }

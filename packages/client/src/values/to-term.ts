@@ -249,8 +249,8 @@ class Conversion {
 
   /**
    * Converts the elements of a list or set. An element that was there before keeps its original term, even if it has
-   * moved. A new element takes the type of the element that it replaces. An added element takes the type that the other
-   * elements share.
+   * moved. An element that replaces a removed element takes that element's type. Any other new element takes the type
+   * that the old elements share.
    */
   #elements(parts: readonly unknown[], old: readonly Term[], types: Siblings, depth: number): Term[] {
     let known: Map<unknown, Term[]> | undefined;

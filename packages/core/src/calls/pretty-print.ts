@@ -45,8 +45,8 @@ interface Parts {
 }
 
 /**
- * The indentation styles for tagged tuples, in the order in which they are tried. -1 aligns the elements
- * after the tag, and 4 indents them by four columns if the tag is long.
+ * The indentation styles for a tuple that starts with an atom (its tag), in the order in which they are tried. With -1,
+ * the other elements line up to the right of the tag. With 4, they are indented by four columns if the tag is long.
  */
 const TAG_INDENTS = [-1, 4];
 const PAIR_INDENT = 4;
@@ -172,7 +172,7 @@ class Lines {
 
   #item(item: Printed, column: number, indent: number, closing: number, used: number): [string, number] {
     if (isPlain(item) && this.#fits(item.length, column, closing, used)) return [item.flat, item.length];
-    // Report the full line width, so that the next element starts on a new line.
+    // Return the length of a whole line as the element's width, so that the next element starts on a new line.
     return [this.text(item, column, indent, closing, used), this.#length];
   }
 

@@ -2,7 +2,7 @@ import { atom } from "@isthmus/etf";
 import type { Connection } from "../net/connection.ts";
 import type { RemoteCalls } from "./erpc.ts";
 
-/** Describes the fix for a bug in `erts`. Each entry is the first fixed version of one major version. */
+/** The `erts` versions that first contain a bug fix, one for each major version. `[14, 2]` means version 14.2. */
 type Fix = readonly (readonly number[])[];
 
 /** The first versions that can safely receive a fragmented message for an inactive alias, OTP 25.3.2.8 and 26.2. */

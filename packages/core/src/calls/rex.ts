@@ -80,7 +80,11 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
   };
 }
 
-/** Parses `{Kind, Module, Function, Args, GroupLeader}`, where `Kind` must equal the parameter `kind` or `other`. */
+/**
+ * Parses a request such as `{call, Module, Function, Args, GroupLeader}`.
+ * @param kind the atom that the tuple must start with, such as `call` or `cast`
+ * @param other a second atom that is accepted in the same position, such as `block_call`
+ */
 function jobOf(request: Term, kind: Atom, other: Atom): RexRequest | undefined {
   if (!(request instanceof Tuple) || request.size !== 5) return undefined;
   const [found, module, name, args] = request.elements;
