@@ -75,8 +75,8 @@ export class ListedNode {
   }
 
   /**
-   * Whether another bridge has a higher score. If so, we leave to that bridge the names whose nodes have all stopped
-   * answering us.
+   * Whether another bridge has a higher score than ours. If so, we hide our unresponsive names from this node, and its
+   * callers use the other bridge. A name is unresponsive when every node that has it has stopped answering us.
    */
   isOutranked(score: number): boolean {
     return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);

@@ -20,8 +20,8 @@ const CHECK_MS = 50;
 /** How long the seat's next holder has to replace our members. After that, we withdraw the members ourselves. */
 const SWAP_MS = 500;
 /**
- * How long after a handover the previous holder's members may still be present. By then, that bridge has withdrawn its
- * members itself.
+ * How long after a handover we still remove the previous holder's members. After this time there is no need, because
+ * the previous holder has withdrawn its members itself.
  */
 const PREDECESSOR_MS = 5000;
 /**
@@ -51,8 +51,8 @@ export class Seat {
   readonly #node: ListedNode;
   readonly #context: SeatContext;
   /**
-   * We monitor the seat even when we do not want it. That way, we already know the previous holder if we claim the seat
-   * later.
+   * `watching` means that we monitor the seat's name. We do so even when we do not want the seat, because the monitor's
+   * DOWN identifies the previous holder. We need that information if we claim the seat later.
    */
   #state: "watching" | "free" | "claiming" | "held" | "handing over" = "watching";
   /**

@@ -96,7 +96,8 @@ export class Seats {
   }
 
   /**
-   * Whether a broadcast would reach the members' cluster. Delivery is impossible if that cluster is at another site
+   * Whether a broadcast would reach the members' cluster. `silent` means that all of the scope's nodes there have
+   * stopped answering. `impossible` means that the scope has no nodes there, or that the cluster is at another site
    * whose bridge is stopping.
    */
   get delivery(): "possible" | "silent" | "impossible" {
@@ -147,8 +148,8 @@ export class Seats {
   }
 
   /**
-   * Announces the groups to the nodes that do not run OTP and therefore have no seats. Only the bridge that holds the
-   * seat on the cluster's first OTP node makes these announcements.
+   * Announces the groups to non-OTP nodes, which have no seats. To avoid duplicates, only one bridge does this: the
+   * holder of the seat on the OTP node whose name sorts first.
    */
   #serveOtherNodes(): void {
     const nodes = [...this.#context.nodes.values()];

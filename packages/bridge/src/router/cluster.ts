@@ -37,8 +37,8 @@ export class BridgedCluster implements ClusterNames {
   /** Whether the cluster belongs to another site. */
   isRemote = false;
   /**
-   * For a cluster at another site, the node names that the site's bridge has announced. The key is the creation in each
-   * node's pids.
+   * For a cluster at another site, maps the creation in a pid to the name of the node that the process runs on. The
+   * other site's bridge announces these names.
    */
   readonly nodeNames = new Map<number, Atom>();
   /** Whether the bridge dials this node itself, because it is configured or discovery has found it. */

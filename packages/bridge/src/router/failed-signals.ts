@@ -52,8 +52,8 @@ export class FailedSignals {
       this.#answerRelation(delivery, reason);
       return;
     }
-    // For a reply, the caller to notify is the message's receiver. If the body was never copied, we do not know the
-    // operation, and the message could be either a request or a reply.
+    // If a reply was not delivered, the waiting caller is the message's receiver rather than its sender. The operation
+    // is unknown (negative) if the body was never copied, so such a message may be a reply too.
     const mayBeReply = !isRpc && (operation < 0 || operation === OPERATION.REPLY || to instanceof Reference);
     const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
     const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
@@ -162,8 +162,8 @@ export class FailedSignals {
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
       node && (resolved?.to.node.connection(node) ?? direction?.queues.find(node, source.peer)?.lastSource);
-    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. Other answers also skip
-    // the queue if it is full, because they could otherwise pile up without limit.
+    // A `noproc` answer need not wait, because a process that does not exist has sent nothing. If the queue is full, no
+    // answer waits, because queued answers could pile up without limit.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
     if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) write();
     else notify(this.#context, { direction, source: other, sender: to, target: source }, write);

@@ -36,8 +36,8 @@ export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly #context: RouterContext;
   /**
-   * For each queue and each of our nodes, the {@link Delivery.queued} sequence number at the time of the last failed
-   * dial.
+   * Records the last failed dial for each queue and egress node. The value is the newest {@link Delivery.queued} number
+   * at the time of the failure, so signals up to that number were waiting for the dial.
    */
   readonly #failedDials = new WeakMap<SignalQueue, Map<HiddenNode, number>>();
   #lastQueued = 0;
@@ -239,8 +239,9 @@ export class Forwarder {
     }
     if (!isOwn || kind === SIGNAL.SEND || direction.translator.pid(from).node.text === target.localName)
       return true;
-    // With full trust, a pid keeps its node name after that node's mirror has stopped. A BEAM accepts links and
-    // monitors from such a pid only through the mirror, so they cannot be delivered.
+    // The sender's pid names a node other than the one that we are sending from. This happens with full trust after a
+    // mirror has stopped. A BEAM accepts a link or monitor only from the node in the pid, so we cannot deliver the
+    // signal.
     this.#parts.failed.answer(delivery, NOCONNECTION);
     return false;
   }

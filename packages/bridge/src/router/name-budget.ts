@@ -9,7 +9,10 @@ const WORDS = ["atoms", "functions"] as const;
 
 type Used = [atoms: number, functions: number];
 
-/** The cluster that sends the names. If it is at another site, only that site's bridge can apply the per-node limit. */
+/**
+ * The cluster that sends the names. The per-node limit is not applied to a cluster at another site, because all of its
+ * signals arrive from one node, that site's bridge.
+ */
 type SendingCluster = { readonly id: string; readonly isRemote: boolean };
 
 /**

@@ -9,8 +9,8 @@
 //
 // 1. Resolve: who is the receiver? (`resolver.ts`)
 //      a name         exported by a route (`targets/routes.ts`): `orders` of billing, on one of its nodes
-//      a proxy pid    `<bridge, sealed id, sealed serial, index>`: the index identifies the node incarnation, and the seal proves
-//                     that the shop has received this pid (`../identity`)
+//      a proxy pid    `<bridge, id, serial, index>`: the index identifies the original node and its creation. The id
+//                     and serial are encrypted, so shop can use only the pids that it has received (`../identity`)
 //      anything else  a process of our own node
 // 2. Copy the body for billing1, which must be connected first. Pids and references are translated, and every term
 //    gets a canonical encoding that the receiver can decode. Atoms keep their atom cache references (etf's
@@ -145,8 +145,9 @@ export class Router extends BridgedCluster implements SignalRouter {
   }
 
   /**
-   * Handles a signal for our own node, and stops other nodes from killing the bridge's processes. We call the node from
-   * here, so that an error only denies the signal and does not close the connection.
+   * Handles a signal for our own node, and stops other nodes from killing the bridge's processes. The router passes the
+   * signal to the node itself instead of returning false. That way, an error only denies the signal and does not close
+   * the connection.
    * @returns false for a mirror that is still starting, which must handle the signal itself
    */
   #routeToOwnNode(delivery: Delivery): boolean {
@@ -247,7 +248,8 @@ export class Router extends BridgedCluster implements SignalRouter {
   mirrorLost({ peer }: Connection, { cluster, node }: MirroredNode, word: number): void {
     const own = this.node.connection(peer);
     const state = own && this.#context.states.get(own);
-    // A registered name at another site could be on any of that site's nodes.
+    // If a monitor watches a name at another site, we do not know which node has the name. Assume that it is the
+    // mirrored node.
     const isMirrored = (connection: Connection, process: Pid | Atom): boolean =>
       connection.peer === node && (!cluster.isRemote || process instanceof Atom || process.creation === word);
     for (const monitor of state?.watching.values() ?? [])

@@ -17,14 +17,14 @@ import {
 } from "./saved-state.ts";
 
 /**
- * How many indexes the file reserves in advance, so that after a crash no index is reused for a different
- * node.
+ * How many creation map indexes the file reserves in advance. After a crash, the next run starts beyond the reserved
+ * indexes, so it never gives an old index to a different node.
  */
 const RESERVED = 2 ** 20;
 /**
- * How much to widen the saved ranges of pids and ports on loading, because more may have crossed after the last save.
- * Each pair is a position in `range` and the amount to add. References need no margin, because their words start at
- * random values.
+ * Each creation map entry has a `range` of the pid and port numbers that have crossed. More may have crossed after the
+ * last save, so the ranges are widened on loading. Each pair here is a position in `range` and the amount to add.
+ * References need no margin, because their words start at random values.
  */
 const GROWTH = [
   [1, 2 ** 21],

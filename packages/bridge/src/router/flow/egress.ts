@@ -47,7 +47,8 @@ export interface Hop {
 
 /**
  * Keeps a signal from overtaking earlier signals on another connection to the same node (see `unconfirmed.ts`). Call
- * this only once per task, or traffic from other processes could delay the task forever.
+ * this only once per task. Other processes keep writing to that connection, so repeated calls could keep finding new
+ * signals to wait for.
  * @returns undefined if there is nothing to wait for
  */
 export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Confirmation | undefined {

@@ -47,9 +47,9 @@ const countReceiver = (source: Connection, change: 1 | -1): void =>
 /**
  * Applies backpressure to the connections that send to one node.
  *
- * The node is behind when its connection is blocked, or when it answers a barrier late. The barrier is needed because
- * the operating system would buffer megabytes for the node, and everyone else's messages would wait behind that data.
- * While the node is behind, the heaviest senders are paused and read only at intervals.
+ * The node is behind when its connection is blocked, or when it answers a barrier late. Barriers reveal the problem
+ * sooner, because a connection blocks only after the operating system has buffered megabytes. Everyone's messages would
+ * have to wait behind that data. While the node is behind, the bridge reads from the heaviest senders only at intervals.
  *
  * Backpressure applies only while the node is making progress. If it has stopped reading, its senders are not paused,
  * because they also send to other nodes. The node's backlog then grows until it reaches the connection's limit, which
@@ -77,8 +77,8 @@ export class FlowControl {
    */
   readonly #paused = new Map<Connection, number>();
   /**
-   * How many bytes the senders were allowed beyond their quota for the period. This is deducted from the next period's
-   * quota.
+   * By how many bytes the resumed senders overshot the last period's quota. The next period's quota is reduced by this
+   * amount.
    */
   #owed = 0;
   #timer: Timer | undefined;
@@ -147,11 +147,12 @@ export class FlowControl {
     // Replies never cause a pause, because a server must not wait for a slow client.
     const isOwn = blocked && mirrored !== undefined && !isRemote && operation !== OPERATION.REPLY;
     const senders = this.#bySource.size;
-    // A sender is flooding if it sends at least half as much as the average sender. So many equally heavy senders all
-    // count.
+    // A sender is flooding if it sends at least half as much as the average sender. The threshold is below the average
+    // so that, when several senders are about equally heavy, all of them count as flooding.
     const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
-    // Do not pause a node that serves several clients just because one client is slow.
+    // The sender is probably a server if it has more receivers than the receiving node has senders. A server must not
+    // be paused just because one of its clients is slow.
     const isServer = required(receivers.get(source), "the sender's receiver count") > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
@@ -160,8 +161,8 @@ export class FlowControl {
   }
 
   /**
-   * Whether the node is making progress. This also starts a timer that measures how much the node reads. The senders
-   * may then send half that amount, so that the node's backlog shrinks.
+   * Whether the node is making progress. This also starts a timer that measures how much the node reads in one period.
+   * When the timer fires, the paused senders may send half of that amount, so that the node's backlog shrinks.
    */
   #isReading(): boolean {
     const { sent } = this.#connection;

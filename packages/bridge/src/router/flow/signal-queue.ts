@@ -19,8 +19,8 @@
 // the old incarnation's signals have been sent.
 //
 // Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
-// (backpressure). While a queue is stalled, a pause could last for seconds and block the sender's other traffic.
-// Signals over a size limit are dropped instead (`waiting-budget.ts`).
+// (backpressure). While a queue is stalled, senders are not paused, because the pause could last for seconds and block
+// their other traffic. Instead, new signals are dropped once too much data is waiting (`waiting-budget.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/core/channel";

@@ -2,8 +2,8 @@ import type { Connection } from "@isthmus/core";
 import { type BridgeLimits, OWN_SHARE } from "../../plan/options.ts";
 
 /**
- * One connection may use up to twice as much space as is still free. A single connection can therefore fill at most two
- * thirds of the limit.
+ * A connection's waiting signals may take up at most `SHARE` times the space that is still free. For example, a
+ * connection that is the only sender can fill two thirds of the limit, because one third is then free.
  */
 const SHARE = 2;
 

@@ -10,7 +10,8 @@ const GROUP_LEADER = atom("gl");
 /** Log events can contain large reports. */
 const MAX_LOG_ELEMENTS = 2 ** 14;
 /**
- * The reader is reused for speed. After a monitor has ended with `noproc`, every request from that node is read here.
+ * This reader is reused because it can be on the hot path. For a while after a node's monitor has ended with `noproc`,
+ * every request from that node is parsed here (see `missing-processes.ts`).
  */
 const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
 

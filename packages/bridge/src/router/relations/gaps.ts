@@ -64,8 +64,9 @@ export class Gaps {
       endRelations();
       return true;
     };
-    // The queued report ends the relations that are still waiting in the queue. Existing relations must end now. If the
-    // sender exited first, its own DOWN would replace ours, and would arrive after its later messages.
+    // End the relations twice: now, and again when the queued task runs. The second pass covers relations that are
+    // still in the queue. The first pass cannot wait, because the sender might exit in the meantime. Its own DOWN would
+    // then replace ours and arrive after its later messages, which would hide the loss.
     if (!direction.queues.post(node, { source, sender, bytes: 0, step })) endRelations();
   }
 

@@ -41,7 +41,8 @@ export class ClusterLinks {
     const own = signal.from as Pid;
     const other = signal.to as Pid;
     const key = linkKey(own, other);
-    // Ignore the link. The node sent it before receiving our unlink, and that unlink will remove the link on the node.
+    // Ignore a link that the node sent before it received our unlink. The node removes its side of the link when the
+    // unlink arrives.
     if (here?.unlinking.has(key) === true) return;
     const ownThere = direction.translator.pid(own);
     // If the sender's node has disconnected, the link is recorded only on the receiver's connection.
@@ -247,7 +248,8 @@ function hopTo(link: ClusterLink, end: LinkEnd): Hop {
 }
 
 /**
- * The counter for unlink ids and link monitors. All clusters share it, because several clusters may monitor processes
- * on the same node. The counter stays below `2 ** 50`.
+ * Generates unlink ids, and the references of the monitors that implement one-way links. All clusters share this
+ * counter, because several clusters may monitor processes on the same node. It stays below `2 ** 50`, so it fits into
+ * the first two words of a reference.
  */
 let lastNumber = 0;

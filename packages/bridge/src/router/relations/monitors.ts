@@ -97,9 +97,11 @@ export class ClusterMonitors {
   }
 
   /**
-   * Sends DOWN to a caller on the node of `source` whose request was not delivered.
+   * Sends DOWN to a caller because its request was not delivered.
+   * @param source the caller's connection
    * @param ref the caller's monitor
-   * @param inOrder for an unrecorded monitor, delays the DOWN until earlier signals have been sent
+   * @param inOrder delays the DOWN until earlier signals have been sent. It is used only if the bridge has no record of
+   * the monitor.
    */
   fail(
     source: Connection,

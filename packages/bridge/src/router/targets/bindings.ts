@@ -76,8 +76,8 @@ export class Bindings<To extends { readonly as: Atom }> {
 
   /**
    * Finds the destination that the sender's monitors went to.
-   * @returns "removed" if a reload has removed that destination, unless the signal is the request of a call that has
-   * already begun
+   * @returns "removed" if a reload has removed that destination. As an exception, a call's request still gets the
+   * removed destination if the call's monitor went there.
    */
   find(
     signal: Signal,

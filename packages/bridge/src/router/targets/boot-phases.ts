@@ -30,7 +30,7 @@ export type BootPhase = "starting" | "started" | "stopping";
 interface Polled {
   readonly connection: Connection;
   readonly connectedAt: number;
-  /** Undefined until the node is first polled. The node then counts as starting until it has answered. */
+  /** Undefined until the first poll is sent. Between that poll and the first answer, the phase is `starting`. */
   phase: BootPhase | undefined;
   /**
    * Whether the node may be polled now. False while a request is in flight, and always false if the node has no `init`

@@ -177,8 +177,8 @@ export class ForwardedRpc {
       if (belongsTo(source, started as Pid | Atom)) {
         const { translator } = cluster.direction(direction.from);
         const proxy = translator.pid(started as Pid);
-        // A BEAM expects the new pid to be on the node that got the spawn request. That may be the bridge's own node
-        // even if there is a mirror.
+        // A BEAM expects the new pid to belong to the node that it sent the spawn request to. If it sent the request to
+        // the bridge's own node, the pid must have that node's name, even if the real node has a mirror.
         const { index } = required(
           translator.entry(source.peer, (started as Pid).creation),
           "the proxy pid's creation map entry",

@@ -229,8 +229,8 @@ export class RegisteredName {
     const found = await erpc.call(peer, module, "whereis_name", [name], options).catch(() => undefined);
     at.isLookingUp = false;
     if (this.#nodes.get(peer) !== at) return;
-    // Accept only a pid on the node that was asked. If the process is on another of the route's nodes, that node
-    // reports it.
+    // Accept only a pid that is local to the node that we asked. If the process runs on another of the route's nodes,
+    // we find it when we ask that node.
     if (!(found instanceof Pid) || found.node !== peer || !connection.hasCreation(found.creation))
       this.#lose(at);
     else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);

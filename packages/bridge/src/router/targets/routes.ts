@@ -112,8 +112,8 @@ export class Routes {
   }
 
   /**
-   * After a reload, binds every caller that holds a monitor to its current destination. A route with a single node
-   * keeps no bindings, so they are missing if the reload has added nodes.
+   * After a reload, binds every caller that holds a monitor to its current destination. This is needed when a reload
+   * adds nodes to a single-node route, because such a route has not recorded any bindings.
    */
   #rebind(): void {
     const cluster = this.#cluster;

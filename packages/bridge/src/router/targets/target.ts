@@ -90,8 +90,8 @@ export class Target implements NodeRanking {
     const { kind, ready, planned } = this.parts;
     const { connected, health } = this.cluster;
     const isReady = ready?.has(node) ?? (kind !== "function" || health.phases.of(node) === "started");
-    // The bridge cannot check whether a node has a function, so it relies on the `ready` name and excludes nodes
-    // without it.
+    // The bridge cannot check whether a node has a function. If the route sets `ready`, the bridge checks that name
+    // instead, and excludes the nodes on which it is not registered.
     if (kind === "function" && ready !== undefined && !isReady) return EXCLUDED;
     if (this.cluster.creation === 0 || !connected.has(node)) return 0;
     const isSilent = health.silent.has(node) || (planned.isRemote && health.remoteList.isSilent(this.#group));
