@@ -6,8 +6,8 @@ import type { Router } from "../router/router.ts";
 import { nodesChanged } from "./node-changes.ts";
 
 /**
- * How often each node is polled for its connections. Polling covers missed reports, and nodes that cannot report
- * changes.
+ * How often each node is polled for its connections. Nodes normally report each change, but a report can be missed, and
+ * some nodes cannot send reports.
  */
 const ASK_MS = 10_000;
 
@@ -25,15 +25,14 @@ export interface ClusterMembersContext {
 }
 
 /**
- * Finds all nodes that a cluster's nodes are connected to. When mirrors are visible, the bridge must be connected to
- * every one of them. If only some nodes can reach a mirror, `global` treats that as a network partition and disconnects
- * nodes from each other.
+ * Finds every node of a cluster by asking the connected nodes for `nodes()`. When mirrors are visible, the bridge must
+ * be connected to every node. If only some nodes can reach a mirror, `global` treats that as a network partition and
+ * disconnects nodes from each other.
  */
 export class ClusterMembers implements Strategy {
   /**
-   * Whether the bridge has ever been connected to all nodes at the same time. False while a node is unreachable, and
-   * undefined until this is known. The value never goes back to false, because hiding the mirrors again would look like
-   * a network partition.
+   * Whether the bridge has connected to all nodes of the cluster. It starts as undefined, and becomes false if a node
+   * is unreachable. Once true, it stays true, because hiding the mirrors again would look like a network partition.
    */
   isFullyConnected: boolean | undefined;
   readonly #context: ClusterMembersContext;

@@ -31,16 +31,18 @@ export interface IsolationWatchContext {
  * deliver their group messages a second time.
  *
  * Each round asks one node per cluster for `nodes()`. Once a direct connection is found, every node is asked in every
- * round, because BEAMs connect to each other's peers and more direct connections will follow. Visible mirrors also
- * appear in `nodes()`. A connection to such a mirror is not reported, but groups must treat it as a direct connection.
+ * round, because BEAMs connect to each other's peers and more direct connections will follow.
+ *
+ * Visible mirrors also appear in `nodes()`. A connection to a visible mirror is not reported as a problem. It already
+ * carries group messages, though, so the group export treats it like a direct connection.
  */
 export class IsolationWatch {
   readonly #context: IsolationWatchContext;
   /** The confirmed direct connections, keyed by the node that was asked. */
   readonly #found = new Map<Atom, readonly DirectConnection[]>();
   /**
-   * Connections that were seen only once, keyed by the node that was asked. They need confirming, because a mirror that
-   * has just stopped briefly looks like a direct connection.
+   * Suspected direct connections, keyed by the node that was asked. A connection is reported only when it is seen twice
+   * in a row. For a moment after a mirror stops, a connection to that mirror looks like a direct connection.
    */
   readonly #suspected = new Map<Atom, ReadonlySet<string>>();
   #turn = 0;

@@ -44,8 +44,9 @@ export const COMMON_OPTIONS = {
 };
 
 /**
- * The delays between connection attempts are short, because a restarted node sees mirrors only once the bridge has reconnected to it.
- * Mnesia, for example, looks for the other nodes only once, a second after it starts.
+ * The delays between connection attempts. They are short, because a restarted node sees no mirrors until the bridge has
+ * reconnected to it. Some applications do not wait long. Mnesia looks for other nodes only once, a second after it
+ * starts.
  */
 const REDIAL = { firstMs: 100, maxMs: 500 };
 

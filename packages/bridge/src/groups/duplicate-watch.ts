@@ -1,7 +1,9 @@
 // Two bridges that export the same groups deliver every broadcast twice, unless they are in one pool. The bridges are
-// not connected to each other, so each bridge detects the problem by asking a cluster node for the members of an
-// exported group. If a member is on another hidden node, that node could be a bridge or an ordinary subscriber. So we
-// ask that hidden node once, through the cluster node, whether it exports the same scope from the same cluster.
+// not connected to each other, so they detect the problem through a node of the cluster.
+//
+// We ask the cluster node for the members of an exported group. A member on a hidden node may belong to another bridge
+// or to an ordinary subscriber. To find out, we have the cluster node ask the hidden node whether it exports the same
+// scope from the same cluster. Each hidden node is asked only once.
 
 import type { Process } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";

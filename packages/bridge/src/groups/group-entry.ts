@@ -19,7 +19,7 @@ export interface GroupStatus {
   readonly shared: number;
   /** The number of members in the exported groups. A process that joined twice counts twice. */
   readonly members: number;
-  /** How many members a limit has kept from being exported since the entry was configured. */
+  /** The number of members that were not exported because of a limit, counted since the entry was configured. */
   readonly leftOut: number;
   /** Which of the entry's two clusters have no connected node that runs the `pg` scope. */
   readonly withoutScope: readonly string[];

@@ -51,8 +51,8 @@ export class GroupFederation {
   }
 
   /**
-   * Joins the `pg` scopes of all entries without exporting anything yet. If one scope cannot be joined, this method
-   * leaves the scopes that it has just joined.
+   * Joins the `pg` scopes of all entries without exporting anything yet. If any scope cannot be joined, the joins that
+   * this call has already made are undone.
    * @throws IsthmusError `NAME_TAKEN` if a scope's name is already registered on the bridge's node
    */
   prepare(groups: readonly GroupOptions[]): void {

@@ -40,11 +40,11 @@ export interface RemoteNode<Cluster> {
   readonly node: Atom;
   readonly creation: number;
   /**
-   * The node name in this node's proxy pids. It is the mirror's name if the node has a mirror, and the bridge's name
-   * otherwise.
+   * The node name that new proxy pids get. It is the mirror's name if the remote node has a mirror, and the bridge's
+   * name otherwise.
    */
   exportedAs: Atom;
-  /** Every mirror name that this node has had. The names are kept because older proxy pids still contain them. */
+  /** Every mirror name that the remote node has had. The names are kept because older proxy pids still contain them. */
   readonly mirrors: Set<Atom>;
   /**
    * Whether the node's mirror is running. With full trust, `exportedAs` keeps the mirror's name even after the mirror
@@ -73,7 +73,7 @@ export interface RemoteNode<Cluster> {
   /** Whether this entry has been used since it was last considered for eviction. */
   isUsed?: boolean;
   /**
-   * Set if we know this node only because a signal mentioned it. Holds the cluster and the node that sent that signal.
+   * Set if we know the remote node only because a signal mentioned it. Holds the sending cluster and the sending node.
    */
   mentionedBy?: readonly (Cluster | Atom | undefined)[] | undefined;
 }
@@ -94,7 +94,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   /** All entries, keyed by cluster, node and {@link creationKey}. */
   readonly #byNode = new Map<Cluster, Map<Atom, Map<number, RemoteNode<Cluster>>>>();
   /**
-   * For each cluster and node, the number of entries that exist only because its signals mentioned an unconnected node.
+   * Counts the entries that were added because a signal mentioned an unconnected node. Each such entry is counted
+   * twice, under the sending cluster and under the sending node.
    */
   readonly #mentions = new Map<Cluster | Atom | undefined, number>();
   readonly #listeners = new Set<(remote: RemoteNode<Cluster>) => void>();
@@ -243,10 +244,10 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   }
 
   /**
-   * Changes the node name in new proxies of `remote` to a mirror's name. If `mirror` is undefined, they get the
+   * Changes the node name in new proxies of `remote` to a mirror's name. If `mirror` is undefined, new proxies get the
    * bridge's name again. Existing proxies stay valid.
-   * @param word the mirror's creation. This is normally `index`. With full trust, a mirror that has its node's name
-   * also uses that node's creation.
+   * @param word the mirror's creation, which is normally `remote.index`. With full trust, a mirror that has the same
+   *   name as the real node also has the same creation.
    */
   rename(remote: RemoteNode<Cluster>, mirror: Atom | undefined, word = remote.index): void {
     this.#forgetUnchanged(remote);
@@ -301,7 +302,8 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     const { kind, high, low } = identifier;
     if (remote.shortReferences === true && identifier.words === 3 && low === 0) identifier.words = 2;
     if (identifier.first > MAX_FIRST_WORD) return false;
-    // A sealed reference needs no such check, because its extra words are part of the encryption.
+    // A reference with more than three words is forged if no reference of that size was ever exported. Sealed
+    // references skip this check, because their extra words are part of the encryption.
     if (!remote.sealed && identifier.words > 3 && remote.longReferences !== true) return false;
     // With full trust, a pid may also have crossed inside a binary, where the bridge cannot see it or add it to
     // `range`. So accept any pid with a small id and serial.

@@ -135,8 +135,9 @@ export class Translator implements IdentifierTranslator {
   }
 
   /**
-   * Returns the creation in the proxy pids of `source`, which stands in for a sender whose pid is unknown. Returns
-   * undefined if `source` is another bridge, because the sender could then be on any node behind that bridge.
+   * Returns a number that identifies the sender of a signal without a sender pid. The number is the creation in the
+   * proxy pids of the node `source`. Returns undefined if `source` is another bridge, because the sender could then be
+   * on any node behind that bridge.
    */
   unknownSender(source: SourceNode): number | undefined {
     return source.peerIsBridge ? undefined : this.entry(source.peer, source.peerCreation)?.word;

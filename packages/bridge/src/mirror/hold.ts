@@ -1,7 +1,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Clock } from "@isthmus/wire";
 
-/** The longest time, in milliseconds, that a connection is paused because of something that its own node did. */
+/** The longest pause of a connection, in milliseconds, when the peer on that connection has caused the pause. */
 const HOLD_MS = 2000;
 /** When other nodes are the cause, a connection may be paused for at most `holdMs` in each period of `everyMs`. */
 const OTHERS = { holdMs: 200, everyMs: 10_000 };

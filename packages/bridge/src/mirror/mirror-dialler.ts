@@ -99,8 +99,9 @@ export class MirrorDialler {
         logger.warn({ node: peer.text, mirror: node.name, code, reason }, "node connected past the bridge");
         return;
       }
-      // Find out the creation of the existing connection, which a BEAM fills in when it parses a pid from a string. If
-      // that is the mirror's creation, this bridge or its predecessor probably made the connection.
+      // Find out which creation the existing connection has. A pid's string form has no creation, so `list_to_pid`
+      // takes the creation from that connection. If it equals the mirror's creation, this bridge or its predecessor
+      // probably made the connection.
       const text = await erpc.call(peer, "erlang", "pid_to_list", [new Pid(name, 1, 0, node.creation)]);
       const pid = await erpc.call(peer, "erlang", "list_to_pid", [text]);
       if (!(pid instanceof Pid && pid.creation === node.creation)) return;

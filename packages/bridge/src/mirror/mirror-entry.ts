@@ -124,16 +124,16 @@ export class MirrorEntry {
   }
 
   /**
-   * Called when a node of `to` connects to one of our mirrors. Delays the node's signals until the node has a mirror
-   * too. Otherwise its first pids would cross with the bridge's node name instead of the mirror's.
+   * Called when a node of `to` connects to a mirror in its own cluster. Delays the node's signals until the node itself
+   * is mirrored in `from`. Otherwise its first pids would cross with the bridge's node name.
    */
   precede(connection: Connection): void {
     const { from, to, clock } = this.#context;
     const { peer, peerCreation, peerIsBridge } = connection;
     if (peerIsBridge || to.creationOf(peer) === peerCreation) return;
     try {
-      // Wait only until the node connects to the bridge. Its mirror then starts, and delays the signals for as long as
-      // that takes.
+      // Delay the signals only until the node is connected to the bridge. That connection starts the node's mirror, and
+      // the mirror keeps delaying the signals until it is running.
       const remote = to.direction(from).translator.export(to, peer, peerCreation);
       from.map.settle(remote, untilStarted(clock, remote, reconnect(to, peer)));
     } catch (error) {
@@ -303,9 +303,9 @@ export class MirrorEntry {
   }
 
   /**
-   * Whether a node really runs on the host in its mirror's name. After the mirror stops, the nodes of `from` dial that
-   * host and start a handshake with their cookie. Without this check, a node could choose its name to make them dial
-   * any host.
+   * Whether a node really runs on the host in its name. This matters when the mirror's name contains the same host.
+   * After the mirror stops, the nodes of `from` dial that host and start a handshake with their cookie. Without this
+   * check, a node could choose its name to make them dial any host.
    */
   #isAtItsHost({ peer, remoteAddress }: Connection): boolean {
     const { from, to } = this.#context;

@@ -57,9 +57,10 @@ export class Mirrors {
   }
 
   /**
-   * Whether a mirror must stop when a real node with the same name connects. This is true for a mirror that does not
-   * listen, because the host in its name may really run a node of this cluster. The exception is a mirrored node that
-   * the bridge dials itself, since the name is then known to belong to that node.
+   * Whether a mirror must stop when a real node with the same name connects. A mirror that does not listen must stop,
+   * because its name can contain any host, and so may belong to a real node of `cluster`. The exception is when the
+   * bridge finds the mirrored node through its configuration or discovery, because the name is then known to be
+   * genuine.
    */
   givesWay(cluster: string, name: string): boolean {
     const mirror = this.status().find((one) => one.from === cluster && one.name === name);

@@ -79,9 +79,9 @@ export function untilRead(
 }
 
 /**
- * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after its predecessor has retired.
- * With full trust the timeout is long enough even for a slow retirement, because a pid that crossed too early would get
- * the wrong node name.
+ * Waits for a mirror to start, and gives up after a timeout. A mirror starts only after the node's previous mirror has
+ * stopped, which can be slow. With full trust the timeout is longer to allow for that, because a pid that crossed
+ * before the mirror started would get the wrong node name.
  */
 export function untilStarted(
   clock: Clock,

@@ -53,7 +53,10 @@ export function requireValid(options: AnyBridgeOptions): void {
   });
 }
 
-/** Checks that the bridge, whose node name in `cluster` is `own`, can connect to `node`. Returns the error message, or undefined. */
+/**
+ * Checks that the bridge can connect to `node`. Returns the error message, or undefined.
+ * @param own the bridge's node name in the cluster
+ */
 export function nodeProblem(node: string, cluster: string, own: string): string | undefined {
   const problem = nodeNameProblem(node);
   if (problem !== undefined || !isNodeName(own)) return problem;
@@ -139,7 +142,8 @@ class Checker {
     const isEverywhere = (host: string): boolean => host === "0.0.0.0" || host === "::";
     for (const listener of listeners) {
       const { host = "0.0.0.0", port } = listener.listen!;
-      // If no earlier listener overlaps with this listener, the search finds the listener itself.
+      // Find the first listener with the same port and an overlapping address. If that is `listener` itself, no earlier
+      // listener conflicts with it.
       const other = byPort.get(String(port))!.find((one) => {
         const { host: its = "0.0.0.0" } = one.listen!;
         return host === its || isEverywhere(host) || isEverywhere(its);

@@ -25,7 +25,7 @@ const LEVELS: readonly ((rule: CompiledRule) => readonly string[] | undefined)[]
 const FIRST_NODE_LEVEL = 3;
 /** The size limit of the cache of node patterns. A peer could otherwise fill the cache by putting a `*` into its node names. */
 const MAX_CACHED = 64;
-/** Checking this many rules one by one is faster than another lookup. */
+/** The largest branch that is not split further. Checking a few rules one by one is faster than another lookup. */
 const MAX_LEAF = 4;
 
 type Leaf = readonly CompiledRule[];
@@ -64,7 +64,7 @@ export class RuleIndex {
   readonly #rules: readonly CompiledRule[];
   readonly #level: number;
   #branches: PatternIndex<readonly [pattern: string, branch: RuleIndex]> | undefined;
-  /** A cache from each node pattern that was looked up to the rules that apply to at least one matching node. */
+  /** A cache keyed by node pattern. Each value holds the rules that apply to at least one node matching the pattern. */
   #overlapping: Map<string, RuleIndex> | undefined;
 
   /** Caches the last lookup, because the same lookup is usually repeated for each operation. */

@@ -126,8 +126,8 @@ function operationBits({ action, operations }: PolicyRule, subject: Subject | un
   const given = operations ?? (action === "deny" ? OPERATIONS : DEFAULT_OPERATIONS[subject ?? "pid"]);
   let bits = 0;
   for (const word of given) bits |= word === "send" ? SEND : bitOf(word);
-  // Allowing `call` also allows `monitor`, because a call starts with a monitor. Otherwise the call would run, but the caller would
-  // get `noproc`.
+  // Allowing `call` also allows `monitor`, because a call starts with a monitor. If the monitor were denied, the caller
+  // would get `noproc` even though the server handles the request.
   const needsMonitor = action === "allow" && subject !== "rpc" && (bits & bitOf("call")) !== 0;
   return needsMonitor ? bits | bitOf("monitor") : bits;
 }

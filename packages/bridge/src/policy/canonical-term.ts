@@ -23,7 +23,10 @@ const ATOM = 119;
 const LONG_ATOM = 118;
 const ATOM_REF = 82;
 const ALIAS = atom("alias");
-/** The most terms that are skipped in one message, which takes a few milliseconds. Classifying a normal message skips only a few terms. */
+/**
+ * The maximum number of terms that the reader skips in one message. Reaching the limit takes a few milliseconds.
+ * Classifying a normal message skips only a few terms.
+ */
 const MAX_TERMS = 1_000_000;
 
 /**

@@ -1,9 +1,10 @@
 /**
- * The only place that decides whether a signal may cross. The router, `--explain`, the warnings and the console's advice all use it.
+ * The only place that decides whether a signal may cross. The router, `--explain`, the warnings and the console's
+ * advice all use it.
  *
- * A question is always about one sending node and one receiving node. If a node is not given, its name is `*`. Only a pattern that
- * matches everything matches that name, so the verdict holds for every node that no rule mentions. `outcomes.ts` works out the
- * verdicts for the nodes that rules do mention.
+ * A question is always about one sending node and one receiving node. A node that is not given gets the literal name
+ * `*`. That name matches only catch-all patterns, so the verdict holds for every node that no rule mentions.
+ * `outcomes.ts` works out the verdicts for the nodes that rules do mention.
  */
 import { matchesFunction } from "../plan/mfa.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -84,9 +85,9 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
 }
 
 /**
- * Yields, in order, the rules that have a condition on nodes and match the rest of the question. Only these rules can make the
- * verdict differ between nodes.
- * @param last returns the last rule that the caller is interested in
+ * Yields, in order, the rules that have a condition on nodes and match the rest of the question. Only these rules can
+ * make the verdict differ between nodes.
+ * @param last a callback that returns the rule at which to stop. Rules after that rule are not yielded.
  * @param index which of the plan's indexes to search
  */
 export function* rulesForNodes(
@@ -127,9 +128,9 @@ export function functionExports(plan: Plan, from: string, mfa: string): Function
 }
 
 /**
- * Finds the export that serves a function call. `rpc` rules come first: a rule serves the call if it is the rule that allows the call
- * on one of its nodes. Otherwise the first matching route serves the call, provided that the call is allowed on one of the route's
- * nodes.
+ * Finds the export that serves a function call. `rpc` rules are tried first. A rule serves the call if, on at least one
+ * of its nodes, it is the first rule to match. If no rule serves the call, the first matching route does, provided that
+ * the call is allowed on at least one of the route's nodes.
  */
 export function servingExport(plan: Plan, question: FunctionQuestion): FunctionExport | undefined {
   const serves = ({ id, to, nodes }: Target, isRule: boolean): boolean =>

@@ -1,9 +1,9 @@
 /**
- * Answers a question for many nodes at once. The rules divide all possible nodes into classes that they treat alike, so we only ask
- * `decide` about one example of each class.
+ * Answers a question for many nodes at once. The node patterns in the rules divide all possible nodes into classes. All
+ * nodes of a class get the same verdict, so we ask `decide` about only one example of each class.
  *
- * The example is the pattern's own text. A node that is literally named `billing*` matches exactly those patterns that cover every
- * node starting with `billing`.
+ * The example is the pattern's text, used as a node name. For instance, the name `billing*` stands for all nodes that
+ * start with `billing`. This works because a pattern matches that name only if it matches all of those nodes.
  */
 import { intersection } from "../plan/pattern.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -23,7 +23,8 @@ export interface Outcome {
  */
 export function* outcomes(plan: Plan, question: Question, index = plan.rules.forNodes): Generator<Outcome> {
   const { fromNode: senders = ANY_NODE, toNode: receivers = ANY_NODE } = question;
-  // Rules that come after the last deciding rule are never reached, so they cannot change an outcome.
+  // `last` tracks how far down the rule list any decision has gone. Later rules are never reached, so they cannot
+  // change an outcome.
   let last = decide(plan, question).rule;
   yield { fromNode: senders, toNode: receivers, rule: last };
   const asked = new Set([`${senders} ${receivers}`]);

@@ -74,8 +74,9 @@ export class Policy {
   }
 
   /**
-   * Counts a signal to a name or function that nothing exports.
-   * @returns the rule that denies the signal to all other clusters, if there is such a rule. Adding a route would then not help.
+   * Counts a denied signal whose target (a name or function) is not exported.
+   * @returns the denying rule, if configured rules would deny the signal in every receiving cluster. In that case,
+   *   adding a route would not help.
    */
   countDenied(signal: AuditRecord): { readonly rule?: string } {
     const others = Object.keys(this.plan.options.clusters).filter((id) => id !== signal.cluster);

@@ -112,8 +112,8 @@ function checkOrder(
 }
 
 /**
- * Yields a question for each signal that a rule covers. If a `deny` rule has no `operations`, the operations that are denied by
- * default are left out.
+ * Yields a question for each signal that a rule covers. For a `deny` rule without `operations`, only the operations in
+ * {@link DEFAULT_OPERATIONS} are checked. The other operations are denied by default anyway.
  */
 function* questionsFor(
   rule: CompiledRule,

@@ -1,6 +1,6 @@
 import { nearest } from "@isthmus/wire";
 
-/** Up to this many comparisons, every name is compared with every other. */
+/** The total number of comparisons after which `find` stops comparing all names and uses an index instead. */
 const MAX_COMPARISONS = 500;
 const MAX_CLOSE = 4;
 const BASE = 0x01000193;

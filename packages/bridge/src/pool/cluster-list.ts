@@ -49,8 +49,8 @@ export class ClusterList {
   readonly #list: ServiceList;
   readonly #unsubscribe: () => void;
   /**
-   * The nodes on which another bridge can serve more names than we can (see `BridgeState.score`). From these nodes we
-   * hide any name whose servers have all stopped answering us.
+   * The nodes for which another bridge can serve more names than we can (see `BridgeState.score`). If all servers of a
+   * name have stopped answering us, we hide that name from these nodes.
    */
   readonly #outrankedOn = new Set<Atom>();
   /** The nodes that do not run OTP, such as Node.js programs and C nodes. */
@@ -81,8 +81,8 @@ export class ClusterList {
   }
 
   /**
-   * Whether groups are announced to a node without holding a seat (see `seat.ts`). This is true for nodes that do not
-   * run OTP.
+   * Whether the bridge announces groups to a node without needing a seat (see `seat.ts`). This is true for nodes that
+   * do not run OTP.
    */
   isSeatless(node: Atom): boolean {
     return this.#others.has(node);

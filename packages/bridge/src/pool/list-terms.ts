@@ -11,8 +11,8 @@ export const LIST_SCOPE: Atom = atom("isthmus");
 export const BRIDGES: Tuple = tuple(LIST_SCOPE, atom("bridges"));
 
 /**
- * A `pg` group that is shared between the bridges of two sites. A bridge is a member for as long as it forwards
- * broadcasts over the trunk. The other bridge waits for the member to leave before it stops.
+ * A `pg` group that the bridges of two sites share. A bridge stays in the group while its nodes may still send it
+ * broadcasts for the other site. A stopping bridge first waits for the other site's bridge to leave the group.
  */
 export const SEATED: Tuple = tuple(LIST_SCOPE, atom("seated"));
 
@@ -51,7 +51,7 @@ export function readBadge({ id, serial }: Pid): BridgeState | undefined {
   return { score: id, isComplete: (serial & COMPLETE) !== 0, isStopping: (serial & STOPPING) !== 0 };
 }
 
-/** The fake pid that the bridge lists under a name when all nodes that have the name have stopped answering. */
+/** The fake pid that the bridge lists for an exported name when every node serving that name has stopped answering. */
 export function silentMember(node: HiddenNode): Pid {
   return markedPid(node, 0, SILENT);
 }
