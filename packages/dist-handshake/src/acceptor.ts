@@ -52,10 +52,13 @@ export interface AcceptedPeer {
 }
 
 /**
- * How the acceptor answers a connecting node. If we are connecting to the same node at the same time, use
- * `simultaneousDecision` to choose between `ok_simultaneous` and `nok`. `alive` says that we already have a connection to
- * the node, and `close` closes the connection without sending a status. An object assigns a name and creation to a node that
- * asked for them with `NAME_ME`.
+ * How the acceptor answers a connecting node.
+ * - `ok` accepts the node, and `not_allowed` refuses it.
+ * - `ok_simultaneous` and `nok` apply if we are also connecting to that node. `simultaneousDecision` chooses between
+ *   them.
+ * - `alive` tells the node that we already have a connection to it.
+ * - `close` closes the connection without sending a status.
+ * - `{ named, creation }` assigns a name and a creation to a node that asked for them with `NAME_ME`.
  */
 export type AcceptDecision =
   | "ok"

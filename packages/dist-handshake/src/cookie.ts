@@ -142,8 +142,8 @@ function readCookieFile(path: string, checkPermissions: boolean): string {
  * Whether other users can access a file with this mode. Always false on Windows, where the file mode does not reflect
  * permissions.
  *
- * Group read permission is allowed for systemd credentials. systemd gives the service's user access through
- * an ACL, which shows up as group read permission even though only that user can enter the directory.
+ * A systemd credential may be group-readable. systemd uses an ACL to let the service's user read the file, and that ACL
+ * appears in the mode as group read permission. No other user can enter the credentials directory.
  */
 export function othersCanAccess(path: string, mode: number): boolean {
   if (process.platform === "win32") return false;

@@ -53,8 +53,9 @@ export const FLAG = {
   /** Native records (term tag 67, since OTP 29). */
   NATIVE_RECORDS: 0x40n << 32n,
   /**
-   * Marks the node as an Isthmus bridge. A bridge's pids share one node name but have many different creations. A BEAM
-   * ignores this flag. We use bit 61, because Ergo (a Go implementation) uses bits 62 and 63.
+   * Marks the node as an Isthmus bridge, so that other Isthmus nodes do not treat it as a BEAM. For example, a bridge's
+   * pids share one node name but have many different creations. A BEAM ignores this flag. We use bit 61, because Ergo
+   * (a Go implementation) uses bits 62 and 63.
    */
   BRIDGE: 1n << 61n,
 } as const;

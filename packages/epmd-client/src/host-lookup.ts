@@ -22,7 +22,10 @@ const TIMEOUT_MS = 4750;
  * LDAP.
  */
 const SILENCE_MS = 1500;
-/** A lookup that takes longer than this is cached, because connecting to a node looks up its host twice. */
+/**
+ * If a lookup takes longer than this, its result is cached. Connecting to a node looks up the host twice, and the
+ * second lookup should not be slow too.
+ */
 const SLOW_MS = 400;
 const CACHE_MS = 10_000;
 
@@ -204,8 +207,8 @@ export function connectToHost(options: TcpNetConnectOpts): Socket {
 }
 
 /**
- * Returns the loopback addresses if `host` is this machine's own name or `localhost`. This fallback matches a BEAM and RFC
- * 6761.
+ * Returns the loopback addresses if `host` is this machine's own name or `localhost`. They are the fallback when a
+ * lookup finds nothing. A BEAM does the same, and RFC 6761 recommends it for `localhost`.
  */
 function ownAddresses(host: string): Addresses {
   const own = hostname().toLowerCase();

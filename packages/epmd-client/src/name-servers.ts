@@ -93,8 +93,8 @@ function query(
   return new Promise((resolve) => {
     let isAnswered = false;
     /**
-     * The result to return if no server gives an answer. A failure such as SERVFAIL sets it to `[]`, which makes the lookup
-     * move on to the next name, as the system resolver does.
+     * The result to return if no server gives an answer. It stays undefined if the servers cannot be reached. An error
+     * reply such as SERVFAIL changes it to `[]`, so that the lookup tries the next name, as the system resolver does.
      */
     let failure: Answer;
     const ask = async (resolver: promises.Resolver): Promise<void> => {

@@ -189,8 +189,7 @@ class KeptRegistration implements Registration {
     socket.on("error", (cause) => lose(`the connection to epmd failed (${cause.message})`, cause));
     socket.on("end", () => lose("epmd closed the connection"));
     socket.on("data", () => {
-      // epmd never sends data after its reply, so this server is misbehaving. Close the socket to keep the server from
-      // flooding us. It is safe to register again.
+      // A real epmd never sends data after its reply. Close the socket, so that a misbehaving server cannot flood us.
       lose("epmd sent unexpected bytes");
       socket.destroy();
     });

@@ -48,8 +48,8 @@ export class ServerConnection {
   readonly #splitter: FrameSplitter;
   #body: Buffer | undefined;
   /**
-   * Whether the length prefix arrived in an earlier chunk. In that case the real epmd does not notice extra bytes after the
-   * request, and we imitate that.
+   * Whether the length prefix arrived in an earlier chunk. The real epmd rejects a request with trailing bytes only if
+   * the length prefix arrived in the same chunk as those bytes. We do the same.
    */
   #lengthKnown = false;
   #received = 0;
@@ -163,7 +163,7 @@ export class ServerConnection {
         if (!relaxedCommandCheck)
           return forbidden("epmd -stop is refused without ERL_EPMD_RELAXED_COMMAND_CHECK.");
         const node = registry.find(request.name);
-        // For an unknown name, the real epmd also sends NOEXIST directly followed by STOPPED.
+        // The odd reply for an unknown name matches the real epmd, which sends NOEXIST and then STOPPED.
         if (node === undefined) return { reply: Buffer.from("NOEXISTSTOPPED"), next: "close" };
         return { reply: Buffer.from("STOPPED"), next: "close", closes: node.owner };
       }

@@ -1,6 +1,6 @@
 /**
- * The class that `Buffer.subarray` uses internally. Constructing a view with it is 2.5 times as fast as `subarray`,
- * provided that the caller reads the `buffer` property only once for many views.
+ * The class that `Buffer.subarray` uses internally. `new BufferView(bytes.buffer, ...)` is 2.5 times as fast as
+ * `bytes.subarray(...)`. To get that gain, read `bytes.buffer` once and reuse it for many views.
  */
 export const BufferView = (
   Buffer as unknown as {

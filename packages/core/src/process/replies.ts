@@ -23,7 +23,10 @@ export class Replies {
     this.#references = references;
   }
 
-  /** Passes the reply that is tagged with `ref` or `[alias | ref]` to `call`, until {@link Replies.forget}. */
+  /**
+   * Registers a pending call, which receives the reply that is tagged with `ref` or `[alias | ref]`. The call stays
+   * registered until you call {@link Replies.forget}.
+   */
   expect(ref: Reference, call: PendingReply): void {
     this.#expected.set(referenceNumber(ref), call);
   }

@@ -21,8 +21,8 @@ import { Registry } from "./registry.ts";
 import { Link, Monitor, NodeMonitor } from "./relations.ts";
 
 /**
- * The default limits for terms in messages. We accept the deepest nesting that `@isthmus/etf` can encode. The default
- * of `decode` is lower, to protect programs that walk terms recursively.
+ * The default limits for terms in messages. `maxDepth` matches the deepest nesting that `@isthmus/etf` can encode. That
+ * package's `decode` has a lower default depth, to protect programs that walk terms recursively.
  */
 const TERM_LIMITS: TermReaderOptions = { maxDepth: 1_000_000, maxBignumBytes: 16 * 1024 * 1024 };
 
@@ -42,9 +42,9 @@ export interface ProcessLimits {
   /** The maximum number of messages that may wait for one node while it is being connected. @default 10000 */
   readonly maxQueuedPerNode: number;
   /**
-   * The maximum number of links and monitors, in both directions, between local processes and one node. If a node
-   * exceeds the limit, its connection is closed with `RELATION_LIMIT`. Once all nodes together have ten times this
-   * many, the limit for each node drops to a hundredth.
+   * The maximum number of links and monitors, in both directions, between local processes and one peer. If a peer
+   * exceeds the limit, its connection is closed with `RELATION_LIMIT`. Once the total for all peers reaches ten times
+   * this setting, each peer is limited to 1% of the setting.
    * @default 1000000
    */
   readonly maxRelationsPerNode: number;
@@ -256,8 +256,8 @@ export class Runtime implements ProcessHost {
       context: { node: node.text },
     });
     for (const notify of this.#dropNode(node, error)) {
-      // If a handler is running, it may have closed the connection itself. Defer the notification, so that other
-      // handlers do not run inside that handler.
+      // A running handler may have closed the connection. In that case, defer the notification, so that other handlers
+      // are not called in the middle of the running handler.
       if (this.running > 0) this.loop.push(notify);
       else notify();
     }

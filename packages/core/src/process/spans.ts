@@ -84,10 +84,11 @@ export function withSpanOf(token: Term | undefined, run: () => void, serials = 1
 }
 
 /**
- * Returns the sender's span, if the token can be trusted to identify it. A process keeps a token that it has received,
- * and passes it on with unrelated messages. So we use the label only if the sender set the token itself, in which case
- * the serial is 1 and the previous serial is 0. Both must be checked, because a process that saves and restores a
- * received token also sends a previous serial of 0.
+ * Returns the sender's span, or undefined if the token may belong to an unrelated span.
+ *
+ * A BEAM process keeps a token that it has received, and passes it on with unrelated messages. So we use the label only
+ * if the sender created the token. A new token has the serial 1 (or 2 in a spawn request) and the previous serial 0.
+ * The previous serial alone is not proof, because it is also 0 after a process saves and restores a received token.
  */
 function senderSpan(token: Term | undefined, serials: number): RemoteSpan | undefined {
   const [, label, serial, , previous] = token instanceof Tuple ? token.elements : [];

@@ -151,9 +151,9 @@ function listRows(
   const y = elementsOf(b);
   const restX = x.length > y.length ? LIST : tailOf(a);
   const restY = y.length > x.length ? LIST : tailOf(b);
-  // The entry that is pushed last is compared first. So the lists are compared element by element, and then their
-  // remainders are compared. At most one list has elements left over, so it is enough to compare the types of the
-  // remainders.
+  // The entry that is pushed last is compared first, so the elements are compared before the rest of each list. At most
+  // one list has elements left over. Those elements are compared with the other list's tail, where only the type
+  // matters, so the placeholder `LIST` stands in for them.
   stack.push({ a: [restX], b: [restY], next: 0, length: 1, exact });
   stack.push({ a: x, b: y, next: 0, length: Math.min(x.length, y.length), exact });
   return 0;

@@ -166,8 +166,9 @@ export class TermReader {
   }
 
   /**
-   * Decodes the next part of a term, at most `terms` subterms. Decoding a huge term in parts lets other code run in
-   * between. Nothing else may use the reader until the term is complete.
+   * Decodes the next part of a term. Decoding a huge term in parts lets other code run in between. Nothing else may use
+   * the reader until the term is complete.
+   * @param terms the maximum number of subterms to decode in this call
    * @returns the term, or undefined if it is not complete yet
    * @throws IsthmusError the same errors as {@link TermReader.term}
    * @internal
@@ -447,7 +448,8 @@ export class TermReader {
               budget -= more;
               size += more;
               if (more > 0) continue next;
-              // The tail is an empty list header, which has a tail of its own. Read that tail next.
+              // The tail is a LIST_EXT with no elements, so another tail follows. Put the last element back into
+              // `value`, so that the loop completes the list again and reads that tail.
               filled--;
               value = target.pop() as Term;
               size = filled + 1;

@@ -79,8 +79,8 @@ const LOOP_COPY_BYTES = 128;
 /** From this length on, it is faster to copy 32-bit words than single bytes. */
 const WORD_COPY_BYTES = 16;
 /**
- * A source buffer larger than this is not copied word by word. For that kind of copy the writer keeps a reference to
- * the source, which would keep a large buffer in memory.
+ * The largest source buffer that is copied in 32-bit words. Copying words needs a DataView of the source, and the
+ * writer caches that view. With a larger source, the cached view would keep too much memory alive.
  */
 const MAX_VIEWED_BYTES = 64 * 1024;
 /** Binaries up to this length are copied in a loop, which is as fast as `TypedArray.set` for so few bytes. */
@@ -867,7 +867,8 @@ export class TermWriter {
 
   #grow(n: number): void {
     const used = this.position - this.#start;
-    // After many small writes, the slab doubles in size. For a single large write, it grows by little more than is needed.
+    // Double the used size, so that many small writes cause few copies. If a large write needs more, reserve its `n`
+    // bytes plus half the used size.
     const size = Math.max(this.#slabBytes, used + Math.max(n + (used >>> 1), used) + 1024);
     const slab = Buffer.allocUnsafeSlow(size);
     slab.set(this.bytes.subarray(this.#start, this.position));

@@ -64,8 +64,8 @@ const JOINED_LIST = 5;
 /** Outside of map keys, binaries of this size or more are attached to the output instead of copied. */
 const ATTACH_BYTES = 32 * 1024;
 /**
- * Binaries nested deeper than this are copied instead of attached. Each enclosing container may have to look up its
- * position in the output, and every attachment makes that lookup slower.
+ * Binaries nested deeper than this are copied instead of attached. The copier may have to look up the output position
+ * of each enclosing container, and every attachment makes those lookups slower.
  */
 const ATTACH_DEPTH = 32;
 /** The size of the largest integer that OTP 27 and later accept, which is 2^16 - 1 words. */
@@ -93,8 +93,8 @@ const ALL = 2 ** 30;
 /** The cost of rewriting a term, in units of one copied byte. */
 const REWRITE_UNITS = 16;
 /**
- * The slowest operations cost this many times as much as an ordinary rewrite. They are the handling of non-ASCII atoms,
- * floats in text form, and new node names.
+ * The cost of a slow operation, as a multiple of `REWRITE_UNITS`. The slow operations are validating a non-ASCII atom,
+ * parsing a float in text form, and looking up a node name.
  */
 const SLOW = 8;
 /** Map keys of this size or more are hashed in several steps. */
@@ -133,9 +133,10 @@ export class TermCopier {
   /** The special kinds of term that the last copy contained, as bits of {@link FOUND}. */
   found = 0;
   /**
-   * The position of one nested term in the last copy. A reader uses it to skip the large arguments of a function call
-   * without scanning them. The recorded term is a tuple or list at the third nesting level that is followed by another
-   * term, such as `X` in `{_, {X, _}}`. If several terms qualify, the last is recorded. If none does, `start` is -1.
+   * The output position of one nested term in the last copy. The bridge uses this position to skip the large arguments
+   * of a function call without scanning them. The recorded term is a tuple or list at the third nesting level, and is
+   * not the last element of its container. An example is `X` in `{_, {X, _}}`. If several terms qualify, the last is
+   * recorded. If none does, `start` is -1.
    */
   readonly inner: { start: number; end: number } = { start: -1, end: -1 };
   readonly #translator: IdentifierTranslator;
@@ -339,9 +340,9 @@ export class TermCopier {
 
   /**
    * The main loop of the copy.
-   * @param left the number of terms that remain in the current container, plus one
-   * @param keyDepth the depth of the map whose key is being copied, or -1. A key is checked after it has been
-   *   copied.
+   * @param left the number of terms that remain in the current container. Add 1, because the loop starts by
+   *   decrementing the number.
+   * @param keyDepth the depth of the map whose key is being copied, or -1. A key is checked after it has been copied.
    * @returns the end of the term, or -1 if the copy has stopped early
    */
   #walk(at: number, depth: number, left: number, kind: number, keyDepth: number): number {

@@ -30,8 +30,8 @@ export class RawIdentifier {
   /** The fifth word of a reference. It is 0 for a pid or a port. */
   fifth = 0;
   /**
-   * The number of words in a reference, from 3 to 5. It is 0 for a pid or a port. A shorter reference is padded with
-   * zeros, which does not change its identity on a BEAM.
+   * The number of words in a reference, from 3 to 5. It is 0 for a pid or a port. A reference with fewer than three
+   * words is padded with zeros. A BEAM treats the padded reference as equal to the original.
    */
   words = 0;
   /**

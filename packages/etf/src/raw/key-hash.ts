@@ -21,15 +21,15 @@ const KEPT_KEYS = 1 << 16;
 /** An array that outgrows this many words is enlarged to its maximum size at once, to avoid copying it repeatedly. */
 const COPIED_WORDS = 1 << 18;
 /**
- * The hash table has at most 2 to the power of this many slots. A larger table would be slow, so a map with too many
- * keys for the table is checked in several rounds.
+ * The base-2 logarithm of the hash table's maximum number of slots. A larger table would be slow, so a map with too
+ * many keys for the table is checked in several rounds.
  */
 const MAX_TABLE_BITS = 22;
 /** The cost of one lookup in the hash table. One unit is the cost of hashing one byte. */
 const LOOKUP_UNITS = 16;
 /**
- * Reaching the end of many nested containers at once takes time, although no input is read. To account for that time,
- * every `CHAIN` levels cost `CHAIN_UNITS` of the work budget.
+ * Closing many nested containers in a row takes time but reads no input. So the work budget is charged `CHAIN_UNITS`
+ * for every `CHAIN` nesting levels that are closed.
  */
 export const CHAIN = 1024;
 export const CHAIN_UNITS = 16 * CHAIN;

@@ -27,7 +27,7 @@ export class Atom {
   words: DataView | undefined;
   /**
    * The first eight bytes of `wire`, read as a 64-bit float, because a float is the fastest way to copy eight bytes.
-   * The value is never NaN, which copying could alter, because the bytes of a NaN are not valid UTF-8.
+   * Copying a NaN could change its bits. That cannot happen here, because the bytes of a NaN are not valid UTF-8.
    * @internal
    */
   head: number;

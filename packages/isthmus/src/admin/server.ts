@@ -100,8 +100,8 @@ export async function startAdmin(given: AdminOptions): Promise<Admin> {
 }
 
 /**
- * Caches the result of `make`. A result is kept for ten times as long as `make` took, which limits the CPU time that a
- * flood of requests can use.
+ * Caches the result of `make`, so that a flood of requests cannot use much CPU time. For example, a result that took 5
+ * ms to compute is kept ten times as long, for 50 ms.
  */
 function cached<T>(make: () => T): () => T {
   let last: readonly [T] | undefined;
@@ -136,7 +136,7 @@ function httpServer(options: AdminOptions, reports: Reports, sockets: Set<Socket
       else respond(response, text(500, "internal error"));
     }
   };
-  // On Node.js, `onlyRequest` turns every request into an "upgrade" event, so this listener is only for Bun and Deno.
+  // Only Bun and Deno emit "request" here. On Node.js, `onlyRequest` turns every request into an "upgrade" event.
   server.on("request", reply);
   server.on("upgrade", (request: IncomingMessage, socket: Socket) => {
     const response = new ServerResponse(request);

@@ -142,8 +142,8 @@ function unmatchedPatterns(
     ...mirrors.flatMap((mirror, index) => targets(`mirrors[${index}]`, mirror)),
     ...policy.flatMap((rule, index) => {
       const id = ruleId(rule, index);
-      // `from_nodes` and `to_nodes` may be meant for short-lived nodes such as remote shells, so they only cause a
-      // warning.
+      // A `from_nodes` or `to_nodes` pattern that matches no node is only a warning. The pattern may be meant for
+      // short-lived nodes, such as remote shells.
       return [
         ...targets(id, rule),
         ...(rule.fromNodes ?? []).flatMap((text) => look(`${id}.from_nodes`, rule.from ?? all, text, false)),

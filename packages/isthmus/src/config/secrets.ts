@@ -13,8 +13,8 @@ const HIDDEN_KEYS = [...SECRET_KEYS, "connect", "proxy", "servers", "url", "otlp
 const SECRET_OPTION = /cookie|secret|token|pass(word|phrase)|credential|(access|api|private)_?key/i;
 
 /**
- * Returns a placeholder for a secret that cannot be read, so that the rest of the file can be checked. Equal references get equal
- * placeholders.
+ * Returns a placeholder for a secret that cannot be read, so that the rest of the file can be checked. `reference` is
+ * the secret's source, such as a file path. Secrets with the same source get the same placeholder.
  */
 export function placeholderFor(reference: unknown): string {
   return `a-secret-that-is-not-on-this-machine: ${createHash("sha256").update(JSON.stringify(reference)).digest("hex")}`;

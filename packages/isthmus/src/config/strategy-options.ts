@@ -28,7 +28,8 @@ export function strategyOptions(
     if (holds === "textMap") return isRecord(value) ? asWritten(reader, value, at) : value;
     if (holds === "command")
       return withProgramResolved(reader, value, at, accepted(flag, given["shell"]) === true);
-    // warn only for options that are plain lists, because the strategy may split the string of any other option itself
+    // Warn about a list written as one string, but only if the option expects an array. For other options, the strategy
+    // may split the string itself.
     const isList = options?.some((one) => typeof one === "object" && one.type === "array");
     if (isList && !schema.secret) warnAboutList(reader, value, at);
     return value;
@@ -37,8 +38,8 @@ export function strategyOptions(
 }
 
 /**
- * Resolves a path from the configuration's folder. Earlier versions used the working directory, so a file that exists
- * only there is still used.
+ * Resolves a path relative to the configuration's folder. Earlier versions resolved paths relative to the working
+ * directory. For compatibility, a file that exists only in the working directory is still used, with a warning.
  */
 function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (name === "" || name.startsWith("file:")) return name;

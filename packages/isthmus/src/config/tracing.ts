@@ -139,7 +139,10 @@ function isExportOff(variables: Variables): boolean {
   return false;
 }
 
-/** Returns the collector's URL with `/v1/traces` appended. Only `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is used unchanged. */
+/**
+ * Returns the collector's URL, with `/v1/traces` appended if it is missing. A URL from
+ * `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` is returned unchanged.
+ */
 function readUrl(reader: ConfigReader, { otlp }: Given, variables: Variables): URL | undefined {
   const name = variables.ofExporter("ENDPOINT");
   const written = otlp ?? (isExportOff(variables) ? undefined : variables.get(name));

@@ -210,7 +210,8 @@ function mask(line: string, column: number, offset: number, spans: readonly Span
   let at = 0;
   for (const { start, end } of spans) {
     const valueAt = Math.max(start - offset, at);
-    // YAML reads an unquoted password that starts with ! or & as a tag or an anchor
+    // Also mask a tag or anchor before the value, because YAML reads an unquoted password that starts with ! or & as a
+    // tag or anchor.
     const left = valueAt - (/(?<=\s)[!&]\S*\s*$/.exec(line.slice(at, valueAt))?.[0].length ?? 0);
     const right = Math.min(end - offset, line.length);
     if (right <= left) continue;

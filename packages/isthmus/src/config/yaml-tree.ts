@@ -6,7 +6,10 @@ import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } f
 
 /** The most values that a file may have once its aliases are expanded. */
 const MAX_VALUES = 1_000_000;
-/** For `MAX_VALUES`, a string counts as one value per this many characters, because each alias to the string processes it again. */
+/**
+ * A long string counts as several values towards `MAX_VALUES`, one for every `CHARACTERS_PER_VALUE` characters. The
+ * reason is that the whole string is processed again for each alias that refers to it.
+ */
 const CHARACTERS_PER_VALUE = 32;
 
 /** The place of a single value in the text. */

@@ -51,7 +51,10 @@ export const PLAIN_FLAGS = HIDDEN_FULL & ~HEADER_FLAGS;
 const CREATION = 0x8765_4321;
 /** The frame size limit. No case makes a node send more than this. */
 const MAX_FRAME_BYTES = 16 * 1024 * 1024;
-/** How long to wait for a node to close the connection if the node still answered a call after our invalid input. */
+/**
+ * A node may answer one more call after our invalid input. This is how long we then wait for it to close the
+ * connection.
+ */
 const GRACE_MS = 250;
 
 /** The minimum time to wait before concluding that a node is down or cannot reach us. */
@@ -217,8 +220,8 @@ export class Trial {
   }
 
   /**
-   * Makes the node connect to us. We listen under the name of `local`, and ask the echo process to send `{hello, 1}` to
-   * the process `inbox` on that node.
+   * Makes the tested node connect to us. We listen as the node `local`, and ask the echo process to send `{hello, 1}`
+   * to the name `inbox` on our node.
    * @returns a function that waits for the next incoming connection. No handshake has run on that connection yet
    */
   async dialled(local: Local): Promise<() => Promise<Wire>> {

@@ -94,8 +94,8 @@ async function run(
   const duplicate = new AbortController();
   const start = async (next: FormConfig): Promise<void> => {
     formation = await startFormation(next, { logger });
-    // An `isthmus form` process from the release's previous start may still be running. In that case, the new process
-    // exits.
+    // If the `isthmus form` process from the release's previous start is still running, leave the work to that process
+    // and exit.
     if (releaseCommand(process.env) === "start") formation.onDuplicate(() => duplicate.abort());
     current = next;
     logger.configure(next.log);

@@ -68,8 +68,8 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
     clusters: rule.to ?? allClusters,
     nodes: (rule.nodes ?? rule.toNodes)?.map(pattern),
     kind: "function",
-    // A rule without `nodes` applies to mirrors. There the caller chooses the node, so one node with the function is
-    // enough.
+    // A rule without `nodes` applies to calls through a mirror. The caller then chooses the node, so it is enough that
+    // one node has the function.
     onEveryNode: rule.nodes !== undefined,
     find: exported(text),
   }));

@@ -20,7 +20,8 @@ export interface Line {
 const UNKNOWN_LINK = "check";
 const HARMLESS: ReadonlyMap<string, string> = new Map([
   ["TRUNK_LINK_UNKNOWN", "connected, and the site accepts this bridge's credentials"],
-  // NATS subjects contain the link's name, and permissions may be limited to the real links.
+  // NATS subjects contain the link's name. The NATS user may be allowed to use only the subjects of real links, so a
+  // denial for our made-up link is not a failure.
   [
     "TRUNK_DENIED",
     "not tried: the NATS login works, but the NATS user may not use the subjects that this check needs",

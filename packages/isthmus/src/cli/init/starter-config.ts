@@ -115,7 +115,10 @@ function quoted(name: string): string {
     : printable(JSON.stringify(name.replaceAll("${", () => "$${")));
 }
 
-/** Chooses the host part of the bridge's node name. `node` must be able to reach this machine under that host. */
+/**
+ * Chooses the host part of the bridge's node name. The given node must be able to reach this machine at that host name
+ * or address.
+ */
 async function ownHost(node: string): Promise<string> {
   const { host } = parseNodeName(node);
   if (!/[.:]/.test(host)) return hostname().split(".")[0]!;

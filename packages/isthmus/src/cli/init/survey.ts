@@ -100,8 +100,8 @@ async function examine(name: string, call: CallNode): Promise<string | undefined
   const runs = started instanceof Tuple ? String(started.elements[0]) : "proc_lib";
   if (UNSAFE.test(name) || UNSAFE.test(runs)) return undefined;
   if (runs === PUBSUB_WORKER || PG_SCOPES.includes(runs)) return runs;
-  // Check two applications: the application that started the process, and the application that contains its callback
-  // module.
+  // Skip the process if it belongs to OTP or a common library. Check both the application that started the process and
+  // the application that contains its callback module.
   for (const of of runs === "proc_lib" ? [pid] : [pid, atom(runs)]) {
     const application = await call("application", "get_application", [of]);
     if (application instanceof Tuple && INFRASTRUCTURE.test(String(application.elements[1])))

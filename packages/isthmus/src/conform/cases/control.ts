@@ -43,8 +43,9 @@ async function aliasOf(trial: Trial, peer: Peer): Promise<Buffer> {
 }
 
 /**
- * Checks that our first process no longer has a link to `worker`, or a monitor on it. A second process links or
- * monitors, and then the worker is stopped. Only the second process may receive the signal `kind`.
+ * Checks that our first process no longer has a link to `worker`, or a monitor on it. We link to or monitor the worker
+ * from a second process, and then stop the worker. The second process must get the exit or `'DOWN'` signal, and the
+ * first process must not.
  */
 async function onlySecondIsSignalled(
   trial: Trial,
@@ -79,7 +80,10 @@ const down: Ask = async (trial, peer, name) => {
   await trial.expectExits(peer, worker, REASON);
 };
 
-/** Asks the node to spawn and monitor `erlang:node/0`. The process exits at once, even on a node that lacks this function. */
+/**
+ * Asks the node to spawn a monitored process that calls `erlang:node/0`. The process exits at once, even if the node
+ * lacks that function.
+ */
 const spawnRequest: Ask = async (_trial, peer, name) => {
   const ref = peer.newRef();
   peer.signal(name, { ref, options: list(["monitor"]) });

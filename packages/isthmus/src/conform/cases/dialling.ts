@@ -121,8 +121,9 @@ export const DIALLING: Section = {
 };
 
 /**
- * Creates an identity whose node name sorts before or after the tested node's name ("-" sorts before "@", and "_" after
- * "@"). The name starts with the tested node's name, so runs against different nodes do not clash in epmd.
+ * Creates an identity whose node name sorts before or after the tested node's name. For the node `shop@host`, our name
+ * starts with `shop-` or `shop_`, because "-" sorts before "@" and "_" sorts after it. The prefix also keeps runs
+ * against different nodes from clashing in epmd.
  */
 function beside(trial: Trial, order: "less" | "greater"): Local {
   const own = trial.subject.node.split("@")[0];
