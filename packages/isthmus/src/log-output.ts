@@ -63,7 +63,10 @@ export class LogOutput {
     if (this.#reopened !== undefined) closeSync(this.#reopened);
   }
 
-  /** Schedules a retry after a failed write. The stream retries only on the next write, so we write an empty string. */
+  /**
+   * Schedules a retry after a failed write. The stream retries only when it is written to, so the timer writes an empty
+   * string.
+   */
   #retryLater(): void {
     this.#retry ??= setTimeout(() => {
       this.#retry = undefined;

@@ -95,10 +95,7 @@ export function toIsthmusError(error: unknown, code: StrategiesErrorCode, messag
   return isIsthmusError(error) ? error : strategiesError(code, message, { cause: error });
 }
 
-/**
- * Returns a copy of the error without the context entry `name`. Removing `retryAfter`, for example, keeps callers from
- * waiting.
- */
+/** Returns a copy of the error without one entry of its `context`, such as `retryAfter`. */
 export function withoutContext(error: IsthmusError, name: string): IsthmusError {
   const { [name]: value, ...context } = error.context;
   if (value === undefined) return error;

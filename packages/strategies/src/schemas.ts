@@ -20,9 +20,10 @@ export interface OptionFacts {
   /** Whether errors must hide the option's value. */
   readonly secret?: boolean;
   /**
-   * Tells the configuration loader to treat the value specially. A relative `path`, or the program of a `command`, is
-   * resolved against the configuration file's folder. In a `textMap`, numbers are kept exactly as they are written in the
-   * file.
+   * Tells the configuration loader to treat the value specially:
+   * - `"path"`: a relative path is resolved against the configuration file's folder.
+   * - `"command"`: the path of the command's program is resolved in the same way.
+   * - `"textMap"`: numbers in the map are kept exactly as they are written in the file.
    */
   readonly holds?: "path" | "command" | "textMap";
 }
@@ -98,7 +99,10 @@ export function milliseconds(min = 1, max = 86_400_000): Schema<number> {
   return whole(min, max, "a whole number of milliseconds");
 }
 
-/** Extends a schema for milliseconds so that it also accepts libcluster's `infinity`, which is parsed as `endless`. */
+/**
+ * Extends a schema for milliseconds so that it also accepts libcluster's `infinity`.
+ * @param endless the value that the schema returns for `infinity`
+ */
 export function orInfinity<T>(schema: Schema<number>, endless: T): Schema<number | T> {
   return parsed("a number of milliseconds, or infinity", (value) =>
     value === Number.POSITIVE_INFINITY || value === "infinity" || value === ":infinity"

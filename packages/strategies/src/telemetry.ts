@@ -14,8 +14,8 @@ export interface TelemetryFailed {
   readonly node: string;
   readonly topologies: readonly string[];
   /**
-   * Why the operation failed. A failed connect has libcluster's name for the reason, and a failed disconnect has the error
-   * message.
+   * Why the operation failed. For a connect, this is the reason that libcluster would report. For a disconnect, it is
+   * the error message.
    */
   readonly reason: "unreachable" | "not_part_of_network" | (string & {});
   readonly error: IsthmusError;

@@ -77,8 +77,8 @@ export function dialingProof(secret: Buffer, transcript: Transcript): Buffer {
 }
 
 /**
- * Proves that the accepting side knows the secret. The proof also covers the session that this side
- * announces.
+ * Computes the accepting side's proof that it knows the secret. The proof also covers the session fields of the WELCOME
+ * message, so that nobody can tamper with them.
  */
 export function acceptingProof(secret: Buffer, transcript: Transcript, session: SessionState): Buffer {
   const acknowledged = Buffer.alloc(8);

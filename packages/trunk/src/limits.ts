@@ -4,9 +4,9 @@ import { MIN_WINDOW_BYTES } from "./protocol.ts";
 /** The buffer size and the timeouts of a link. */
 export interface TrunkLimits {
   /**
-   * How many unacknowledged bytes may be in flight in each direction. The sender keeps them for resending, and the receiver
-   * keeps them until they are read. A link carries at most one window per round trip. The smaller setting of the two sites
-   * applies.
+   * The flow control window: how many unacknowledged bytes may be in flight in each direction. The sender keeps these
+   * bytes for resending, and the receiver keeps them until they are read. A link carries at most one window per round
+   * trip. If the two sites set different values, the smaller applies.
    * @default 1 MiB
    */
   readonly windowBytes: number;

@@ -77,8 +77,8 @@ function token(name: string): string {
 }
 
 /**
- * Like {@link token}, but for a cluster name inside a link name. Everything but the dots in such a name has already
- * been escaped, so existing escapes are left unchanged.
+ * Like {@link token}, but for a cluster name inside a link name. The bridge has already escaped every special character
+ * in the cluster name except dots, so this function must not escape the `=` sequences again.
  */
 function clusterToken(word: string): string {
   if (word === "") return "=";

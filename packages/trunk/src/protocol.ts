@@ -34,9 +34,9 @@ export const KIND = {
 
 /**
  * The kinds of frame within a session. A frame starts with its kind (one byte), its position in the sender's stream
- * (six bytes), and the position up to which the sender acknowledges our data (six bytes). The data follows. If the
- * first byte is {@link FIRST_ARRAY} or higher, the message is MessagePack and not a frame. Frames of an unknown kind
- * are ignored.
+ * (six bytes), and the position up to which the sender has read the opposite stream (six bytes). The data follows. If
+ * the first byte is {@link FIRST_ARRAY} or higher, the message is MessagePack and not a frame. Frames of an unknown
+ * kind are ignored.
  */
 export const FRAME = {
   DATA: 0,

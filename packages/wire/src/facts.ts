@@ -1,4 +1,7 @@
-/** What an error code means, and what to do about it. Write full sentences, with code in backquotes. */
+/**
+ * What an error code means, and what to do about it. Write full sentences, and put identifiers and commands in
+ * backquotes.
+ */
 export interface ErrorFact {
   readonly meaning: string;
   readonly cure: string;

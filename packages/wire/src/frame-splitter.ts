@@ -7,7 +7,10 @@ export interface FrameStream {
    * @returns true to receive the rest through `next`, or false to have the whole frame buffered and passed to `onFrame`
    */
   start(bytes: Buffer, start: number, end: number, length: number): boolean;
-  /** Called with the next bytes of a frame that {@link FrameStream.start} accepted. `left` bytes are still to come. */
+  /**
+   * Called with the next bytes of a frame that {@link FrameStream.start} accepted.
+   * @param left how many bytes of the frame are still to come
+   */
   next(bytes: Buffer, start: number, end: number, left: number): void;
 }
 
@@ -37,8 +40,8 @@ export const OVERSIZED_HEAD_BYTES: number = 64 * 1024;
 /** The maximum size of the initial buffer for a frame that spans chunks. */
 const FIRST_BYTES = 2 * 1024 * 1024;
 /**
- * The factor by which the buffer for an incomplete frame grows. A large factor means fewer copies, and copying into
- * newly allocated memory is slow.
+ * The factor by which the buffer for an incomplete frame grows. The factor is large because each growth step copies the
+ * buffer into newly allocated memory, which is slow.
  */
 const GROWTH = 64;
 const EMPTY = Buffer.alloc(0);

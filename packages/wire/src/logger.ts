@@ -43,8 +43,9 @@ interface Window {
 const bounded = new WeakSet<Logger>();
 
 /**
- * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds for each `cluster`, and at
- * most 50 times for one `address`, `node` or `peer`. One line then reports how many were omitted. Debug lines are not limited.
+ * Rate-limits the log, so that peers cannot flood it. Each message is logged at most 200 times in 30 seconds for each
+ * `cluster`, and at most 50 times for one `address`, `node` or `peer`. At the end of the 30 seconds, a summary line
+ * reports how many lines were omitted. Debug lines are not limited.
  */
 export function boundedLogger(logger: Logger, clock: Clock): Logger {
   if (bounded.has(logger)) return logger;

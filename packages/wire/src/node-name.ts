@@ -50,8 +50,8 @@ export function isNodeName(full: string): boolean {
 }
 
 /**
- * Explains why `full` is not a valid node name, as the rest of a sentence that starts with the name. Returns undefined
- * if the name is valid. A valid name has exactly one `@`, two non-empty parts, and at most 255 characters.
+ * Explains why a node name is invalid, or returns undefined if it is valid. The caller puts the name in front of the
+ * explanation to form a sentence. A valid name has exactly one `@`, two non-empty parts, and at most 255 characters.
  */
 export function nodeNameProblem(full: string): string | undefined {
   const at = full.indexOf("@");

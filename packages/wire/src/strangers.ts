@@ -88,9 +88,12 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
 }
 
 /**
- * Pass the result as the `IncomingMessage` option of an HTTP server that unauthenticated clients can reach. Node.js
- * would parse all pipelined requests of a connection in one go. With this option, Node.js treats the first request as
- * an upgrade and stops parsing. Bun and Deno still emit `request`.
+ * Returns a class that makes an HTTP server parse only the first request of each connection. Pass it as the
+ * `IncomingMessage` option of a server that unauthenticated clients can reach. Without it, a client could block the
+ * event loop, because Node.js parses all pipelined requests in one go.
+ *
+ * The class marks every request as an upgrade, after which Node.js stops parsing. Bun and Deno still emit `request`
+ * instead of `upgrade`.
  */
 export function onlyRequest(Request: typeof IncomingMessage): typeof IncomingMessage {
   class OnlyRequest extends Request {}

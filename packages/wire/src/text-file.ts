@@ -31,11 +31,12 @@ function isUtf8(bytes: Uint8Array): boolean {
   }
 }
 
-/** Characters that are invisible or look like a space, but that programs do not treat as such. */
+/** Characters that are easy to overlook, because they are invisible or look like an ordinary space. */
 const INVISIBLE = /[\u00a0\u00ad\u1680\u2000-\u200b\u200e\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff]/u;
 
 /**
- * Finds the first invisible character in a string. These usually come from a web page or a word processor.
+ * Finds the first invisible character in a string. Such characters usually come from text that was pasted from a web
+ * page or a word processor.
  */
 export function invisibleCharacter(
   text: string,

@@ -14,8 +14,8 @@ type Pair<Value> = readonly [key: string, value: Value];
 const SYSTEM = atom("system");
 
 /**
- * The topology keys that name a function. Each key lists the functions that do what `isthmus form` does by default. If
- * a topology uses one of them, the key is left out of the output.
+ * For each topology key that names a function, the functions that behave like the default of `isthmus form`. If a
+ * topology sets a key to one of these functions, the output omits that key.
  */
 const FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
   connect: ["net_kernel:connect_node", "net_kernel:connect"],

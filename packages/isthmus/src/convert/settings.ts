@@ -17,8 +17,8 @@ export interface Settings {
   /** Comments for the top of the generated file. */
   readonly notes: readonly string[];
   /**
-   * The topologies in conditional branches of the application that the output does not use, each with the branch's
-   * condition.
+   * Topologies that the application defines only under some condition, each paired with that condition. They appear in
+   * the generated file as comments.
    */
   readonly others: readonly (readonly [condition: string, topologies: Term])[];
   /** The version of libcluster, if it is known. */

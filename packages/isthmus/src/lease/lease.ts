@@ -79,8 +79,9 @@ export interface LeaseStore {
   /** @returns whether we still held the lease */
   renew(): Promise<boolean>;
   /**
-   * Takes the lock again after the service has dropped it, and throws if that is not possible yet. A store may
-   * implement this method only if a new holder of a dropped lock waits a full time to live before becoming active.
+   * Takes the lock again after the service has dropped it, and throws if that is not possible yet. Implement this
+   * method only if every new holder of a dropped lock waits a full time to live before becoming active. Otherwise two
+   * processes could be active at once.
    */
   regain?(): Promise<void>;
   /** See {@link Lease.probe}. */
@@ -97,7 +98,7 @@ export interface LeaseStore {
 
 /** Events that a {@link LeaseStore} reports between calls. */
 export interface LeaseStoreEvents {
-  /** The service has dropped the lock, or the connection that held it. */
+  /** The service has dropped our lock, or the connection that held the lock has closed. */
   lost(cause: unknown): void;
   /**
    * The active holder lost its connection and wants the lock back. A contender that has taken the lock but is not

@@ -72,8 +72,8 @@ class PostgresStore implements LeaseStore {
     const connection = this.#connection ?? (await this.#connect());
     if (!(await this.#tryLock(connection))) return undefined;
     this.#locked = true;
-    // PostgreSQL delivers notifications in order. Once our notification has been sent, we have therefore received any
-    // earlier "released" notification.
+    // Wait for this notification to be sent before checking `#lastNotice`. PostgreSQL delivers notifications in order,
+    // so by then any "released" from the previous holder has arrived.
     await this.#within(connection, connection.send(`taken ${this.#id}`));
     const released = this.#lastNotice === "released";
     this.#lastNotice = undefined;

@@ -89,8 +89,8 @@ export class RecordStore implements LeaseStore {
       const ours = found === undefined ? this.#create(signal) : this.#hold(found, signal);
       if ((await ours) === undefined) return undefined;
       this.#seen = undefined;
-      // We created the record, so an earlier record may have been deleted while another process held the lease. Wait
-      // for that process to notice at its next renewal.
+      // If we had to create the record, someone may have deleted an earlier record whose holder is still active. Wait
+      // for one time to live, so that the old holder has stopped before we become active.
       if (this.#creating) this.#notBefore = startedAt + this.#ttlMs;
       this.#creating = false;
       return { settleMs: Math.max(0, this.#notBefore - startedAt) };
@@ -245,7 +245,10 @@ export class RecordStore implements LeaseStore {
   }
 }
 
-/** Returns the Lease object from a response, or undefined if the HTTP status is listed in `none`. */
+/**
+ * Returns the Lease object from a response, or undefined if the request failed with an expected HTTP status.
+ * @param none the expected HTTP statuses
+ */
 async function answered(
   answer: Promise<unknown>,
   ...none: readonly number[]

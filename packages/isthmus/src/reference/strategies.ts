@@ -98,8 +98,9 @@ const isDefault = (sentence: string): boolean => /^(Required\.|Default: )/.test(
 const isAlias = (sentence: string): boolean => sentence.startsWith("Also `");
 
 /**
- * Compares two options of different strategies. Returns the sentences that only the description of `option` has, or
- * undefined if the two options do not mean the same.
+ * Checks whether `option` means the same as `earlier`, an option of another strategy.
+ * @returns the sentences that the description of `option` adds to the description of `earlier`, or undefined if the
+ * options differ in name or meaning
  */
 function beyond(option: OptionFact, earlier: OptionFact): string[] | undefined {
   const [own, there] = [sentences(option), sentences(earlier).filter((one) => !isAlias(one))];

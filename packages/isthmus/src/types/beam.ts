@@ -8,8 +8,8 @@ export interface BeamFunction {
   /** The parameter names in the source. An entry is undefined if the parameter is a pattern instead of a variable. */
   readonly parameters: readonly (string | undefined)[];
   /**
-   * Elixir generates extra functions with fewer parameters when a function has default arguments. For such a function,
-   * this lists the indexes in `parameters` that the caller still passes.
+   * Set only for the shorter variants that Elixir generates for a function with default arguments. It lists the
+   * parameters that the variant takes, as indexes into `parameters`.
    */
   readonly given?: readonly number[];
   /** The clauses of the function's spec, in the compiler's abstract format. Empty if it has no spec. */

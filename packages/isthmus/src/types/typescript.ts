@@ -354,8 +354,8 @@ ${body}`;
   }
 
   /**
-   * Adds a TypeScript declaration for a type, unless it already exists. Argument types, result types and different type
-   * arguments each get their own declaration.
+   * Declares a TypeScript type for an Erlang type, unless the declaration already exists. A type is declared separately
+   * for use as a function argument and as a result. A generic type is declared once for each set of type arguments.
    * @returns the declared name
    */
   #declared(key: string, type: BeamType, scope: Scope): string {
@@ -404,7 +404,7 @@ function property(name: string): string {
   return /^[A-Za-z_]\w*$/.test(name) ? name : JSON.stringify(name);
 }
 
-/** Names come from compiled files, so they must not be able to close the comment. */
+/** Makes text from a `.beam` file safe to put in a generated comment, so that the text cannot end the comment early. */
 function comment(text: string): string {
   return text.replaceAll("*/", "* /").replaceAll(/\s+/g, " ");
 }

@@ -18,7 +18,8 @@ export interface ClusterOptions extends ConnectingOptions, Connector {
   /** The topologies by name, like libcluster's `topologies`. */
   readonly topologies?: Readonly<Record<string, TopologySpecification>>;
   /**
-   * The default `compat` setting for topologies. If true, the delay between connection attempts is also constant.
+   * The default `compat` setting for topologies. If it is true and `backoff` is not set, connection attempts are
+   * retried every `intervalMs`.
    * @default false
    */
   readonly compat?: boolean;
@@ -61,7 +62,7 @@ export interface Cluster extends AsyncDisposable {
   dials(node: string): boolean;
   /**
    * Whether `node` is still connected although discovery no longer lists it.
-   * @param besides the name of a topology to ignore
+   * @param besides the name of a topology. The node counts as leaving even if this topology still lists it.
    */
   isLeaving(node: string, besides?: string): boolean;
   /** Where `node` listens, if discovery has reported that. */

@@ -137,7 +137,10 @@ export class Connections {
     }
   }
 
-  /** Whether a node is kept connected although no topology lists it. The topology named `besides` is ignored. */
+  /**
+   * Whether a node is kept connected although no topology lists it.
+   * @param besides the name of a topology. The node counts as leaving even if this topology still lists it.
+   */
   isLeaving(node: string, besides?: string): boolean {
     const { keeping, wanting = [] } = this.#entries.get(node) ?? {};
     return Boolean(keeping?.size) && [...wanting].every(({ name }) => name === besides);
@@ -261,8 +264,8 @@ export class Connections {
       if (this.#stopped) return;
       const current = this.#entries.get(name);
       if (current?.dialer.state === "connecting") this.#nodeUp(name);
-      // The node may have been released while we were dialing. A connect hook that ignores its abort signal still connects
-      // it.
+      // If the node was released while we were dialing, we aborted the attempt. The connect hook may have ignored the
+      // abort and connected anyway, so disconnect the node now.
       if (current === undefined && own?.disconnectFor !== undefined)
         this.#disconnect(name, own.disconnectFor);
     };

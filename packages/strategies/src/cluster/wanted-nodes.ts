@@ -98,8 +98,8 @@ export class WantedNodes {
     this.#cancelConfirmation();
     const isTrusted = this.#rules.removal === "when_lost";
     if (this.#replacedAt !== undefined && isPartial) {
-      // The new strategy's partial results are still changing, so a missing node may yet appear. Restart the wait before
-      // removing it.
+      // If the new strategy's partial result has changed, a missing node may still appear in a later result. So restart
+      // the wait before missing nodes are removed.
       if (!isDeepStrictEqual(answer, this.#last)) this.#replacedAt = this.#options.clock.now();
       this.#last = new Set(answer);
     }

@@ -25,7 +25,7 @@ interface LookupDetails {
   readonly dc: string | undefined;
   readonly filter: string | undefined;
   readonly passing: boolean;
-  /** The host in node names: an address, or the name of the Consul node. */
+  /** What to use as the host part of node names: the instance's IP address, or the name of its Consul node. */
   readonly expected: "ip" | "host";
   /** @default the basename of our own node */
   readonly nodeBasename: string | undefined;
@@ -41,7 +41,10 @@ export interface LookupRound {
   readonly waitMs: number;
   /** Our own node's basename. */
   readonly basename: string;
-  /** Whether the `catalog` API always uses the Consul node's address instead of the service's, as libcluster_consul does. */
+  /**
+   * If true, hosts from the `catalog` API are always the Consul node's address and never the service's address. This
+   * imitates libcluster_consul.
+   */
   readonly compat: boolean;
   readonly signal: AbortSignal;
   readonly usePort: boolean;

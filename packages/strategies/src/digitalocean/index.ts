@@ -43,8 +43,8 @@ const OPTIONS = {
       parsed<HealthCheck>("a map with the key port, and optionally timeout and failures", readHealthCheck),
     ),
   ),
-  // DigitalOcean allows 5,000 requests per hour, and each poll makes two. At the default interval, 40 nodes stay within that
-  // limit.
+  // DigitalOcean allows 5,000 requests per hour, and each poll makes two requests. At the default interval, 40 nodes
+  // can all poll without exceeding that limit.
   pollingInterval: pollingInterval(60_000, 100),
   baseUrl: about("The URL of the DigitalOcean API.", v.optional(httpUrl(), "https://api.digitalocean.com")),
   timeout: about(

@@ -27,19 +27,20 @@ const RCODE = 0x000f;
 const ANSWERED = [0, 3];
 const HEADER_BYTES = 12;
 /**
- * If a UDP reply is larger than this, the query is repeated over TCP. Consul omits records that do not fit without marking
- * its reply as truncated.
+ * If a UDP reply is larger than this, the query is repeated over TCP. A large reply may be incomplete, because Consul
+ * drops the records that do not fit and does not mark the reply as truncated.
  */
 const MAX_TRUSTED_UDP_BYTES = 400;
 /**
- * How long to wait when a UDP reply looks complete but we repeat the query over TCP to be sure. The wait is short, because
- * some firewalls block DNS over TCP.
+ * The timeout for repeating a query over TCP when the UDP reply was large but not marked as truncated. It is short,
+ * because some firewalls block DNS over TCP.
  */
 const TCP_MS = 500;
 
 /**
- * Asks one name server over UDP, and again over TCP if the answer is large. If TCP fails, the reply may be truncated. If the
- * server refuses the query or stays silent, it may not support EDNS (RFC 8906), so the query is repeated without EDNS.
+ * Asks one name server over UDP, and again over TCP if the reply is large. If TCP fails, the UDP reply is returned,
+ * which may be incomplete. A server that refuses the query or stays silent may not support EDNS (RFC 8906), so the
+ * query is then repeated without EDNS.
  * @param silenceMs how long to wait before repeating the query without EDNS
  * @throws the socket's error, or an `AbortError`
  */

@@ -29,7 +29,8 @@ export interface HostFinderOptions {
   /** Treats every failure as an empty result, as libcluster does. */
   readonly compat: boolean;
   /**
-   * Whether to forget a name's cached hosts when the name has no records. The lookup still counts as a failure.
+   * Whether connections stay open when their nodes are no longer reported. If so, it is safe to drop the cached hosts
+   * of a name that has no records. That lookup still counts as a failure.
    * @default false
    */
   readonly keepsConnections?: boolean;

@@ -77,9 +77,9 @@ export function dnsResolver(options: ResolverOptions = {}): DnsResolver {
 }
 
 /**
- * Tries each name in order, and returns the first answer that has records. If no name has records but a lookup failed, that
- * lookup's error is thrown, because its name may exist. Otherwise the outcome is `nodata` if any name exists, and `nxdomain`
- * if no name exists.
+ * Tries each name in order, and returns the first answer that has records. If no name has records and a lookup failed,
+ * the error is thrown, because the failed lookup might have found records. Otherwise the outcome is `nodata` if any
+ * name exists, and `nxdomain` if no name exists.
  */
 async function firstFound(
   names: readonly string[],

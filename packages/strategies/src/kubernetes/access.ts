@@ -224,7 +224,8 @@ function parse(text: string, given = text): URL {
 }
 
 /**
- * A client for a Kubernetes API. The client sends no token over plain HTTP, which is meant for `kubectl proxy`.
+ * A client for a Kubernetes API. An `http:` URL is meant for use with `kubectl proxy`, so the client sends no token to
+ * such a URL.
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function kubernetesApi(options: KubernetesApiOptions = {}): ApiAccess {

@@ -126,8 +126,8 @@ export class Follower {
   }
 
   /**
-   * Retries a list request with Endpoints instead of EndpointSlices, or the reverse. Older Roles and API servers allow only
-   * Endpoints, and a Role can change while we run.
+   * Retries a failed list request with Endpoints instead of EndpointSlices, or the reverse. Older Roles and API servers
+   * allow only Endpoints. The fallback works in both directions, because the Role can change while we are running.
    */
   async #listOther(selection: Selection, error: unknown, signal: AbortSignal): Promise<Listed> {
     const { api, cached, lookup: given } = this.#options;

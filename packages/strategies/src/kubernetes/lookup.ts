@@ -59,9 +59,9 @@ export function addressesOf(
 }
 
 /**
- * Keeps one address per pod, because a node has only one name. A pod appears several times if it has both an IPv4 and an
- * IPv6 address, or if several services select it. We prefer the entry that has a host name, which comes from a StatefulSet's
- * headless service.
+ * Keeps one address per pod, because a node has only one name. A pod appears several times if it has both an IPv4 and
+ * an IPv6 address, or if several services select it. Entries from a StatefulSet's headless service have a host name,
+ * and are preferred.
  * @param family the preferred address family
  * @param needsName whether node names use the host name. If not, only the family matters
  */

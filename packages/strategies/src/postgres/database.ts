@@ -17,9 +17,9 @@ export interface DatabaseOptions {
 type Part = "host" | "port" | "user" | "password" | "database";
 
 /**
- * Builds the configuration for the npm package `pg`. `pg` itself lets a URL override every other setting, even where the URL
- * is empty. This function instead uses the other settings for the parts that the URL omits. `ignored` is called for each
- * setting that conflicts with the URL.
+ * Builds the configuration for the npm package `pg`. If `pg` is given a URL, it ignores the other settings, even for
+ * parts that the URL omits. This function therefore copies those settings into the URL.
+ * @param ignored called for each setting that conflicts with the URL
  * @throws IsthmusError `STRATEGY_OPTIONS_INVALID`
  */
 export function databaseConfig(options: DatabaseOptions, ignored: (part: Part) => void): object {

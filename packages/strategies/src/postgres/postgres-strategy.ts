@@ -71,7 +71,8 @@ export class PostgresStrategy implements Strategy {
     const { missedHeartbeats, format } = this.#options;
     this.#context = context;
     if (context.passive === true) this.#announcing = false;
-    // With `compat`, nodes expire only with the `heartbeat` payload format, as in the Elixir strategies that we imitate.
+    // With `compat`, imitate the Elixir strategies: by default, nodes never expire unless the payload format is
+    // `heartbeat`.
     const unlimited = context.compat && format !== "heartbeat";
     this.#missed = missedHeartbeats ?? (unlimited ? 0 : DEFAULT_MISSED_HEARTBEATS);
     context.signal.addEventListener("abort", () => void this.stop(), { once: true });
@@ -194,8 +195,8 @@ export class PostgresStrategy implements Strategy {
     this.#sending = true;
     try {
       await connection.send(message);
-      // A heartbeat counts as answered only when it comes back as a notification. Without a heartbeat we send `SELECT 1`,
-      // whose result is the answer.
+      // If we do not announce our node, `send` runs `SELECT 1`, and its result shows that the server is alive. A real
+      // heartbeat counts as answered only when it comes back to us as a notification.
       if (message === undefined) this.#answered();
     } catch (err) {
       // Only log the error. If the connection is broken, the `lost` event handles the failure.
@@ -297,8 +298,8 @@ export function heartbeat(format: PayloadFormat, node: string): string {
 }
 
 /**
- * Returns the payload that announces a node's shutdown, or undefined if the format has no such payload. Nodes that use
- * supabase's library would mistake a goodbye for a node name.
+ * Returns the payload that announces a node's shutdown. Only the `heartbeat` format has such a payload. In the `name`
+ * format, supabase's library would mistake it for a node name.
  */
 export function goodbye(format: PayloadFormat, node: string): string | undefined {
   return format === "heartbeat" ? `goodbye:${node}` : undefined;
