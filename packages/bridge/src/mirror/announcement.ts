@@ -45,6 +45,10 @@ export class Announcement {
     from.map.settle(this.#remote, untilStarted(clock, this.#remote, this.starting));
   }
 
+  get isStarted(): boolean {
+    return this.#withdraw !== undefined;
+  }
+
   async leave(): Promise<void> {}
 
   async flushed(): Promise<void> {}

@@ -64,7 +64,7 @@ const HOST_RETRY_MS = 10_000;
 /** A mirror, or the announcement of a node to another site. */
 type NodeMirror = Pick<
   Mirror,
-  "name" | "of" | "port" | "starting" | "leave" | "flushed" | "retire" | "close"
+  "name" | "of" | "port" | "starting" | "isStarted" | "leave" | "flushed" | "retire" | "close"
 > &
   Partial<Pick<Mirror, "failed">>;
 
@@ -194,8 +194,8 @@ export class MirrorEntry {
     const { from, to } = this.#context;
     this.#stop(node, async (mirror) => {
       // With full trust, wait for the mirror to start. Otherwise the pids in the node's last signals would get the
-      // bridge's node name.
-      if (from.trusts(to)) await mirror.starting;
+      // bridge's node name. A running mirror must begin to retire at once, because its successor may start in this turn.
+      if (from.trusts(to) && !mirror.isStarted) await mirror.starting;
       await mirror.retire(true);
     });
     // A node that was over the `max` limit may get a mirror now.

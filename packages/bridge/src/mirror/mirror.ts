@@ -96,6 +96,10 @@ export class Mirror {
     return this.#node && (this.#node.port ?? 0);
   }
 
+  get isStarted(): boolean {
+    return this.#node !== undefined;
+  }
+
   /** See {@link HiddenNode.failed}. */
   get failed(): Iterable<readonly [string, string]> {
     return this.#node?.failed ?? [];

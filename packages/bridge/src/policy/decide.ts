@@ -15,6 +15,7 @@ import { OPERATION } from "./operation.ts";
 
 /** Stands for any node that no rule mentions specifically. */
 export const ANY_NODE = "*";
+const OTHER_TARGETS = "other targets";
 
 /** The properties of a signal that rules match. */
 export interface Question {
@@ -58,12 +59,9 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
   let needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
 
   const whyNot = (rule: CompiledRule): string | undefined => {
-    if (!rule.between(from, to)) return "other clusters";
-    if (!rule.isAbout(subject, target))
-      return trace === undefined ? "other targets" : rule.otherTargets(subject);
-    if (rule.isBridgeOnly && question.isAtMirror)
-      return "it applies only at the bridge's own node, not at mirrors";
-    if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) return "other operations";
+    const why = mismatch(rule, question, needsMonitor);
+    if (why === OTHER_TARGETS && trace !== undefined) return rule.otherTargets(subject);
+    if (why !== undefined) return why;
     if (!listMatches(rule.fromNodes, fromNode)) return "other sending nodes";
     if (!listMatches(rule.toNodes, toNode)) return "other receiving nodes";
     if (rule.allows && !rule.has(operation)) {
@@ -84,6 +82,16 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
   return { rule, tried };
 }
 
+/** Says why a rule does not match a question, ignoring the rule's conditions on nodes. */
+function mismatch(rule: CompiledRule, question: Question, needsMonitor: boolean): string | undefined {
+  if (!rule.between(question.from, question.to)) return "other clusters";
+  if (!rule.isAbout(question.subject, question.target)) return OTHER_TARGETS;
+  if (rule.isBridgeOnly && question.isAtMirror)
+    return "it applies only at the bridge's own node, not at mirrors";
+  if (rule.has(question.operation) || (needsMonitor && rule.has(OPERATION.MONITOR))) return undefined;
+  return "other operations";
+}
+
 /**
  * Yields, in order, the rules that have a condition on nodes and match the rest of the question. Only these rules can
  * make the verdict differ between nodes.
@@ -96,23 +104,12 @@ export function* rulesForNodes(
   last: () => CompiledRule,
   index = plan.rules.forNodes,
 ): Generator<CompiledRule, void> {
-  const {
-    from,
-    to,
-    fromNode = ANY_NODE,
-    toNode = ANY_NODE,
-    subject,
-    target,
-    operation,
-    isAtMirror,
-  } = question;
+  const { from, to, fromNode = ANY_NODE, toNode = ANY_NODE, subject, target, operation } = question;
   const needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
   const lookup: Lookup = [from, to, indexKey(subject, target), toNode, fromNode];
   const candidates = index.candidates(lookup, true);
   for (let rule = candidates.next(); rule && rule.position <= last().position; rule = candidates.next()) {
-    if (!rule.has(operation) && !(needsMonitor && rule.has(OPERATION.MONITOR))) continue;
-    if (rule.between(from, to) && rule.isAbout(subject, target) && !(rule.isBridgeOnly && isAtMirror))
-      yield rule;
+    if (mismatch(rule, question, needsMonitor) === undefined) yield rule;
   }
 }
 

@@ -7,16 +7,16 @@ import { WaitingBudget } from "../../src/router/flow/waiting-budget.ts";
 
 const [SHOP, BILLING] = [atom("shop1@h"), atom("billing1@h")];
 
-it("holds a node's signals behind one that waits for a connection, but not those of its previous incarnation", async () => {
+function start(peerIsBridge: boolean) {
   const queues = new SignalQueues({
     fragments: new FragmentRoom(1_000_000),
     waitingBudget: new WaitingBudget({ limits: DEFAULT_BRIDGE_LIMITS }),
   });
-  const [previous, current] = [7, 8].map((peerCreation) => ({ peer: SHOP, peerCreation }));
+  const [previous, current] = [7, 8].map((peerCreation) => ({ peer: SHOP, peerCreation, peerIsBridge }));
   const sent: string[] = [];
   const task = (name: string, source, id: number) => ({
     source,
-    sender: new Pid(SHOP, id, 0, source.peerCreation),
+    sender: new Pid(SHOP, id, 0, peerIsBridge ? 5 : source.peerCreation),
     bytes: 10,
     step: () => sent.push(name) > 0,
   });
@@ -24,14 +24,29 @@ it("holds a node's signals behind one that waits for a connection, but not those
   const until = new Promise<void>((resolve) => {
     connected = resolve;
   });
+  return { queues, previous, current, sent, task, dial: { reason: "connection", until }, connected };
+}
 
-  queues.append(BILLING, task("first", current, 1), { reason: "connection", until });
+it("holds a node's signals behind one that waits for a connection, but not those of its previous incarnation", async () => {
+  const { queues, previous, current, sent, task, dial, connected } = start(false);
+  queues.append(BILLING, task("first", current, 1), dial);
   queues.post(BILLING, task("second", current, 2));
-  queues.post(BILLING, task("last words", previous, 1));
-  expect(sent).toEqual(["last words"]);
+  queues.post(BILLING, task("old", previous, 1));
+  expect(sent).toEqual(["old"]);
   await queues.drained(previous);
 
   connected();
   await queues.drained(current);
-  expect(sent).toEqual(["last words", "first", "second"]);
+  expect(sent).toEqual(["old", "first", "second"]);
+});
+
+it("keeps a process's signals in order when the bridge that relays them restarts", async () => {
+  const { queues, previous, current, sent, task, dial, connected } = start(true);
+  queues.append(BILLING, task("first", previous, 1), dial);
+  queues.post(BILLING, task("second", current, 1));
+  expect(sent).toEqual([]);
+
+  connected();
+  await queues.drained(current);
+  expect(sent).toEqual(["first", "second"]);
 });

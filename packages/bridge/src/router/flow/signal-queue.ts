@@ -127,7 +127,7 @@ export class SignalQueue {
 
   /** Whether a new signal of this sender has to wait. */
   delays(source: Connection, sender: Sender): boolean {
-    return this.#lanes.delays(source.peerCreation, laneOf(sender));
+    return this.#lanes.delays(incarnationOf(source), laneOf(sender));
   }
 
   /**
@@ -142,7 +142,7 @@ export class SignalQueue {
     // A task that waits for a connection blocks all senders. Their signals then leave in the order of arrival, as they
     // would on a BEAM.
     const lane = laneOf(wait?.reason === "connection" ? undefined : task.sender);
-    this.#lanes.add(entry, task.source.peerCreation, lane);
+    this.#lanes.add(entry, incarnationOf(task.source), lane);
     if (wait === undefined) this.#schedule();
     else this.#await(entry, wait);
   }
@@ -322,6 +322,11 @@ function stepOf(task: Task): Progress {
 /** Whether a task is waiting for something that may take seconds, such as a new connection. */
 export function stalls(progress: Progress | undefined): boolean {
   return typeof progress === "object" && progress.reason !== "backlog";
+}
+
+/** Another bridge counts as one incarnation, because the processes behind it survive its restart. */
+function incarnationOf({ peerIsBridge, peerCreation }: Connection): number {
+  return peerIsBridge ? 0 : peerCreation;
 }
 
 function laneOf(sender: Sender): string {

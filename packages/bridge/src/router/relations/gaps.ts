@@ -48,8 +48,8 @@ export class Gaps {
     const sender = !isWide && signal.from instanceof Pid ? signal.from : undefined;
     const receiver = isWide ? undefined : this.#receiverOf(delivery);
     const pair = `${keyOf(sender)} ${keyOf(receiver)}`;
-    // One queued report per pair of processes is enough, because no new monitor can get through while the queue is
-    // dropping signals.
+    // While the queue is dropping, it accepts no message after the queued report. That report therefore also covers
+    // later drops between the same two processes.
     if (delivery.queue?.isDropping === true && pending?.has(pair) === true) return;
     pending?.add(pair);
     const endRelations = (): void => {
