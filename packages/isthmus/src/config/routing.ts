@@ -167,7 +167,7 @@ export const ruleSchema = map({
     v.optional(oneOrMany(name("a registered name, or a pattern of names"))),
   ),
   groups: about(
-    'Applies the rule to members of the process groups that match these patterns, such as `"{room,*}"`. `to_nodes` then means the members\' nodes.',
+    'Applies the rule to members of the process groups that match these patterns, such as `"{room,*}"`. In such a rule, `to_nodes` is matched against the node that each member runs on.',
     v.optional(groupPatterns),
   ),
   pid: about(

@@ -38,7 +38,7 @@ const SOURCES = ["discover", "module", "command", "file", "url"] as const;
 
 const OPTIONS = {
   url: about(
-    "A URL that returns the node names with a 2xx status. If the response has a `Link` header, the next pages are fetched too. Redirects are not followed.",
+    "A URL that returns the node names. The response must have a 2xx status. If the response has a `Link` header, the next pages are fetched too. Redirects are not followed.",
     v.optional(httpUrl(true)),
     { secret: true },
   ),
