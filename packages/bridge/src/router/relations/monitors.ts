@@ -2,6 +2,7 @@ import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
+import { readBody } from "../../traffic/tap.ts";
 import type { Direction } from "../cluster.ts";
 import type { ConnectionState } from "../connection-state.ts";
 import { checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
@@ -9,10 +10,13 @@ import { belongsTo, type Delivery } from "../delivery.ts";
 import type { Hop } from "../flow/egress.ts";
 import { endAll, isClear, notify } from "../flow/notices.ts";
 import type { Sender } from "../flow/signal-queue.ts";
-import { NOCONNECTION, type Reason } from "../reasons.ts";
+import { NOCONNECTION, type Reason, SYSTEM_LIMIT } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
 import { forwardReason } from "./exit-reason.ts";
 import type { ClusterMonitor } from "./records.ts";
+
+/** A larger exit reason cannot be one of the atoms that a bridge generates. */
+const OWN_REASON_BYTES = 16;
 
 /** Forwards and records monitors between clusters, and ends them when a node disconnects or a call fails. */
 export class ClusterMonitors {
@@ -145,9 +149,12 @@ export class ClusterMonitors {
 
   /** Forwards a DOWN to the watcher. */
   down(monitor: ClusterMonitor, signal: Signal): void {
-    const { source, address, watcher, ref, to } = monitor;
-    forwardReason(this.#context, backTo(monitor, to), signal, (reason) =>
-      source.signals.down(address, watcher, ref, reason, senderOf(monitor)),
+    const { source, target, address, watcher, ref, to } = monitor;
+    // Another bridge may have ended the monitor of a living process, whose later signals must not overtake the DOWN.
+    const hasExited = !(target.peerIsBridge && reportsLoss(signal));
+    const sender = hasExited || to instanceof Pid ? to : undefined;
+    forwardReason(this.#context, backTo(monitor, sender), signal, (reason) =>
+      source.signals.down(address, watcher, ref, reason, senderOf(monitor), hasExited),
     );
   }
 
@@ -184,4 +191,10 @@ function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sen
 function senderOf({ direction, target, to }: ClusterMonitor): Pid | number | undefined {
   const { translator } = direction.to.direction(direction.from);
   return to instanceof Pid ? translator.pid(to) : translator.unknownSender(target);
+}
+
+/** Whether a DOWN has one of the reasons with which a bridge reports a dropped message. */
+function reportsLoss(signal: Signal): boolean {
+  const reason = signal.bodyEnd - signal.bodyStart <= OWN_REASON_BYTES ? readBody(signal) : undefined;
+  return reason === SYSTEM_LIMIT.atom || reason === NOCONNECTION.atom;
 }
