@@ -51,7 +51,7 @@ it("the pages that the source names exist, with the headings that it quotes", ()
     )
     .filter((file) => /\.[jt]s$/.test(file));
   const named = sources.flatMap((file) => [
-    ...readFileSync(file, "utf8").matchAll(/(?:see “?([A-Z][\w ]+)”? in )?\b([\w/-]+\.md)\b/g),
+    ...readFileSync(file, "utf8").matchAll(/(?:[Ss]ee “?([A-Z][\w ]+)”? in )?\b([\w/-]+\.md)\b/g),
   ]);
   expect(named.filter(([, heading]) => heading !== undefined)).not.toEqual([]);
   const isThere = ([, heading, name]: RegExpMatchArray): boolean =>

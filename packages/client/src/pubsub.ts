@@ -307,7 +307,7 @@ export class PubSubs {
     } catch (error) {
       if (!isIsthmusError(error) || error.code !== "RPC_FAILED") throw error;
       // The peer may be another Node.js node, for example in a test. Such a node has no `pg:get_members`, so use the
-      // members that our own `pg` scope knows. Then repeat the failing call, only to wait for a round trip. After that,
+      // members that our own `pg` scope knows. We repeat the call although it will fail, because its reply proves that
       // the peer has received our joins.
       await setTimeout(POLL_MS, undefined, { signal });
       const known = this.#scope?.members(group) ?? [];

@@ -13,8 +13,8 @@
  * ```
  *
  * Modules have the same names as in `Client.call`. A function with several arities or specs has a union type. An argument
- * that plain JavaScript cannot express has the type of its constructor: `AtomOf<"asc">`, `TupleOf<[number, string]>`,
- * `KeywordOf<{ limit: number }>`, `StructOf<"Decimal">`.
+ * that plain JavaScript cannot express has the type that a helper such as `atom()` or `tuple()` returns: `AtomOf<"asc">`,
+ * `TupleOf<[number, string]>`, `KeywordOf<{ limit: number }>`, `StructOf<"Decimal">`.
  */
 export type AnyModules = Readonly<Record<string, AnyFunctions>>;
 

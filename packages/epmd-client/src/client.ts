@@ -126,7 +126,7 @@ function networkError(cause: Error, where: string, connected: boolean, context: 
   if (reason === "ENOTFOUND" || reason === "EAI_AGAIN")
     return epmdError(
       "EPMD_UNREACHABLE",
-      `The host name of ${where} was not found (${reason}). Check its spelling, and this machine's DNS settings.`,
+      `Cannot reach ${where}, because the host name could not be resolved (${reason}). Check its spelling, and this machine's DNS settings.`,
       { cause, context },
     );
   return connected

@@ -63,7 +63,9 @@ describe("a request", () => {
     });
     const unknown = lookupPort("a", { host: "host.invalid", port });
     await expect(unknown).rejects.toEqual(code("EPMD_UNREACHABLE"));
-    await expect(unknown).rejects.toThrow(`The host name of epmd at host.invalid:${port} was not found`);
+    await expect(unknown).rejects.toThrow(
+      `Cannot reach epmd at host.invalid:${port}, because the host name could not be resolved`,
+    );
   });
 
   it("fails with EPMD_NO_REPLY when the connection is closed first", async () => {

@@ -50,8 +50,8 @@ export interface WebSocketListenerOptions {
 export interface WebSocketListener extends AsyncDisposable {
   readonly port: number;
   /**
-   * Stops accepting connections and closes all open connections. The links are not closed. It is safe to call more than
-   * once.
+   * Stops accepting connections and closes all open connections. The trunk links that used them stay open. It is
+   * safe to call more than once.
    */
   close(): Promise<void>;
 }

@@ -58,8 +58,9 @@ const ENTRY = 5;
 
 /**
  * Encrypts ("seals") the numbers of pids, ports and references for one cluster, so that the cluster's nodes cannot
- * forge identifiers that they never received. The creation, the kind and the unencrypted words of a reference are mixed
- * into the encryption as the tweak of XEX mode. A sealed pid is therefore valid for only one node incarnation.
+ * forge identifiers that they never received. The cipher runs in XEX mode. Its tweak includes the identifier's creation
+ * and kind, so a sealed pid is valid for only one node incarnation. For a reference, the tweak also includes the
+ * unencrypted words.
  */
 export class Seal {
   readonly #speck: Speck;

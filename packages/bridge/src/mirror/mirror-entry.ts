@@ -21,6 +21,7 @@ import { Mirror, type MirrorContext } from "./mirror.ts";
 import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
 import { untilStarted } from "./retirement.ts";
 
+/** Describes one mirror in the bridge's status: the node that it stands for, and the nodes that it cannot reach. */
 export interface MirrorStatus {
   /** The cluster that the mirror is in. */
   readonly from: string;

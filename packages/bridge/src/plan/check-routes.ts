@@ -25,7 +25,7 @@ export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report):
       continue;
     }
     const fix =
-      route.function === undefined ? "Rename one of the two exports with the key as, or put" : "Put";
+      route.function === undefined ? "Rename one of the two exports with the key 'as', or put" : "Put";
     report(
       [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
       `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] already exports it. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
@@ -56,7 +56,7 @@ function checkName(route: RouteOptions, path: OptionPath, report: Report): strin
   if (as === "net_kernel")
     report(
       asPath,
-      "is a name that the bridge's own node uses. Export the process under another name with the key as.",
+      "is a name that the bridge's own node uses. Export the process under another name with the key 'as'.",
     );
   return as;
 }

@@ -75,12 +75,12 @@ function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath
   else if (plan.bridges.has(to))
     warn(
       path,
-      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Move the tuple to a route at that site, give that route a plain name with the key as, and use the plain name here.`,
+      `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Move the tuple to a route at that site, give that route a plain name with the key 'as', and use the plain name here.`,
     );
   else if (as === undefined)
     warn(
       path,
-      `is a tuple, but the route lacks the key as. ${asAtom} Add the key as, and set it to the name that callers will use.`,
+      `is a tuple, but the route lacks the key 'as'. ${asAtom} Add the key 'as', and set it to the name that callers will use.`,
     );
 }
 

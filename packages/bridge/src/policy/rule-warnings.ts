@@ -171,7 +171,7 @@ function deniedNameCheck(
     const problem =
       renamed === undefined
         ? "is not the name of any route"
-        : `is the value of a route's key as, but rules match the name that the process has in ${renamed.to}`;
+        : `is the name that callers use for a route, but rules match the name that the process has in ${renamed.to}`;
     warn(path, `${problem}. Did you mean ${writtenName(guess)}?`);
   };
 }

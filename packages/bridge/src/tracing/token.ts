@@ -111,7 +111,7 @@ export class KeptToken implements BodySource {
     return bytes && bytes.length <= MAX_TOKEN_BYTES ? new KeptToken(Buffer.from(bytes)) : undefined;
   }
 
-  /** Whether `copy` is a later version of this token, with the same flags and label. */
+  /** Whether `copy` has the same flags and label as this token. If so, we treat it as a later version of the token. */
   isContinuedBy(copy: CopiedTerm): boolean {
     if (copy.out.length > 2 * MAX_TOKEN_BYTES) return false;
     reader.reset(this.#bytes, 0, this.#bytes.length, undefined);

@@ -72,9 +72,9 @@ export function isPlainObject(value: object): value is Plain {
 }
 
 /**
- * Whether a value must take its types from the term that it replaces or from its siblings. A value without an origin
- * always must. So must the result of `struct()` if it replaces, or is next to, a struct of the same name, because
- * `struct()` does not know the types of the fields.
+ * Whether a value takes its Elixir types from the term that it replaces or from its siblings. This is true if the value
+ * has no origin (see `to-term.ts`). It is also true for a result of `struct()` that replaces, or is next to, a struct of
+ * the same name, because `struct()` does not know the types of the fields.
  */
 export function takesTypes(
   origin: Term | undefined,

@@ -152,7 +152,10 @@ export class Outbound {
     if (queue !== undefined) queue.calls++;
   }
 
-  /** @param token seq_trace token @throws IsthmusError a code of `@isthmus/etf` */
+  /**
+   * @param token the sender's `seq_trace` token, if any
+   * @throws IsthmusError if the message cannot be encoded
+   */
   send(from: Pid, to: Pid, message: Term, token?: Tuple): void {
     const node = to.node;
     if (node === this.#self) {

@@ -114,7 +114,7 @@ function nameWarning(text: string, key: string, takesList: boolean): string | un
     return `is read as the single name ${JSON.stringify(text.slice(0, 100))}. ${advice}`;
   }
   if (key === "names" && text.startsWith("{"))
-    return "is a tuple, but rules match plain names. For a global or via name, use the value of its route's key as.";
+    return "is a tuple, but rules match plain names. For a global or via name, use the value of its route's key 'as'.";
   const isPlain = /^[:'"{]/.test(text) || ["groups", "rpc", "function"].includes(key);
   if (!isPlain && OTHER_PATTERN.test(text))
     return "is read literally, except that * matches any characters. Regular expressions and other wildcards are not supported.";

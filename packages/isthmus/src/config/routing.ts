@@ -18,7 +18,7 @@ const nodePattern = v.pipe(name("a node name, or a pattern of node names"), v.tr
 const groupPatterns = oneOrMany(pattern("a pattern of group names"));
 const balance = v.optional(oneOf(["first_up", "round_robin", "least_busy"]));
 const between = {
-  from: about("The cluster whose nodes use what this entry exports.", clusterName),
+  from: about("The cluster that gets access to the exported processes, functions or nodes.", clusterName),
   to: about("The cluster that has the exported processes, functions or nodes.", clusterName),
 };
 

@@ -562,7 +562,7 @@ describe("problems", () => {
     [
       "the bridge's own name",
       small("name: orders", "name: net_kernel"),
-      "10:38 routes[0].name: is a name that the bridge's own node uses. Export the process under another name with the key as.",
+      "10:38 routes[0].name: is a name that the bridge's own node uses. Export the process under another name with the key 'as'.",
     ],
     [
       "a name that no atom can have",

@@ -52,7 +52,7 @@ describe("a name in a deny rule", () => {
     ["names: admin_?", "Regular expressions"],
     ["names: admin_{read,write}", "Regular expressions"],
     ["to_nodes: billing[12]@*", "Regular expressions"],
-    ['names: "{:global, :admin}"', "use the value of its route's key as"],
+    ['names: "{:global, :admin}"', "use the value of its route's key 'as'"],
     ["names: $ADMIN", "write ${NAME}"],
     ['names: "{{ .Values.admin }}"', "template"],
     ["names: !not admin", "YAML tag"],

@@ -46,7 +46,7 @@ export function notify(
   return direction.queues.post(target.peer, { source, sender, bytes, step });
 }
 
-/** Returns a short wait, after which the task checks the node's backlog again. */
+/** Makes a task pause briefly. The task then checks the node's backlog again. */
 export function waitForBacklog({ clock }: RouterContext, isReading = true): Progress {
   return {
     reason: isReading ? "backlog" : "node",
