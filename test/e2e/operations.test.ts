@@ -229,7 +229,9 @@ describe("groups and mirrored nodes", () => {
     expect(await bridge.metric('isthmus_mirrors{from="shop",to="billing"}')).toBe(1);
     const shown = start([command, "status", "--url", bridge.url]);
     expect(await shown.ended, shown.output).toBe(0);
-    expect(shown.output).toContain("billing1_over_there@127.0.0.1 in shop is billing1@127.0.0.1 of billing");
+    expect(shown.output).toContain(
+      "billing1_over_there@127.0.0.1 in shop stands for billing1@127.0.0.1 in billing",
+    );
     await stop(bridge);
     await until(async () => (await shop.eval("pg:which_groups()")) === "[]", "the groups are gone with it");
   });

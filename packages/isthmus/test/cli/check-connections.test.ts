@@ -23,7 +23,7 @@ it("explains that a node's allow list rejects the check's temporary node name", 
   const clusters = { shop: { node: "to_billing@10.0.0.5", cookie: "c" } };
   const said = (code: string) => reasonOf(new IsthmusError(code, "Refused."), { clusters }, "shop");
   expect(said("HANDSHAKE_NOT_ALLOWED")).toMatch(
-    /certain names .*Make sure that to_billing@10\.0\.0\.5 is allowed/,
+    /certain names .*Make sure that the node accepts to_billing@10\.0\.0\.5/,
   );
   expect(said("EPMD_UNREACHABLE")).toBe("Refused. (EPMD_UNREACHABLE)");
 });
