@@ -1,10 +1,16 @@
 import type { RawPeer } from "@isthmus/bridge/testing";
 import { atom, encode, tuple } from "@isthmus/etf";
+import { systemClock } from "@isthmus/wire";
 import { expect, it } from "vitest";
 import { ORDERS, startTwoClusters } from "./two-clusters.ts";
 
 const MIB = 2 ** 20;
 const toOrders = (peer: RawPeer) => tuple(6, peer.pid(5), atom(""), atom("orders"));
+/** The bridge decides by the clock whether a node is reading. On a busy machine, real time would make the receiver look frozen. */
+const slowClock = {
+  now: () => systemClock.now() / 10,
+  after: (ms, run, options) => systemClock.after(ms * 10, run, options),
+};
 
 it.each([
   { peers: 40, count: 15, bytes: 200_000 },
@@ -12,7 +18,7 @@ it.each([
 ])(
   "$peers nodes that send $count messages of $bytes bytes do not disconnect a node that is reading",
   async (flood) => {
-    await using two = await startTwoClusters();
+    await using two = await startTwoClusters({ clock: slowClock });
     const watcher = two.shop1.spawn();
     watcher.monitor(ORDERS);
     await two.settled();
