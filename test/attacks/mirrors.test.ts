@@ -77,7 +77,7 @@ eachArena({ "OTP 25": mirrored(25), "OTP 27": mirrored(27), "OTP 29": mirrored(2
 
   it("keeps its name: no node can take it", async () => {
     await mirror();
-    await expect(arena().raw({ name: "b1@127.0.0.1" })).rejects.toThrow("denied");
+    await expect(arena().raw({ name: "b1@127.0.0.1" })).rejects.toThrow("not_allowed");
     expect(await arena().attacker.eval(`gen_server:call({orders, ${B1}}, {add, 1, 2})`)).toBe("3");
   });
 
