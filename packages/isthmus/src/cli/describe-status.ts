@@ -51,7 +51,7 @@ function describeCluster(cluster: ClusterStatus): string[] {
     `cluster ${id}`,
     `  node        ${node}, ${place}`,
     `  connected   ${listed(connected.map(describePeer))}`,
-    `  forwarded   ${counted(forwarded, "signal")}, ${undeliverable} undeliverable; knows ${counted(identities, "remote node")}`,
+    `  forwarded   ${counted(forwarded, "signal")}, ${undeliverable} undeliverable; knows ${counted(identities, "remote node incarnation")}`,
   ];
   for (const { topology, nodes, discoveryError } of topologies) {
     const missing = nodes.filter(({ state }) => state !== "connected");
@@ -96,7 +96,7 @@ function describeTraffic(bridge: BridgeStatus): string[] {
   else
     for (const one of names)
       lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
-  lines.push(`  open        ${relations} links, monitors and requests`);
+  lines.push(`  open        ${relations} (links, monitors and requests)`);
   const trial = policyMode === "log" ? `, ${wouldBeDenied} more forwarded by policy_mode: log` : "";
   lines.push(`  denied      ${denied}${trial}`);
   for (const { rule, mode, allowed, denied: count } of rules)

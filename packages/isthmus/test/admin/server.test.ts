@@ -205,13 +205,13 @@ lease berlin (consul)
 cluster shop
   node        bridge@10.0.0.5, port 9100, registered with epmd
   connected   shop1@10.0.0.11, shop2@10.0.0.12 (hidden)
-  forwarded   1000 signals, 2 undeliverable; knows 3 remote nodes
+  forwarded   1000 signals, 2 undeliverable; knows 3 remote node incarnations
   discovery   hosts failed (DNS_FAILED)
   missing     shop3@10.0.0.13 (EPMD_UNREACHABLE)
 cluster billing
   node        isthmus-shop@north, no port
   connected   none
-  forwarded   7 signals, 0 undeliverable; knows 0 remote nodes
+  forwarded   7 signals, 0 undeliverable; knows 0 remote node incarnations
 trunk to south (shop billing)
   state       suspended, wss://south.example/trunk; 512 bytes to send, 0 to deliver
   resumed     4 times, lost once
@@ -223,7 +223,7 @@ between clusters
   route       shop -> billing orders: billing1@h
   route       shop -> billing stock: on no connected node
   route       shop -> billing Billing.Api.* (weight 9): billing1@h, billing2@h (starting)
-  open        12 links, monitors and requests
+  open        12 (links, monitors and requests)
   denied      5, 6 more forwarded by policy_mode: log
   routes[0]: 9 allowed, 0 denied
   groups      shop sees {room,*} (pg) of billing: 2 groups, 11 members, 1 left out
