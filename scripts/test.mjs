@@ -31,12 +31,9 @@ await main(async () => {
   await ensureInstalled();
   const peers = { ...(unitOnly ? {} : await ensurePeers()), ...selection() };
   const problems = await check();
-  const report = await runVitest(peers, problems);
-  if (all && vitestArgs.length === 0) {
-    const smoke = join(root, "scripts", "pack-smoke.mjs");
-    const { status } = await run(process.execPath, [smoke, ...(nightly ? ["--nightly"] : [])], { cwd: root });
-    if (status !== 0) problems.push("the packed packages");
-  }
+  // The full check starts with the unit tests on one core, which leaves a core for the packed packages.
+  const packed = all && vitestArgs.length === 0 ? tryPackedPackages(problems) : undefined;
+  const [report] = await Promise.all([runVitest(peers, problems), packed]);
 
   for (const name of report.skipped) console.log(`skipped: ${name}`);
   if (report.passed + report.failed.length === 0) problems.push("vitest: no test ran");
@@ -73,6 +70,12 @@ async function check() {
   if (!(await quietStep("Types in examples and tests", process.execPath, types, options)))
     problems.push("types in examples and tests");
   return problems;
+}
+
+async function tryPackedPackages(problems) {
+  const smoke = join(root, "scripts", "pack-smoke.mjs");
+  const { status } = await run(process.execPath, [smoke, ...(nightly ? ["--nightly"] : [])], { cwd: root });
+  if (status !== 0) problems.push("the packed packages");
 }
 
 /** Runs the tests. In the full check, failed test files that use real nodes are retried once, without the others. */
