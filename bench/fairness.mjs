@@ -2,8 +2,9 @@
 // a bridge, or through two bridges and a trunk. The table shows the slowest call and the number of failed calls.
 // "BEAM blocked" is the slowest call on a separate connection, which shows that the service's own VM was unresponsive.
 // --details adds the 99th percentile, the bridge's memory, the number of broken links and monitors, and the number of new atoms.
+// Give --checkout twice to compare two built checkouts.
 //
-//   node bench/fairness.mjs [--checkout DIR] [--ways plain,bridge,trunk] [--only "is frozen,floods"] [--seconds 15] [--rounds 1] [--details]
+//   node bench/fairness.mjs [--checkout DIR]... [--ways plain,bridge,trunk] [--only "is frozen,floods"] [--seconds 15] [--rounds 1] [--details]
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -27,14 +28,16 @@ const { values } = parseArgs({
   strict: false,
   options: {
     details: { type: "boolean" },
-    checkout: { type: "string", default: fileURLToPath(new URL("..", import.meta.url)) },
+    checkout: { type: "string", multiple: true, default: [fileURLToPath(new URL("..", import.meta.url))] },
     ways: { type: "string", default: "plain,bridge,trunk" },
     only: { type: "string", default: ["nothing", ...Object.keys(MISBEHAVIOURS)].join() },
     seconds: { type: "string", default: "15" },
     rounds: { type: "string", default: "1" },
   },
 });
-const ways = values.ways.split(",");
+const columns = values.ways
+  .split(",")
+  .flatMap((way) => values.checkout.map((checkout) => ({ way, checkout })));
 const ebin = mkdtempSync(join(tmpdir(), "isthmus-fairness-"));
 const TITLES = { plain: "one cluster, no bridge", bridge: "a bridge", trunk: "two bridges and a trunk" };
 const ROWS = {
@@ -62,30 +65,37 @@ try {
   ]);
   const rows = [];
   for (const what of values.only.split(",")) {
-    const row = [];
-    for (const way of ways) {
-      const rounds = [];
-      for (let i = 0; i < Number(values.rounds); i++) rounds.push(await measure(way, what));
-      const failed = rounds.reduce((sum, round) => sum + round.failed, 0);
-      const slowest = rounds.some(({ alive }) => !alive)
-        ? "the BEAM crashes"
-        : spread(rounds.map((round) => round.slowest));
-      const halt = Math.max(...rounds.map((round) => round.halt));
-      const still = way !== "plain" && halt > HALT_MS ? ` (BEAM blocked for ${digits(halt)})` : "";
-      row.push(`${slowest}${still}${failed === 0 ? "" : `, ${failed} failed`}`);
-      if (values.details)
-        row.push(...rounds[0].details.map((_, i) => spread(rounds.map(({ details }) => details[i]))));
-    }
-    rows.push([ROWS[what] ?? what, ...row]);
+    const results = new Map(columns.map((column) => [column, []]));
+    // The order alternates, because a run inherits the state of the machine's memory from the run before it.
+    for (let i = 0; i < Number(values.rounds); i++)
+      for (const column of i % 2 === 0 ? columns : columns.toReversed())
+        results.get(column).push(await measure(column, what));
+    rows.push([ROWS[what] ?? what, ...columns.flatMap((column) => cells(column, results.get(column)))]);
   }
-  const heads = ways.flatMap((way) => [TITLES[way], ...(values.details ? DETAILS : [])]);
+  const heads = columns.flatMap(({ way, checkout }) => [
+    values.checkout.length > 1 ? `${TITLES[way]} (${checkout})` : TITLES[way],
+    ...(values.details ? DETAILS : []),
+  ]);
   console.log(`${table(["slowest call, ms", ...heads], rows)}\n\n${method(values.rounds)}`);
 } finally {
   rmSync(ebin, { recursive: true, force: true });
 }
 
-async function measure(way, what) {
-  const dist = (name) => pathToFileURL(resolve(values.checkout, `packages/${name}/dist/index.js`)).href;
+function cells({ way }, rounds) {
+  const failed = rounds.reduce((sum, round) => sum + round.failed, 0);
+  const slowest = rounds.some(({ alive }) => !alive)
+    ? "the BEAM crashes"
+    : spread(rounds.map((round) => round.slowest));
+  const halt = Math.max(...rounds.map((round) => round.halt));
+  const still = way !== "plain" && halt > HALT_MS ? ` (BEAM blocked for ${digits(halt)})` : "";
+  const details = values.details
+    ? DETAILS.map((_, i) => spread(rounds.map((round) => round.details[i])))
+    : [];
+  return [`${slowest}${still}${failed === 0 ? "" : `, ${failed} failed`}`, ...details];
+}
+
+async function measure({ way, checkout }, what) {
+  const dist = (name) => pathToFileURL(resolve(checkout, `packages/${name}/dist/index.js`)).href;
   const scene = await Scene.start({
     way,
     erl: "erl",
