@@ -11,7 +11,7 @@ import { Unconfirmed } from "./flow/unconfirmed.ts";
 import type { NameBudget } from "./name-budget.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
 import { MissingProcesses } from "./relations/missing-processes.ts";
-import type { ClusterLink, ClusterMonitor, PendingSpawn } from "./relations/records.ts";
+import type { ClusterLink, ClusterMonitor, PendingSpawn, QueuedExit } from "./relations/records.ts";
 import type { NameMonitor } from "./targets/registered-name.ts";
 
 /**
@@ -35,6 +35,8 @@ export class ConnectionState {
    * Monitors, links and `rex` calls from this node's processes that are still queued. The key comes from `relationKey`.
    */
   readonly waiting = new Map<string, Delivery>();
+  /** The DOWNs and exits that are queued for this node. Their links and monitors are no longer recorded. */
+  readonly queuedExits = new Set<QueuedExit>();
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
   readonly unlinking = new Map<string, number | bigint>();
   /** Monitors of exported names on this node, by the `referenceNumbers` of their references. */

@@ -70,7 +70,7 @@ export class Forwarder {
     const isStalled = queue?.isStalled === true || stalls(progress);
     const isFull =
       isStalled && (queue?.isDropping === true || !waitingBudget.accepts(source, signal.size + TASK_BYTES));
-    if (queue !== undefined) queue.isDropping = isFull;
+    queue?.setDropping(isFull);
     if (!isFull) return false;
     const limit = this.#context.limits.maxWaitingBytes;
     const error = bridgeError(

@@ -54,6 +54,7 @@ import type { RouterContext } from "./context.ts";
 import { Delivery, OPERATIONS_OF } from "./delivery.ts";
 import { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
+import type { Sender } from "./flow/signal-queue.ts";
 import { Forwarder } from "./forwarder.ts";
 import { forwardToGroup, type GroupMessage } from "./group-message.ts";
 import { NameBudget } from "./name-budget.ts";
@@ -250,8 +251,10 @@ export class Router extends BridgedCluster implements SignalRouter {
     const state = own && this.#context.states.get(own);
     // If a monitor watches a name at another site, we do not know which node has the name. Assume that it is the
     // mirrored node.
-    const isMirrored = (connection: Connection, process: Pid | Atom): boolean =>
-      connection.peer === node && (!cluster.isRemote || process instanceof Atom || process.creation === word);
+    const isMirrored = (connection: Connection, process: Sender): boolean =>
+      connection.peer === node &&
+      (!cluster.isRemote || !(process instanceof Pid) || process.creation === word);
+    for (const exit of state?.queuedExits ?? []) exit.isAfterLoss ||= isMirrored(exit.source, exit.sender);
     for (const monitor of state?.watching.values() ?? [])
       if (isMirrored(monitor.target, monitor.to)) this.#monitors.end(monitor, NOCONNECTION);
     for (const link of state?.links.values() ?? [])

@@ -94,8 +94,6 @@ export type Confirmation = () => Wait | undefined;
 
 /** The signals waiting to go from one node to another. A queue exists only while it is not empty. */
 export class SignalQueue {
-  /** Set when a signal has been dropped because the queue is full. Cleared when the queue makes progress again. */
-  isDropping = false;
   /**
    * The sender and receiver pairs for which this queue already holds a task that reports a dropped message (see
    * `relations/gaps.ts`).
@@ -114,6 +112,7 @@ export class SignalQueue {
   #next: Entry | undefined;
   #stalls = 0;
   #isScheduled = false;
+  #isDropping = false;
 
   constructor(limits: QueueLimits, onEmpty: () => void) {
     this.#limits = limits;
@@ -123,6 +122,17 @@ export class SignalQueue {
   /** Whether a task is waiting for a connection or an answer, which may never come. */
   get isStalled(): boolean {
     return this.#stalls > 0;
+  }
+
+  /** Whether the last signal was dropped because the queue is full. */
+  get isDropping(): boolean {
+    return this.#isDropping;
+  }
+
+  setDropping(isDropping: boolean): void {
+    // The queue may have accepted links and monitors after the reports that it holds, so new drops need new reports.
+    if (isDropping && !this.#isDropping) this.gaps.clear();
+    this.#isDropping = isDropping;
   }
 
   /** Whether a new signal of this sender has to wait. */

@@ -8,7 +8,8 @@ import { type Copying, copyBody } from "../flow/copy-body.ts";
 import type { Hop } from "../flow/egress.ts";
 import { notify } from "../flow/notices.ts";
 import type { Progress } from "../flow/signal-queue.ts";
-import { REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
+import { NOCONNECTION, REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
+import type { QueuedExit } from "./records.ts";
 
 /**
  * An exit reason up to this size is queued even when the queue is full. That is safe because the number of links and
@@ -18,7 +19,8 @@ export const SMALL_REASON_BYTES = 1024;
 
 /**
  * Forwards a DOWN or an exit, in order, by calling `send` with a copy of the reason. A denied or malformed reason is
- * replaced by `refused`. If the queue is full, the reason is replaced by `system_limit`.
+ * replaced by `refused`. If the queue is full, the reason is replaced by `system_limit`. If the process's earlier
+ * messages may be lost while the reason is queued, it is replaced by `noconnection`.
  */
 export function forwardReason(
   context: RouterContext,
@@ -32,13 +34,18 @@ export function forwardReason(
     return;
   }
   const copying = { direction, source, signal, body: direction.body, partial: undefined };
+  let queued: QueuedExit | undefined;
   const write = (): Progress => {
-    const reason = copyReason(context, copying, hop);
+    const reason = queued?.isAfterLoss === true ? NOCONNECTION : copyReason(context, copying, hop);
     if (typeof reason === "boolean" || "until" in reason) return reason;
+    if (queued !== undefined) context.states.get(target)?.queuedExits.delete(queued);
     send(reason, reason === REFUSED ? undefined : trustedToken(context, hop, copying.signal));
     return true;
   };
-  if (!notify(context, hop, write, signal.size)) copying.signal = signal.detach();
+  if (notify(context, hop, write, signal.size)) return;
+  copying.signal = signal.detach();
+  queued = { source, sender: hop.sender, isAfterLoss: false };
+  context.states.get(target)?.queuedExits.add(queued);
 }
 
 /**

@@ -3,6 +3,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom, Pid, Reference } from "@isthmus/etf";
 import type { BridgedCluster, Direction } from "../cluster.ts";
+import type { Sender } from "../flow/signal-queue.ts";
 import type { Destination } from "../targets/destination.ts";
 
 /** One of two linked processes, with its connection. */
@@ -66,3 +67,12 @@ export interface ClusterMonitor {
  * the link and monitor flags that the caller asked for.
  */
 export type PendingSpawn = Omit<ClusterMonitor, "address" | "target" | "to"> & { readonly relations: number };
+
+/** A DOWN or an exit that is waiting in a queue. */
+export interface QueuedExit {
+  /** The connection with the node of the process that exited. */
+  readonly source: Connection;
+  readonly sender: Sender;
+  /** Set when the process's earlier messages may have been lost. Its own exit reason would hide that from the receiver. */
+  isAfterLoss: boolean;
+}
