@@ -10,7 +10,6 @@ import { FlowControl } from "./flow/flow-control.ts";
 import { Unconfirmed } from "./flow/unconfirmed.ts";
 import type { NameBudget } from "./name-budget.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
-import { MissingProcesses } from "./relations/missing-processes.ts";
 import type { ClusterLink, ClusterMonitor, PendingSpawn, QueuedExit } from "./relations/records.ts";
 import type { NameMonitor } from "./targets/registered-name.ts";
 
@@ -45,14 +44,12 @@ export class ConnectionState {
   readonly flowControl: FlowControl;
   /** Tracks signals that the node may not have read yet. Used only for a mirror's connection. */
   readonly unconfirmed = new Unconfirmed();
-  readonly missing: MissingProcesses;
   /** The number of links, monitors and spawn requests that this node's processes have made. */
   relations = 0;
 
   /** @param isSite whether the node is the bridge of another site */
   constructor(connection: Connection, budget: NameBudget, clock: Clock, isSite = false) {
     this.budget = budget;
-    this.missing = new MissingProcesses(clock);
     this.flowControl = new FlowControl(connection, this.barriers, clock, isSite);
     this.decodes = { ...targetOf(connection), names: budget.names };
   }

@@ -12,6 +12,7 @@ import type { BridgedCluster, Direction } from "./cluster.ts";
 import type { ConnectionState } from "./connection-state.ts";
 import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
+import type { MissingProcesses } from "./relations/missing-processes.ts";
 import type { ClusterMonitor } from "./relations/records.ts";
 
 /** The interface through which routers report calls to tracing. */
@@ -40,6 +41,7 @@ export interface RouterContext {
   policy: Policy;
   readonly cluster: (id: string) => BridgedCluster;
   readonly states: Map<Connection, ConnectionState>;
+  readonly missing: MissingProcesses;
   limits: BridgeLimits;
   readonly clock: Clock;
 }

@@ -146,7 +146,7 @@ export class FailedSignals {
     }
     const ref = kind === SIGNAL.MONITOR && !(to instanceof Reference) ? referenceIn(signal) : undefined;
     if (ref === undefined && !(kind === SIGNAL.LINK && to instanceof Pid)) return;
-    if (ref !== undefined && reason === NOPROC) this.#context.states.get(source)?.missing.add(ref);
+    if (ref !== undefined && reason === NOPROC) this.#context.missing.add(source, ref);
     this.#inOrder(delivery, reason, () => {
       if (ref === undefined) source.signals.exit(to as Pid, from, reason);
       else source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0);

@@ -203,7 +203,7 @@ export class Forwarder {
   #isAbandoned(delivery: Delivery): boolean {
     const { source, signal, to, isRpc } = delivery;
     if (isRpc || signal.kind !== SIGNAL.SEND || to instanceof Reference) return false;
-    if (!this.#context.states.get(source)?.missing.includes(signal)) return false;
+    if (!this.#context.missing.includes(source, signal)) return false;
     delivery.operation = OPERATION.CALL;
     this.#context.calls.failed(delivery, "noproc");
     return true;

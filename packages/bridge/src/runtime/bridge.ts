@@ -31,6 +31,7 @@ import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import { Pool } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
+import { MissingProcesses } from "../router/relations/missing-processes.ts";
 import { Router } from "../router/router.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
 import { Sites } from "../sites/sites.ts";
@@ -105,6 +106,7 @@ export class Bridge implements AsyncDisposable {
       policy: new Policy(this.#plan, clock),
       cluster: router,
       states: new Map(),
+      missing: new MissingProcesses(clock),
       limits: DEFAULT_BRIDGE_LIMITS,
       clock,
     };

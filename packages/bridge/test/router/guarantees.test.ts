@@ -59,7 +59,10 @@ describe("a message that is dropped at a limit", () => {
   });
 });
 
-it("a request is not delivered after its monitor was told noproc, even if a reload allows it", async () => {
+it.each([
+  ["even if a reload allows it", false],
+  ["even if the caller's node disconnects while the request is queued", true],
+])("a request is not delivered after its monitor was told noproc, %s", async (_, disconnects) => {
   await using two = await startTwoClusters();
   const ledger = two.billing1.spawn({ name: "ledger" });
   const peer = await two.clusters.raw("shop", "raw1");
@@ -67,6 +70,8 @@ it("a request is not delivered after its monitor was told noproc, even if a relo
   peer.send(tuple(MONITOR_P, me, atom("ledger"), refused));
   await peer.next(({ control, body }) => (body ?? control.elements.at(-1)) === atom("noproc"));
   await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "ledger" }] });
+  // The requests now wait until the bridge has connected again.
+  if (disconnects) two.clusters.bridge.node("billing").disconnect(two.billing1.name);
   for (const [ref, request] of [
     [refused, "first"],
     [peer.reference(4, 5, 6), "second"],
@@ -75,6 +80,7 @@ it("a request is not delivered after its monitor was told noproc, even if a relo
       tuple(REG_SEND, me, atom(""), atom("ledger")),
       encode(tuple(atom("$gen_call"), tuple(me, ref), atom(request))),
     );
+  if (disconnects) peer.close();
   expect(await ledger.receive()).toMatchObject({
     elements: [atom("$gen_call"), expect.anything(), atom("second")],
   });

@@ -140,8 +140,7 @@ export class ClusterMonitors {
     if (isMissing) {
       monitor.direction.from.counters.undeliverable++;
       monitor.route?.missing(target);
-      if (!(monitor.address instanceof Pid))
-        this.#context.states.get(monitor.source)?.missing.add(monitor.ref);
+      if (!(monitor.address instanceof Pid)) this.#context.missing.add(monitor.source, monitor.ref);
     }
     this.#forget(monitor);
     return monitor;
