@@ -176,7 +176,7 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     do {
       this.lastIndex = this.lastIndex >= LAST_INDEX ? FIRST_INDEX : this.lastIndex + 1;
     } while (this.lastIndex === taken || this.#byIndex.has(this.lastIndex));
-    const added = this.restore({ ...remote, index: this.lastIndex, range: EMPTY_RANGE.slice() });
+    const added = this.restore({ index: this.lastIndex, range: EMPTY_RANGE.slice(), ...remote });
     added.mentionedBy = by;
     for (const one of by ?? []) this.#mentions.set(one, this.#mentionsOf(one) + 1);
     return added;
@@ -234,7 +234,9 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
   /** Adds an entry with a known index. */
   restore(entry: Omit<RemoteNode<Cluster>, "exportedAs" | "mirrors" | "word">): RemoteNode<Cluster> {
     const { index: word } = entry;
-    const remote: RemoteNode<Cluster> = { ...entry, word, exportedAs: this.#self, mirrors: new Set() };
+    // The spread comes last because V8 is several times slower when properties follow it, and one message can add
+    // thousands of entries.
+    const remote: RemoteNode<Cluster> = { word, exportedAs: this.#self, mirrors: new Set(), ...entry };
     const nodes = this.#byNode.get(remote.cluster) ?? new Map<Atom, Map<number, RemoteNode<Cluster>>>();
     this.#byNode.set(remote.cluster, nodes);
     const creations = nodes.get(remote.node) ?? new Map<number, RemoteNode<Cluster>>();

@@ -184,7 +184,7 @@ export class Peers implements ConnectionSink {
     const address = socket.remoteAddress;
     let claimed: Atom | undefined;
     let assigned: AssignedName | undefined;
-    const ended = new AbortController();
+    let onEnd: (() => void) | undefined;
     try {
       const stream =
         options.tls === undefined
@@ -212,7 +212,7 @@ export class Peers implements ConnectionSink {
           const decision = this.#decide(name);
           if (decision === "not_allowed" || decision === "nok") return decision;
           claimed = internWeakly(name);
-          this.#simultaneous.incomingStarted(claimed, ended.signal);
+          onEnd = this.#simultaneous.incomingStarted(claimed);
           return assigned ?? decision;
         },
         lengthBytes: options.tls === undefined ? 2 : 4,
@@ -240,8 +240,7 @@ export class Peers implements ConnectionSink {
       }
     } finally {
       this.handshaking.delete(socket);
-      if (claimed !== undefined) this.#simultaneous.incomingEnded(claimed, ended.signal);
-      ended.abort();
+      onEnd?.();
     }
   }
 

@@ -68,14 +68,18 @@ export class SimultaneousConnects {
     return simultaneousDecision(this.#options().name, peer);
   }
 
-  /** Records an incoming handshake from `node`. The caller must abort `ended` when the handshake is over. */
-  incomingStarted(node: Atom, ended: AbortSignal): void {
-    this.#incoming.set(node, ended);
-  }
-
-  /** Forgets an incoming handshake, unless a newer handshake from the same node has replaced it. */
-  incomingEnded(node: Atom, ended: AbortSignal): void {
-    if (this.#incoming.get(node) === ended) this.#incoming.delete(node);
+  /**
+   * Records an incoming handshake from `node`.
+   * @returns a function that must be called when the handshake is over
+   */
+  incomingStarted(node: Atom): () => void {
+    const ended = new AbortController();
+    this.#incoming.set(node, ended.signal);
+    return () => {
+      // A newer handshake from the same node may have replaced this one.
+      if (this.#incoming.get(node) === ended.signal) this.#incoming.delete(node);
+      ended.abort();
+    };
   }
 
   /**
