@@ -18,6 +18,9 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
 });
 const [first, last = first] = positionals.map(Number);
+const seeds = positionals[0].includes(",")
+  ? positionals[0].split(",").map(Number)
+  : Array.from({ length: last - first + 1 }, (_, i) => first + i);
 const print = (line: string) => process.stdout.write(`${line}\n`);
 
 simulateTime();
@@ -44,7 +47,7 @@ function report(seed: number, { rule, text, about, step }: Violation): void {
 
 const seedsByRule = new Map<string, number[]>();
 let [failed, signals] = [0, 0];
-for (let seed = first; seed <= last; seed++) {
+for (const seed of seeds) {
   seedRandom(seed);
   world = values.pool ? new PoolWorld() : new World();
   await world.run().catch(crashed);
@@ -68,7 +71,7 @@ for (let seed = first; seed <= last; seed++) {
     print(`${seed} ${createHash("sha256").update(lines.join("\n")).digest("hex")}`);
   }
 }
-for (const [rule, seeds] of seedsByRule)
-  print(`"${rule}": ${seeds.length} seeds, first ${seeds.slice(0, 12).join(" ")}`);
-print(`${last - first + 1} histories, ${signals} signals, ${failed} with a violation`);
+for (const [rule, failing] of seedsByRule)
+  print(`"${rule}": ${failing.length} seeds, first ${failing.slice(0, 12).join(" ")}`);
+print(`${seeds.length} histories, ${signals} signals, ${failed} with a violation`);
 process.exitCode = failed === 0 ? 0 : 1;

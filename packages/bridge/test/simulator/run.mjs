@@ -1,5 +1,6 @@
 // The simulator: runs the real bridge against model nodes in memory, and checks the guarantees in docs/guarantees.md.
 //   node packages/bridge/test/simulator/run.mjs 1 1000        the histories with these seeds
+//   node packages/bridge/test/simulator/run.mjs 12,417        only the listed seeds
 //   node packages/bridge/test/simulator/run.mjs 417 --trace   one history, with everything that happened
 //   node packages/bridge/test/simulator/run.mjs 417 --digest  a hash of its trace, which is the same in every run
 //   node packages/bridge/test/simulator/run.mjs 1 100 --pool  histories of a pool of bridges

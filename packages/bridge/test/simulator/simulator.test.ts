@@ -7,6 +7,8 @@ const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
 /** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
 const BATCH = 10_000;
+/** Seeds that exposed a fault which only one history in many thousands reaches. Changes to the workload make them obsolete. */
+const RARE = [3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>
@@ -30,6 +32,11 @@ it.concurrent.each(batches)(
     expect(summary.test(output), output).toBe(true);
   },
 );
+
+it("histories with rare races keep the guarantees", async () => {
+  const output = await simulate(RARE.join());
+  expect(output).toMatch(new RegExp(`^${RARE.length} histories, [1-9]\\d* signals, 0 with a violation\\n$`));
+});
 
 it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => {
   const output = await simulate(1, Math.ceil(histories / 40), "--pool");
