@@ -33,7 +33,11 @@ const isAllowed = ({ to }: { to: Sent["to"] }): boolean =>
   to instanceof Pid || (to.name?.text === "orders" && to.node.text.startsWith("to_"));
 
 /** Signals from one process to one receiver through one node name arrive at most once, and in order. */
-function* order({ sent }: History) {
+function* order({ sent, faults }: History, { topology }: World) {
+  // A bridge that restarts cannot know what is still in flight on the connections of its old mirrors.
+  const mayBeLate = (earlier: Sent, later: Sent): boolean =>
+    topology.mirrorOf(earlier.from.process.node.name) !== undefined &&
+    faults.some(({ kind, step }) => kind === "bridge" && earlier.step < step && step < later.step);
   const last = new Map<string, { id: number; step: number }>();
   for (const { id, from, connection, arrivals } of sent)
     for (const { by, step } of arrivals) {
@@ -42,7 +46,11 @@ function* order({ sent }: History) {
       const before = last.get(key);
       if (before?.id === id) yield violation("at most once", `#${id} arrived twice`, step, from, by);
       // The exit signals of one process have no order among themselves.
-      else if (before?.step > step && sent[before.id].kind !== "exit")
+      else if (
+        before?.step > step &&
+        sent[before.id].kind !== "exit" &&
+        !mayBeLate(sent[before.id], sent[id])
+      )
         yield violation("order", `#${id} overtook #${before.id}`, before.step, from, by);
       if (!(before?.step > step)) last.set(key, { id, step });
     }
