@@ -136,7 +136,7 @@ export class MirrorEntry {
       // Delay the signals only until the node is connected to the bridge. That connection starts the node's mirror, and
       // the mirror keeps delaying the signals until it is running.
       const remote = to.direction(from).translator.export(to, peer, peerCreation);
-      from.map.settle(remote, untilStarted(clock, remote, reconnect(to, peer)));
+      from.map.settle(remote, untilStarted(clock, remote, reconnect(to, peer, peerCreation)));
     } catch (error) {
       // A limit was reached. Ignore the error here, because the node's first signal will hit the same limit and report
       // it.
@@ -397,8 +397,11 @@ export class MirrorEntry {
  * Connects to a node that has just started. We may still have a connection to its previous incarnation. Sending a
  * barrier on that connection makes the stale connection fail at once, instead of at the next missed tick.
  */
-async function reconnect(cluster: Router, node: Atom): Promise<unknown> {
-  const stale = cluster.node.connection(node);
-  if (stale !== undefined) await cluster.confirmed(stale);
-  return new Promise((resolve) => cluster.node.whenConnected(node, resolve));
+async function reconnect(cluster: Router, node: Atom, creation: number): Promise<void> {
+  // Try twice, because the first attempt may be a dial that was already in progress before the node restarted.
+  for (let attempt = 0; attempt < 2 && cluster.creationOf(node) !== creation; attempt++) {
+    const stale = cluster.node.connection(node);
+    if (stale !== undefined) await cluster.confirmed(stale);
+    await new Promise((resolve) => cluster.node.whenConnected(node, resolve));
+  }
 }

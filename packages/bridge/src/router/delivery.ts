@@ -69,8 +69,8 @@ export class Delivery {
   /** The signal's position in the order in which its cluster's signals were queued, or 0 if it was never queued. */
   queued = 0;
   /**
-   * Set if this is a queued link request whose sender has exited in the meantime. It is called once the link is
-   * recorded.
+   * Set if this is a queued link request whose sender has exited or disconnected in the meantime. It is called once
+   * the link is recorded.
    */
   onLinked: ((link: ClusterLink) => void) | undefined;
 

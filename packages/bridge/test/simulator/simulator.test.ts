@@ -8,7 +8,7 @@ const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
 /** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
 const BATCH = 10_000;
 /** Seeds that exposed a fault which only one history in many thousands reaches. Changes to the workload make them obsolete. */
-const RARE = [3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602];
+const RARE = [3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602, 89_423, 90_903];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>

@@ -1,5 +1,5 @@
 import type { Connection } from "@isthmus/core";
-import type { Signal } from "@isthmus/core/channel";
+import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, type Pid, Reference } from "@isthmus/etf";
 import { OPERATION } from "../../policy/operation.ts";
 import type { Direction } from "../cluster.ts";
@@ -53,7 +53,7 @@ export class ClusterLinks {
         known.isMutual = true;
         this.#unwatch(known);
       }
-      this.#endAfterWaiting(known, delivery);
+      delivery.onLinked?.(known);
       return;
     }
     checkRelationLimit(this.#context, direction.from, source);
@@ -64,18 +64,7 @@ export class ClusterLinks {
     const link = this.add(first, second, isMutual);
     if (isMutual) target.signals.link(ownThere, second.own);
     else this.#watch(link);
-    this.#endAfterWaiting(link, delivery);
-  }
-
-  /** Handles a link whose process exited or whose node disconnected while the link was queued. */
-  #endAfterWaiting(link: ClusterLink, { source, signal, direction, receiverNode, onLinked }: Delivery): void {
-    onLinked?.(link);
-    if (source.closeReason === undefined) return;
-    const step = (): boolean => {
-      this.#lose(link);
-      return true;
-    };
-    direction.queues.append(receiverNode, { source, sender: signal.from, bytes: 0, step });
+    delivery.onLinked?.(link);
   }
 
   /** Records a link, replacing any earlier link between the same processes. */
@@ -134,15 +123,21 @@ export class ClusterLinks {
     if (direction.queues.isFull(source, receiverNode, signal.size))
       signal.bodyEnd = Math.min(signal.bodyEnd, signal.bodyStart + SMALL_REASON_BYTES);
     const exit = signal.detach();
+    this.#endAfter(waiting, exit.size, (link) => this.#exit(link, source, exit));
+  }
+
+  /** Queues a task behind a queued link request. If the request leads to a link, the task ends that link. */
+  #endAfter(waiting: Delivery, bytes: number, end: (link: ClusterLink) => void): void {
+    const { source, signal, direction, receiverNode } = waiting;
     let made: ClusterLink | undefined;
     waiting.onLinked = (link) => {
       made = link;
     };
     const step = (): boolean => {
-      if (made?.hasEnded === false) this.#exit(made, source, exit);
+      if (made?.hasEnded === false) end(made);
       return true;
     };
-    direction.queues.append(receiverNode, { source, sender: exit.from, bytes: exit.size, step });
+    direction.queues.append(receiverNode, { source, sender: signal.from, bytes, step });
   }
 
   /** Handles the DOWN of the monitor that implements a one-way link. */
@@ -152,12 +147,16 @@ export class ClusterLinks {
   }
 
   /** Ends all links of a closed connection with `noconnection`. */
-  lost(connection: Connection, { links }: ConnectionState): void {
+  lost(connection: Connection, { links, waiting }: ConnectionState): void {
     const remaining = (link: ClusterLink): [Direction, Connection] => {
       const { direction, target } = hopTo(link, otherEnd(link, connection));
       return [direction, target];
     };
     endAll(this.#context, connection, links.values(), remaining, (link) => this.#lose(link));
+    // The node may reconnect and make the same link again, so the end of a queued link must take its place in the queue now.
+    for (const request of waiting.values())
+      if (request.signal.kind === SIGNAL.LINK && request.onLinked === undefined)
+        this.#endAfter(request, 0, (link) => this.#lose(link));
   }
 
   /** Ends a link even though both processes may be alive, and sends an exit signal to each linked process. */
