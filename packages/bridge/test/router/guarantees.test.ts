@@ -70,8 +70,7 @@ it.each([
   peer.send(tuple(MONITOR_P, me, atom("ledger"), refused));
   await peer.next(({ control, body }) => (body ?? control.elements.at(-1)) === atom("noproc"));
   await two.clusters.bridge.reload({ routes: [ROUTE, { ...ROUTE, name: "ledger" }] });
-  // The requests now wait until the bridge has connected again.
-  if (disconnects) two.clusters.bridge.node("billing").disconnect(two.billing1.name);
+  const release = two.holdBilling();
   for (const [ref, request] of [
     [refused, "first"],
     [peer.reference(4, 5, 6), "second"],
@@ -80,7 +79,11 @@ it.each([
       tuple(REG_SEND, me, atom(""), atom("ledger")),
       encode(tuple(atom("$gen_call"), tuple(me, ref), atom(request))),
     );
-  if (disconnects) peer.close();
+  if (disconnects) {
+    peer.close();
+    await expect.poll(() => two.clusters.bridge.node("shop").connection(atom(peer.name))).toBeUndefined();
+  }
+  release();
   expect(await ledger.receive()).toMatchObject({
     elements: [atom("$gen_call"), expect.anything(), atom("second")],
   });

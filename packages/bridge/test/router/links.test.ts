@@ -1,7 +1,7 @@
 import type { HiddenNode, Process } from "@isthmus/core";
 import { atom, encode, equals, type Pid, parseTerm, type Tuple, tuple } from "@isthmus/etf";
-import { describe, expect, it, vi } from "vitest";
-import { BRIDGE, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import { describe, expect, it } from "vitest";
+import { BRIDGE, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const MAY_EXIT = {
   action: "allow",
@@ -152,27 +152,43 @@ it("a link that is made after a reconnection outlives the end of earlier ones", 
   expect(reasons).toEqual([atom("noconnection"), atom("gone")]);
 });
 
-it("a link that is made after a reconnection outlives the same link that was still queued", async () => {
-  await using two = await startTwoClusters();
-  const { near, far, farHere } = await pair(two, true);
-  const toBilling = two.clusters.bridge.node("billing");
-  // Signals to billing1 stay queued until the bridge's dial is allowed to go on.
-  const dial = toBilling.whenConnected.bind(toBilling);
-  const held = vi.spyOn(toBilling, "whenConnected").mockImplementation(() => undefined);
-  toBilling.disconnect(two.billing1.name);
-  near.link(farHere);
-  await expect.poll(() => held.mock.calls.length).toBeGreaterThan(0);
-  two.shop1.disconnect(BRIDGE);
-  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("noconnection")));
-  near.link(farHere);
-  // The bridge answers a call without a route by itself, after it has read the link.
-  await failure(two.shop1.call({ name: "nobody", node: BRIDGE }, 0));
-  for (const call of held.mock.calls) dial(...call);
-  held.mockRestore();
-  await two.settled();
-  expect(two.relations).toBe(1);
-  far.exit(atom("gone"));
-  expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
+describe("a link that is still queued when its node reconnects", () => {
+  /** Queues a link from `near` to `far`, and reconnects the shop's node. */
+  async function staleLink(two: TwoClusters) {
+    const processes = await pair(two, true);
+    const { near, farHere } = processes;
+    const release = two.holdBilling();
+    near.link(farHere);
+    await two.read();
+    two.shop1.disconnect(BRIDGE);
+    expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("noconnection")));
+    await two.read();
+    return { ...processes, release };
+  }
+
+  it("does not end the same link from the new connection", async () => {
+    await using two = await startTwoClusters();
+    const { near, far, farHere, release } = await staleLink(two);
+    near.link(farHere);
+    await two.read();
+    release();
+    await two.settled();
+    expect(two.relations).toBe(1);
+    far.exit(atom("gone"));
+    expect(await exitOf(near)).toEqual(tuple(atom("EXIT"), farHere, atom("gone")));
+  });
+
+  it("does not disable a link that the other process has made since", async () => {
+    await using two = await startTwoClusters();
+    const { near, far, nearThere, release } = await staleLink(two);
+    far.link(nearThere);
+    await expect.poll(() => two.relations).toBe(1);
+    release();
+    await two.settled();
+    near.exit(atom("gone"));
+    await expect.poll(() => two.relations).toBe(0);
+    expect(await exitOf(far)).toEqual(tuple(atom("EXIT"), nearThere, atom("gone")));
+  });
 });
 
 describe("without a rule, a link cannot kill a process:", () => {

@@ -1,6 +1,7 @@
 import { startTestClusters, type TestClusters, type TestClustersOptions } from "@isthmus/bridge/testing";
 import type { Down, HiddenNode, Process, ProcessAddress } from "@isthmus/core";
 import { atom, type Term } from "@isthmus/etf";
+import { vi } from "vitest";
 
 /** The bridge's node name, in every cluster. */
 export const BRIDGE = "bridge@isthmus";
@@ -41,6 +42,26 @@ export class TwoClusters implements AsyncDisposable {
    */
   async settled(node = this.shop1): Promise<void> {
     await node.call(ORDERS, 0);
+  }
+
+  /**
+   * Disconnects billing1, and keeps the bridge from dialing it, so that signals to billing1 stay queued.
+   * @returns a function that lets the bridge dial again
+   */
+  holdBilling(): () => void {
+    const node = this.clusters.bridge.node("billing");
+    const held = vi.spyOn(node, "whenConnected").mockImplementation(() => undefined);
+    node.disconnect(this.billing1.name);
+    return () => {
+      const calls = [...held.mock.calls];
+      held.mockRestore();
+      for (const call of calls) node.whenConnected(...call);
+    };
+  }
+
+  /** Resolves when the bridge has read everything from shop1. The bridge answers a call without a route by itself. */
+  async read(): Promise<void> {
+    await failure(this.shop1.call({ name: "nobody", node: BRIDGE }, 0));
   }
 
   /** Counts the bridge's records of links, monitors and calls. */

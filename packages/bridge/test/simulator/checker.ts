@@ -43,14 +43,11 @@ function* order({ sent, faults }: History, { topology }: World) {
     for (const { by, step } of arrivals) {
       if (by === undefined) continue;
       const key = `${from.label} ${by.label} ${connection.peer}`;
-      const before = last.get(key);
+      const previous = last.get(key);
+      const before = previous && mayBeLate(sent[previous.id], sent[id]) ? undefined : previous;
       if (before?.id === id) yield violation("at most once", `#${id} arrived twice`, step, from, by);
       // The exit signals of one process have no order among themselves.
-      else if (
-        before?.step > step &&
-        sent[before.id].kind !== "exit" &&
-        !mayBeLate(sent[before.id], sent[id])
-      )
+      else if (before?.step > step && sent[before.id].kind !== "exit")
         yield violation("order", `#${id} overtook #${before.id}`, before.step, from, by);
       if (!(before?.step > step)) last.set(key, { id, step });
     }

@@ -7,8 +7,13 @@ const program = fileURLToPath(new URL("run.mjs", import.meta.url));
 const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
 /** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
 const BATCH = 10_000;
-/** Seeds that exposed a fault which only one history in many thousands reaches. Changes to the workload make them obsolete. */
-const RARE = [3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602, 89_423, 90_903];
+/**
+ * Seeds that once exposed a rare bug. A change to the workload or to the bridge's timing gives a seed a different history, so these
+ * only add to the nightly run and do not replace it.
+ */
+const RARE = [
+  3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602, 89_423, 90_903,
+];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>

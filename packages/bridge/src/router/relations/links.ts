@@ -50,6 +50,9 @@ export class ClusterLinks {
       here?.links.get(key) ?? this.#context.states.get(target)?.links.get(linkKey(to as Pid, ownThere));
     if (known !== undefined) {
       if (known.first.cluster !== direction.from) {
+        // The node dropped its side of this request when it disconnected, so the request must not change a link that
+        // the other process has made over the node's new connection.
+        if (here === undefined && known.second.connection !== source) return;
         known.isMutual = true;
         this.#unwatch(known);
       }
