@@ -8,6 +8,10 @@ export const BRIDGE_ERRORS = {
       "A cluster has sent pids from more nodes than `maxIdentities` allows. Each restart of a node counts as another node.",
     cure: "Look for a node that sends pids with made-up node names, or raise `maxIdentities`.",
   },
+  MESSAGE_LIMIT: {
+    meaning: "A message is larger than `maxMessageBytes`.",
+    cure: "Send the data in smaller parts, or raise `maxMessageBytes`.",
+  },
   NAME_LIMIT: {
     meaning:
       "One cluster has sent too many new atoms or functions to a node of another cluster. They are limited because a BEAM never frees them.",

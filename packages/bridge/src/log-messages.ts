@@ -88,7 +88,7 @@ export const BRIDGE_LOG = {
   "signal denied": {
     meaning:
       "The bridge denied a signal. The `rule` field names the rule that denied it. If there is no such field, see `reason`, or check that a route exports the receiver's name.",
-    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`.",
+    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`. If `reason` names a limit, raise that limit or send less.",
   },
   "signal would be allowed": {
     meaning: "A rule with `mode: log` matches the signal and would allow it. The signal was still denied.",

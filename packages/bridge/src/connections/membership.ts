@@ -17,6 +17,7 @@ import {
 } from "@isthmus/strategies";
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
+import { readLimit } from "../router/message-limit.ts";
 import type { Router } from "../router/router.ts";
 import { ClusterMembers } from "./cluster-members.ts";
 import { type EpmdUse, useEmbeddedEpmd } from "./embedded-epmd.ts";
@@ -55,9 +56,10 @@ const ANSWER_MS = 10_000;
 
 /** The limits of a bridge's connections. A message that is too large is refused, and the connection stays up. */
 export function connectionLimits(maxMessageBytes: number, room?: FragmentRoom): Partial<ConnectionLimits> {
+  const limit = readLimit(maxMessageBytes);
   return {
-    fragments: { maxFragmentBytes: maxMessageBytes, ...(room === undefined ? {} : { room }) },
-    maxFrameBytes: maxMessageBytes,
+    fragments: { maxFragmentBytes: limit, ...(room === undefined ? {} : { room }) },
+    maxFrameBytes: limit,
     oversized: "skip",
     maxBacklogBytes: MAX_BACKLOG_BYTES,
   };

@@ -16,6 +16,7 @@ import { SignalQueues } from "./flow/signal-queue.ts";
 import { WaitingBudget } from "./flow/waiting-budget.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
+import { readLimit } from "./message-limit.ts";
 import type { HealthContext } from "./targets/health-context.ts";
 import { NodeHealth } from "./targets/node-health.ts";
 
@@ -76,7 +77,7 @@ export class BridgedCluster implements ClusterNames {
     this.map = map;
     this.#common = common;
     this.health = new NodeHealth(this, common);
-    this.fragments = new FragmentRoom(common.limits.maxMessageBytes * 2);
+    this.fragments = new FragmentRoom(readLimit(common.limits.maxMessageBytes) * 2);
     this.waitingBudget = new WaitingBudget(common);
   }
 
@@ -192,7 +193,7 @@ export class BridgedCluster implements ClusterNames {
   protected reconfigure(): void {
     const { policy, limits } = this.#common;
     this.map.limit = limits.maxIdentities;
-    this.fragments.maxBytes = limits.maxMessageBytes * 2;
+    this.fragments.maxBytes = readLimit(limits.maxMessageBytes) * 2;
     for (const remote of this.map.entries) remote.sealed = !this.trusts(remote.cluster);
     this.map.version++;
     for (const one of this.#directions.values()) one.policy = policy.direction(this.id, one.to.id);

@@ -8,6 +8,7 @@ import type { BridgedCluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import type { Delivery } from "./delivery.ts";
 import { notify } from "./flow/notices.ts";
+import { exceedsLimit } from "./message-limit.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
 import type { Gaps } from "./relations/gaps.ts";
@@ -102,16 +103,16 @@ export class FailedSignals {
   }
 
   /**
-   * Denies a signal that was not read in full. Either its body, trace label or spawn options exceeded a limit, or other
+   * Denies a signal that is too large to forward. Either its body, trace label or spawn options exceeded a limit, or other
    * incoming messages had used up the available memory.
    */
   denyOversized(delivery: Delivery): void {
-    const { bodyStart, bodyEnd, missingBytes, refusal } = delivery.signal;
+    const { refusal } = delivery.signal;
     if (refusal !== undefined) {
       this.denyAfter(refusal, delivery);
       return;
     }
-    const isOversized = bodyEnd - bodyStart + missingBytes > this.#context.limits.maxMessageBytes;
+    const isOversized = exceedsLimit(delivery.signal, this.#context.limits);
     // The last argument is a metric label, so its wording must not change.
     if (isOversized) this.log(delivery, "larger than max_message_bytes", "longer than max_message_bytes");
     else this.log(delivery, "too many large messages are arriving at once", "too many long messages at once");

@@ -15,6 +15,7 @@ import type { FailedSignals } from "./failed-signals.ts";
 import { copyBody } from "./flow/copy-body.ts";
 import { confirmEarlier, egressOf, type Hop, markWritten } from "./flow/egress.ts";
 import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
+import { isOversized } from "./message-limit.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
 import { trustedToken } from "./relations/exit-reason.ts";
 import type { ClusterLinks } from "./relations/links.ts";
@@ -50,7 +51,7 @@ export class Forwarder {
   /** Forwards a signal that has just arrived. The caller may reuse `delivery` as soon as this returns. */
   forward(delivery: Delivery): void {
     const { source, signal, queue } = delivery;
-    if (signal.missingBytes > 0) {
+    if (isOversized(signal, this.#context.limits)) {
       this.#parts.failed.denyOversized(delivery);
       return;
     }

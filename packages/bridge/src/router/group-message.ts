@@ -11,6 +11,7 @@ import { egressOf } from "./flow/egress.ts";
 import { waitForBacklog } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
 import type { Forwarder } from "./forwarder.ts";
+import { isOversized } from "./message-limit.ts";
 
 /** The fixed cost of one copy, expressed in bytes. It is added to the message size. */
 const COPY_BYTES = 1024;
@@ -44,7 +45,7 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
   for (const [node, members] of message.members) {
     const delivery = new Delivery(direction.from).start(source, signal, undefined);
     Object.assign(delivery, { direction, node, decided, to: members[0] });
-    if (signal.missingBytes > 0) {
+    if (isOversized(signal, context.limits)) {
       forwarder.forward(delivery);
       continue;
     }

@@ -2,7 +2,7 @@
 import { type Down, startPg } from "@isthmus/core";
 import { atom, encode, type Pid, type Term, tuple } from "@isthmus/etf";
 import { describe, expect, it } from "vitest";
-import { BRIDGE, down, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
+import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const LIMIT = 100_000;
 const SYSTEM_LIMIT = atom("system_limit");
@@ -56,6 +56,29 @@ describe("a message that is dropped at a limit", () => {
     expect(await far.receive()).toBe(atom("later"));
     await two.settled();
     expect([near.mailboxSize, two.relations]).toEqual([0, 1]);
+  });
+});
+
+describe.each([1024, 65_536])("with max_message_bytes at %i, which is less than a fragment", (limit) => {
+  it.each([limit + 500, 66_000, 300_000])(
+    "a call of %i bytes fails, and its node stays connected",
+    async (size) => {
+      await using two = await startTwoClusters({ limits: { maxMessageBytes: limit } });
+      const connection = two.shop1.connection(atom(BRIDGE));
+      expect(await failure(two.shop1.call(ORDERS, Buffer.alloc(size)))).toBe(SYSTEM_LIMIT);
+      expect(await two.shop1.call(ORDERS, Buffer.alloc(limit - 500))).toHaveLength(limit - 500);
+      expect(two.shop1.connection(atom(BRIDGE))).toBe(connection);
+      expect(two.clusters.denied).toMatchObject([{ reason: "larger than max_message_bytes" }]);
+    },
+  );
+
+  it("a larger exit reason is refused", async () => {
+    await using two = await startTwoClusters({ limits: { maxMessageBytes: limit } });
+    const { near, far, farHere } = await pair(two);
+    const fired = down(near, farHere);
+    await two.settled();
+    far.exit(tuple(atom("shutdown"), Buffer.alloc(limit + 500)));
+    expect((await fired).reason).toBe(atom("refused"));
   });
 });
 

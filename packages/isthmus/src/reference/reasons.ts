@@ -26,7 +26,7 @@ export const REASONS = {
   },
   system_limit: {
     meaning: "The signal exceeds one of the bridge's limits.",
-    cure: "Find the error code in the bridge's log, and run `isthmus explain CODE`.",
+    cure: "Look for `signal denied` in the bridge's log. Its `reason` or `rule` says which limit was reached.",
   },
   "Invalid challenge reply": {
     meaning: "The two nodes have different cookies. Isthmus reports this as `HANDSHAKE_COOKIE_REJECTED`.",

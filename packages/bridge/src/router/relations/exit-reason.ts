@@ -1,5 +1,6 @@
 import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
 import { isIsthmusError } from "@isthmus/wire";
+import { bridgeError } from "../../errors.ts";
 import { keepKindOfCrash } from "../../policy/crash-reason.ts";
 import { OPERATION } from "../../policy/operation.ts";
 import { contentReason } from "../../traffic/audit.ts";
@@ -8,6 +9,7 @@ import { type Copying, copyBody } from "../flow/copy-body.ts";
 import type { Hop } from "../flow/egress.ts";
 import { notify } from "../flow/notices.ts";
 import type { Progress } from "../flow/signal-queue.ts";
+import { exceedsLimit } from "../message-limit.ts";
 import { NOCONNECTION, REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
 import type { QueuedExit } from "./records.ts";
 
@@ -76,6 +78,8 @@ function copyReason(
   const { audit } = context;
   let reason: string;
   try {
+    if (exceedsLimit(copying.signal, context.limits))
+      throw bridgeError("MESSAGE_LIMIT", "The exit reason or result is larger than max_message_bytes.");
     const progress = copyBody(context, copying, target);
     if (progress !== true) return progress;
     const { body } = copying;
