@@ -13,6 +13,7 @@ import {
   type Scalar,
 } from "yaml";
 import { type Certificates, makeCertificates } from "../../../../test/interop/certificates.ts";
+import { isNightly } from "../../../../test/support/nightly.ts";
 import { describeConfig } from "../../src/cli/describe.ts";
 import { exitStatus } from "../../src/cli/exit-status.ts";
 import { parseConfig } from "../../src/config/config.ts";
@@ -186,7 +187,8 @@ describe("a complete file", () => {
     { timeout: 600_000 },
     async (command, yaml) => {
       const text = json(yaml);
-      const changes = placesIn(text, numbers(1)).flatMap(({ start, end, others }) =>
+      const places = placesIn(text, numbers(1)).filter((_, i) => isNightly || i % 4 === 0);
+      const changes = places.flatMap(({ start, end, others }) =>
         others.map((other) => text.slice(0, start) + other + text.slice(end)),
       );
       let taken = 0;
@@ -200,7 +202,7 @@ describe("a complete file", () => {
     const text = json(yaml);
     const random = numbers(2);
     const places = placesIn(text, random);
-    for (let i = 0; i < 1000; ) {
+    for (let i = 0; i < (isNightly ? 1000 : 200); ) {
       const [one, other] = [0, 1].map(() => places[random(places.length)]!).sort((a, b) => a.start - b.start);
       if (one!.end > other!.start) continue;
       const [first, second] = [one!, other!].map(({ others }) => others[random(others.length)]!);
