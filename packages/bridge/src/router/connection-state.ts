@@ -34,7 +34,10 @@ export class ConnectionState {
    * Monitors, links and `rex` calls from this node's processes that are still queued. The key comes from `relationKey`.
    */
   readonly waiting = new Map<string, Delivery>();
-  /** The DOWNs and exits that are queued for this node. Their links and monitors are no longer recorded. */
+  /**
+   * The DOWNs and exits that are queued for this node. Their monitors and links have already been removed, so this is
+   * how `Router.mirrorLost` finds them and changes their reason to `noconnection`.
+   */
   readonly queuedExits = new Set<QueuedExit>();
   /** Ids of unlinks that this node has not acknowledged, by `linkKey`. */
   readonly unlinking = new Map<string, number | bigint>();

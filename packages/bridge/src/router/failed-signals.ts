@@ -112,11 +112,11 @@ export class FailedSignals {
       this.denyAfter(refusal, delivery);
       return;
     }
-    const isOversized = exceedsLimit(delivery.signal, this.#context.limits);
+    const isTooLarge = exceedsLimit(delivery.signal, this.#context.limits);
     // The last argument is a metric label, so its wording must not change.
-    if (isOversized) this.log(delivery, "larger than max_message_bytes", "longer than max_message_bytes");
+    if (isTooLarge) this.log(delivery, "larger than max_message_bytes", "longer than max_message_bytes");
     else this.log(delivery, "too many large messages are arriving at once", "too many long messages at once");
-    this.#overLimit(delivery, isOversized ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
+    this.#overLimit(delivery, isTooLarge ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
   }
 
   #overLimit(delivery: Delivery, code: string): void {

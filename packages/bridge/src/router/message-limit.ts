@@ -5,7 +5,10 @@ import type { Signal } from "@isthmus/core/channel";
 import { SIZES } from "@isthmus/core/internal";
 import type { BridgeLimits } from "../plan/options.ts";
 
-/** The size up to which a connection reads a message in full. A whole fragment with its header must always fit. */
+/**
+ * The size limit to give to connections. It is at least two fragments, even if `maxMessageBytes` is lower, because a
+ * connection closes when a single fragment and its header exceed the limit.
+ */
 export function readLimit(maxMessageBytes: number): number {
   return Math.max(maxMessageBytes, 2 * SIZES.fragmentBytes);
 }

@@ -130,7 +130,8 @@ export class SignalQueue {
   }
 
   setDropping(isDropping: boolean): void {
-    // The queue may have accepted links and monitors after the reports that it holds, so new drops need new reports.
+    // `gaps` keeps us from reporting the same dropped pair twice. A report does not end the links and monitors that were
+    // queued after it, so each new period of dropping must make its own reports.
     if (isDropping && !this.#isDropping) this.gaps.clear();
     this.#isDropping = isDropping;
   }

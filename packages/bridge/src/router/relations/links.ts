@@ -129,7 +129,10 @@ export class ClusterLinks {
     this.#endAfter(waiting, exit.size, (link) => this.#exit(link, source, exit));
   }
 
-  /** Queues a task behind a queued link request. If the request leads to a link, the task ends that link. */
+  /**
+   * Ends a link whose request is still queued. `end` is called after the request has been forwarded, and is not called
+   * if the request was denied or cancelled.
+   */
   #endAfter(waiting: Delivery, bytes: number, end: (link: ClusterLink) => void): void {
     const { source, signal, direction, receiverNode } = waiting;
     let made: ClusterLink | undefined;
@@ -156,7 +159,8 @@ export class ClusterLinks {
       return [direction, target];
     };
     endAll(this.#context, connection, links.values(), remaining, (link) => this.#lose(link));
-    // The node may reconnect and make the same link again, so the end of a queued link must take its place in the queue now.
+    // Links that are still queued must end too. Queue that now, so that it happens before the node can reconnect and make
+    // the same link again.
     for (const request of waiting.values())
       if (request.signal.kind === SIGNAL.LINK && request.onLinked === undefined)
         this.#endAfter(request, 0, (link) => this.#lose(link));

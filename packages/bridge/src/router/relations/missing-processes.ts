@@ -22,7 +22,10 @@ const MAX_REMEMBERED = 10_000;
  */
 export class MissingProcesses {
   readonly #clock: Clock;
-  /** A request may still be queued after its connection has closed, so this cannot be part of the `ConnectionState`. */
+  /**
+   * The monitors of each connection. They are not in `ConnectionState`, because that is deleted when the connection
+   * closes, and a request may still be queued then.
+   */
   readonly #bySource = new WeakMap<Connection, { readonly monitors: Set<string>; readonly lastAt: number }>();
 
   constructor(clock: Clock) {

@@ -73,6 +73,9 @@ export interface QueuedExit {
   /** The connection with the node of the process that exited. */
   readonly source: Connection;
   readonly sender: Sender;
-  /** Set when the process's earlier messages may have been lost. Its own exit reason would hide that from the receiver. */
+  /**
+   * Set when the process's earlier messages may have been lost. The receiver then gets `noconnection`, because the real
+   * exit reason would suggest that every message had arrived.
+   */
   isAfterLoss: boolean;
 }
