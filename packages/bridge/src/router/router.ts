@@ -80,6 +80,8 @@ export class Router extends BridgedCluster implements SignalRouter {
   /** If this cluster is at another site, the nodes that we have announced to that site. */
   readonly announced = new AnnouncedNodes();
   readonly routes: Routes;
+  /** Sees each resolved signal before it is forwarded, and returns false to drop it. It is set only for a person's laptop. */
+  witness: ((delivery: Delivery) => boolean) | undefined;
   readonly #context: RouterContext;
   readonly #monitors: ClusterMonitors;
   readonly #links: ClusterLinks;
@@ -138,7 +140,7 @@ export class Router extends BridgedCluster implements SignalRouter {
       if (this.isRemote) this.announced.resolve(delivery);
       const resolved = this.#resolver.resolve(delivery);
       if (resolved === "ours") return this.#routeToOwnNode(delivery);
-      if (resolved === "found") this.#forwarder.forward(delivery);
+      if (resolved === "found" && this.witness?.(delivery) !== false) this.#forwarder.forward(delivery);
     } catch (error) {
       this.#failed.denyAfter(error, delivery);
     }
