@@ -33,6 +33,8 @@ export interface ArenaOptions {
   readonly policy?: readonly PolicyRule[];
   /** Names that the target exports besides `orders` and `sink`; patterns are allowed. */
   readonly names?: readonly string[];
+  /** Functions that the target exports. */
+  readonly functions?: readonly string[];
   /** Through two bridges. */
   readonly trunk?: boolean;
   readonly bridge?: Partial<BridgeOptions>;
@@ -96,6 +98,16 @@ export const EVERYWHERE: Readonly<Record<string, ArenaOptions>> = {
   "through a trunk": { trunk: true },
 };
 
+/** The oldest and the newest release, each with one bridge and with two sites. */
+export function oldAndNew(options: ArenaOptions): Readonly<Record<string, ArenaOptions>> {
+  return {
+    "OTP 25": { ...options, otp: 25 },
+    "OTP 29": { ...options, otp: 29 },
+    "OTP 25, two sites": { ...options, otp: 25, trunk: true },
+    "OTP 29, two sites": { ...options, otp: 29, trunk: true },
+  };
+}
+
 /**
  * What attackers can do with pids, on both sides: `P` is one that was handed out, `Change` makes one with other numbers,
  * `Twin` one of the same node with the number `Id`. `Fate` is `alive`, or the reason of `DOWN`.
@@ -134,7 +146,10 @@ export async function startArena(options: ArenaOptions = {}): Promise<Arena> {
     for (const beam of [attacker, target]) {
       await beam.eval(`{Canary, _} = isthmus_probe:watch(${SINK}), ${TOOLS}`);
     }
-    const states = await Promise.all([attacker.eval(STATE), target.eval(STATE)]);
+    // `orders` has just answered, and may still be running.
+    const states = (await Promise.all([attacker.eval(STATE), target.eval(STATE)])).map((state) =>
+      state.replace("{status,running}", "{status,waiting}"),
+    );
     let peers = 0;
     const refused = (): number => bridges.reduce((sum, bridge) => sum + bridge.status().denied, 0);
     return {
@@ -182,12 +197,29 @@ interface Started {
   readonly bridges: readonly Bridge[];
 }
 
+/** The routes of a bridge that has the clusters `own`. */
+function routesOf(
+  { names = [], functions = [] }: ArenaOptions,
+  [attacker, target]: readonly [string, string],
+  own: readonly string[],
+): RouteOptions[] {
+  const route = (from: string, to: string) => ({
+    from,
+    to,
+    ...(own.includes(to) && { nodes: [`${to}1@127.0.0.1`] }),
+  });
+  return [
+    ...["orders", "sink", ...names].flatMap((name) => [
+      { ...route(attacker, target), name },
+      { ...route(target, attacker), name },
+    ]),
+    ...functions.map((one) => ({ ...route(attacker, target), function: one })),
+  ] as RouteOptions[];
+}
+
 async function oneBridge(ends: Ends, options: ArenaOptions, logger: Logger): Promise<Started> {
-  const { otp = 27, otpTarget = otp, policy = [], names = [] } = options;
-  const routes: RouteOptions[] = ["orders", "sink", ...names].flatMap((name) => [
-    { from: "a", to: "b", name, nodes: ["b1@127.0.0.1"] },
-    { from: "b", to: "a", name, nodes: ["a1@127.0.0.1"] },
-  ]);
+  const { otp = 27, otpTarget = otp, policy = [] } = options;
+  const routes = routesOf(options, ["a", "b"], ["a", "b"]);
   const bridge = { logger, policy, ...options.bridge };
   const clusters = ends.add(await startTwoClusters({ otpA: otp, otpB: otpTarget, routes, bridge }), (one) =>
     one.stop(),
@@ -200,9 +232,12 @@ async function oneBridge(ends: Ends, options: ArenaOptions, logger: Logger): Pro
 
 async function twoSites(ends: Ends, options: ArenaOptions, logger: Logger): Promise<Started> {
   const { otp = 27, otpTarget = otp, policy = [] } = options;
-  const side = { policy, ...options.bridge };
+  const side = (own: string) => ({
+    ...{ policy, routes: routesOf(options, ["shop", "billing"], [own]) },
+    ...options.bridge,
+  });
   const two = await startTwoBridges(ends, {
-    ...{ otpShop: otp, otpBilling: otpTarget, logger, north: side, south: side },
+    ...{ otpShop: otp, otpBilling: otpTarget, logger, north: side("shop"), south: side("billing") },
   });
   return { attacker: two.shop.beam, target: two.billing.beam, bridges: [two.north, two.south] };
 }

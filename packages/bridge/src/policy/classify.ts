@@ -5,6 +5,7 @@
  */
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import type { TermCopier } from "@isthmus/etf/raw";
+import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 import { OPERATION } from "./operation.ts";
 
@@ -21,6 +22,8 @@ const ANY = 0;
 const FUN = 1;
 /** The request's name is followed by an optional pid and then `Module, Function, Arguments`. */
 const CALL = 2;
+/** The request's name is followed by the name of one of OTP's own processes, alone or as `{Name, Node}`. */
+const RESERVED = 3;
 
 /**
  * Requests that make the servers of OTP 25 to 29 and Elixir run functions, start or stop processes, or list all their processes.
@@ -48,6 +51,8 @@ const REQUESTS: readonly (readonly [names: string, elements: number, wrapper: nu
   // rex
   ["call block_call cast", 5, GEN | PLAIN, CALL],
   ["sbcast", 3, PLAIN, ANY],
+  // Applications have `send` requests of their own, so this one counts only if it would be relayed to one of OTP's processes.
+  ["send", 3, PLAIN, RESERVED],
   // peer
   ["call cast", 4, GEN, CALL],
   // net_kernel, pool_master
@@ -178,6 +183,7 @@ function runsFunction(wrapper: number): boolean {
     if (request.elements !== elements || (request.wrapper & wrapper) === 0) continue;
     if (request.next === ANY) return true;
     term.skip();
+    if (request.next === RESERVED) return term.tuple() <= 2 && RESERVED_NAMES.has(term.atom?.text ?? "");
     if (request.next === CALL) return (term.tag === TAG.PID ? term.skip() : term).hasCall();
     return term.tag === TAG.FUN || term.tag === TAG.EXPORT || (term.tuple() === 3 && term.hasCall());
   }

@@ -9,8 +9,10 @@ import { Barriers } from "./flow/barriers.ts";
 import { FlowControl } from "./flow/flow-control.ts";
 import { Unconfirmed } from "./flow/unconfirmed.ts";
 import type { NameBudget } from "./name-budget.ts";
+import { OwnMonitors } from "./own-monitors.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
 import type { ClusterLink, ClusterMonitor, PendingSpawn, QueuedExit } from "./relations/records.ts";
+import { SystemProcesses } from "./system-processes.ts";
 import type { NameMonitor } from "./targets/registered-name.ts";
 
 /**
@@ -43,6 +45,8 @@ export class ConnectionState {
   readonly unlinking = new Map<string, number | bigint>();
   /** Monitors of exported names on this node, by the `referenceNumbers` of their references. */
   readonly names = new Map<string, NameMonitor>();
+  readonly ownMonitors: OwnMonitors;
+  readonly system: SystemProcesses;
   readonly barriers = new Barriers();
   readonly flowControl: FlowControl;
   /** Tracks signals that the node may not have read yet. Used only for a mirror's connection. */
@@ -53,6 +57,8 @@ export class ConnectionState {
   /** @param isSite whether the node is the bridge of another site */
   constructor(connection: Connection, budget: NameBudget, clock: Clock, isSite = false) {
     this.budget = budget;
+    this.ownMonitors = new OwnMonitors(connection);
+    this.system = new SystemProcesses(connection, this.ownMonitors, clock);
     this.flowControl = new FlowControl(connection, this.barriers, clock, isSite);
     this.decodes = { ...targetOf(connection), names: budget.names };
   }

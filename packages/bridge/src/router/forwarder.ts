@@ -89,6 +89,8 @@ export class Forwarder {
       const progress = this.#connect(delivery);
       const { target } = delivery;
       if (progress !== true || target === undefined) return progress;
+      const known = this.#learnSystem(delivery, target);
+      if (known !== true) return known;
       const copied = copyBody(this.#context, delivery, target);
       if (copied !== true) return copied;
       if (this.#authorize(delivery) && !this.#isAbandoned(delivery)) this.#forward(delivery, target);
@@ -163,6 +165,17 @@ export class Forwarder {
     if (connection !== undefined || queue === undefined) return;
     const failed = this.#failedDials.get(queue) ?? new Map<HiddenNode, number>();
     this.#failedDials.set(queue, failed.set(egress, this.#lastQueued));
+  }
+
+  /** Makes a signal wait if it depends on OTP's own processes on the receiver's node, and those are not known yet. */
+  #learnSystem({ signal, direction, isRpc }: Delivery, target: Connection): Progress {
+    if (direction.policy.trusted || !isRpc || signal.kind !== SIGNAL.SEND) return true;
+    const { system, flowControl } = required(
+      this.#context.states.get(target),
+      "the state of an open connection",
+    );
+    const until = system.learn(direction.to, undefined);
+    return until === undefined || { reason: flowControl.isDraining ? "backlog" : "node", until };
   }
 
   /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */

@@ -191,11 +191,11 @@ export class Router extends BridgedCluster implements SignalRouter {
         else if (monitor !== undefined) this.#monitors.down(monitor, signal);
         else if (from === BARRIER) this.#context.states.get(source)?.barriers.down();
         else if (this.#context.states.get(source)?.nameEnded(source, referenceIn(signal)) !== true)
-          return !this.#isOurs(to);
+          return this.#endsOwnMonitor(source, signal) || !this.#isOurs(to);
         return true;
       }
       case SIGNAL.SPAWN_REPLY:
-        return this.#rpc.reply(source, signal) || !this.#isOurs(to);
+        return this.#rpc.reply(source, signal) || this.#endsOwnMonitor(source, signal) || !this.#isOurs(to);
       case SIGNAL.UNLINK:
         if (this.#isOurs(to)) return false;
         this.#links.unlink(source, signal);
@@ -208,6 +208,10 @@ export class Router extends BridgedCluster implements SignalRouter {
       default:
         return !this.#isOurs(to);
     }
+  }
+
+  #endsOwnMonitor(source: Connection, signal: Signal): boolean {
+    return this.#context.states.get(source)?.ownMonitors.handle(signal) === true;
   }
 
   #isOurs(to: Signal["to"]): boolean {
@@ -236,6 +240,7 @@ export class Router extends BridgedCluster implements SignalRouter {
     if (state === undefined) return;
     states.delete(connection);
     state.barriers.lost();
+    state.ownMonitors.lost();
     this.#links.lost(connection, state);
     this.#monitors.lost(connection, state);
     this.#rpc.lost(connection, state);

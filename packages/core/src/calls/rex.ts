@@ -1,5 +1,6 @@
 import { Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
-import { EXIT } from "../process/atoms.ts";
+import { EXIT, NORMAL } from "../process/atoms.ts";
+import type { LocalProcess } from "../process/local-process.ts";
 import type { Runtime } from "../process/runtime.ts";
 import type { Exposed, Outcome } from "./exposed.ts";
 import { callerOf, isCast, reply } from "./gen-messages.ts";
@@ -27,10 +28,24 @@ interface RexRequest {
 /** Starts `rex`, the server behind OTP's `rpc` module. It runs exposed functions for callers that do not use `erpc`. */
 export function startRex(runtime: Runtime, exposed: Exposed): void {
   const { context, outbound, registry } = runtime;
-  const run = (job: RexRequest, answer: (value: Term) => void): void => {
+  // As on a BEAM, the answer comes from a process of its own. A caller behind a bridge must not learn the pid of `rex`,
+  // which relays messages to any name.
+  const run = (job: RexRequest, answer: (sender: LocalProcess, value: Term) => void): void => {
+    let worker: LocalProcess;
+    try {
+      worker = runtime.spawn({ onMessage: () => undefined });
+    } catch (error) {
+      context.logger.warn({ from: REX.text, error }, "spawn request refused");
+      return;
+    }
+    const finish = (outcome: Outcome): void => {
+      if (!worker.alive) return;
+      answerSafely(replyOf(outcome), (value) => answer(worker, value));
+      worker.end(NORMAL);
+    };
     const outcome = exposed.run(job.module, job.name, job.args);
-    if (outcome instanceof Promise) void outcome.then((late) => server.alive && answer(replyOf(late)));
-    else answer(replyOf(outcome));
+    if (outcome instanceof Promise) void outcome.then(finish);
+    else finish(outcome);
   };
   const server = runtime.spawn({
     trapExit: true,
@@ -46,7 +61,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
     if (from !== undefined) {
       const job = jobOf((message as Tuple).elements[2] as Term, CALL, BLOCK_CALL);
       if (job === undefined) return false;
-      run(job, (value) => answerSafely(value, (sent) => reply(server, outbound, from, sent)));
+      run(job, (worker, value) => reply(worker, outbound, from, value));
       return true;
     }
     if (isCast(message)) {
@@ -63,7 +78,7 @@ export function startRex(runtime: Runtime, exposed: Exposed): void {
   const plain = (from: Pid, request: Term): boolean => {
     const job = jobOf(request, CALL, CALL);
     if (job !== undefined) {
-      run(job, (value) => answerSafely(value, (sent) => server.send(from, tuple(REX, sent))));
+      run(job, (worker, value) => worker.send(from, tuple(REX, value)));
       return true;
     }
     if (request === FEATURES_REQUEST) {

@@ -21,6 +21,7 @@ import type { ClusterMonitors } from "../relations/monitors.ts";
 import type { PendingSpawn } from "../relations/records.ts";
 import { referenceIn, required } from "../required.ts";
 import { peekCall } from "./peek-call.ts";
+import { EVALUATE, withRexRequest } from "./rex-request.ts";
 import type { Routes } from "./routes.ts";
 
 export const REX: Atom = atom("rex");
@@ -282,16 +283,31 @@ export class ForwardedRpc {
   }
 
   #callRex(delivery: Delivery, target: Connection): void {
-    const { signal, direction, body, mirrored } = delivery;
+    const { context, monitors } = this.#parts;
+    const { source, signal, direction, body, mirrored } = delivery;
     delivery.to = mirrored?.names?.of(REX) ?? REX;
     const { leaderAt } = required(readCall(delivery), "the function of an allowed call");
     const leader = this.#groupLeader(direction, target, undefined);
     body.out.truncate(leaderAt);
     body.out.pid(leader);
     // The caller monitors the bridge's `rex`, so the bridge must monitor the real `rex` on its behalf.
-    this.#parts.monitors.monitor(delivery, target, callerMonitor(signal, OPERATION.CALL));
-    const token = this.#parts.context.calls.token(delivery, target);
-    target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
+    const ref = callerMonitor(signal, OPERATION.CALL);
+    monitors.monitor(delivery, target, ref);
+    const token = context.calls.token(delivery, target);
+    const { system, ownMonitors } = required(context.states.get(target), "the state of an open connection");
+    if (direction.policy.trusted || system.isOtp === false) {
+      target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
+      return;
+    }
+    const refThere = belongsTo(source, ref) ? direction.translator.reference(ref) : undefined;
+    ownMonitors.spawn(
+      { ...EVALUATE, args: () => withRexRequest(body), groupLeader: leader, token },
+      (end) => {
+        // A spawn reply means that the node's process table is full.
+        if (end?.kind === SIGNAL.SPAWN_REPLY && refThere)
+          monitors.failAnswered(target, refThere, SYSTEM_LIMIT);
+      },
+    );
   }
 
   /**
