@@ -69,6 +69,11 @@ export interface BridgeStatus {
   readonly groups: readonly GroupStatus[];
   /** Present only if the bridge is in a pool. */
   readonly pool?: PoolStatus;
+  /** Present only with the option `people`. `problem` says why the record cannot be written. */
+  readonly people?: {
+    readonly attached: readonly { readonly person: string; readonly address: string }[];
+    readonly problem: string | undefined;
+  };
   readonly mirrors: readonly MirrorStatus[];
   /** Connections between clusters that do not go through the bridge. */
   readonly directConnections: readonly DirectConnection[];
