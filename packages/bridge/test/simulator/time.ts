@@ -1,5 +1,7 @@
 // Simulated time. The timers of this process are replaced by one queue of events, so the bridge's own schedulers run unchanged, and
 // a second of simulated time costs only the work that happens in it.
+import { syncBuiltinESMExports } from "node:module";
+import timers from "node:timers";
 import { random } from "./random.ts";
 
 const realImmediate = setImmediate;
@@ -93,6 +95,9 @@ export function simulateTime(): void {
     clearTimeout: cancel,
     clearImmediate: cancel,
   });
+  // The scheduler imports `setImmediate` from node:timers, so that an application's fake timers do not stop it.
+  timers.setImmediate = globalThis.setImmediate;
+  syncBuiltinESMExports();
   performance.now = () => {
     if (slowness > 0 && isWorking && random.chance(slowness)) now += 2.1;
     return now;
