@@ -18,6 +18,7 @@ import {
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
 import { readLimit } from "../router/message-limit.ts";
+import { OWN_TERMS } from "../router/own-terms.ts";
 import type { Router } from "../router/router.ts";
 import { ClusterMembers } from "./cluster-members.ts";
 import { type EpmdUse, useEmbeddedEpmd } from "./embedded-epmd.ts";
@@ -31,16 +32,11 @@ const LISTED = "hosts";
 /** The name of the topology for nodes found through `nodes()` (see {@link ClusterMembers}). */
 const MEMBERS = "nodes()";
 
-/**
- * Limits for messages to the bridge's own processes. Decoding a larger message would block all other signals. The
- * limits do not apply to `pg` scopes, which decode large messages themselves.
- */
-const MESSAGE = { maxElements: 2 ** 14, maxInflatedBytes: 2 ** 18, checkKeys: false };
 /** Options for all of our nodes. `maxQueuedPerNode` is unlimited because the router limits waiting signals itself. */
 export const COMMON_OPTIONS = {
   flags: BRIDGE_FLAGS,
   // This limit can be low, because other nodes monitor our own processes only during a call.
-  processes: { maxRelationsPerNode: 10_000, terms: MESSAGE },
+  processes: { maxRelationsPerNode: 10_000, terms: OWN_TERMS },
   maxQueuedPerNode: Number.POSITIVE_INFINITY,
 };
 

@@ -9,7 +9,7 @@ import { SHUTDOWN } from "../process/atoms.ts";
 import type { Process } from "../process/process.ts";
 import { groupKey } from "./group-key.ts";
 import { finish, Groups, MemberSource, SourceLimits, type Steps } from "./groups.ts";
-import { readMessage } from "./messages.ts";
+import { readMessage } from "./message-reader.ts";
 import { type CompletePgOptions, completeOptions, type PgOptions } from "./options.ts";
 import { checkOwnNode } from "./own-node.ts";
 import { type PgMonitor, type PgMonitorOptions, PgMonitors } from "./pg-monitor.ts";
@@ -251,8 +251,7 @@ export class PgScope implements Disposable {
 
   *#receive(reader: TermReader): Steps {
     try {
-      const message = yield* readMessage(reader, this.#options.keyOf);
-      if (this.process.alive) yield* this.#peers.receive(message);
+      yield* readMessage(reader, this.#options, this.#peers);
     } catch (error) {
       const { code, message: reason } = error as IsthmusError;
       this.#options.logger.warn({ scope: this.scope, code, reason }, "pg message ignored");

@@ -12,7 +12,8 @@ import {
   SourceLimits,
   type Steps,
 } from "./groups.ts";
-import { allGroups, changed, discover, type KeyedEvent, mergeEvents, type PgMessage } from "./messages.ts";
+import type { PgMessage, PgReceiver } from "./message-reader.ts";
+import { allGroups, changed, discover, type KeyedEvent, mergeEvents } from "./messages.ts";
 import type { CompletePgOptions } from "./options.ts";
 
 /**
@@ -72,7 +73,7 @@ export interface ScopePeersOptions extends CompletePgOptions {
  * Talks to the scope processes of other nodes, to receive their members and announce ours. A BEAM's scope is not told
  * when a hidden node connects, so we contact the scope first. From then on the scope treats us like any other peer.
  */
-export class ScopePeers {
+export class ScopePeers implements PgReceiver {
   readonly #options: ScopePeersOptions;
   readonly #peers = new Map<Atom, Peer>();
   readonly #limits: SourceLimits;
@@ -104,17 +105,24 @@ export class ScopePeers {
     process.send({ name: scope, node }, discover(process.pid, peer?.version ?? 0));
   }
 
+  hasMembers(peer: Pid, key: string): boolean {
+    return this.#known(peer)?.source.groups.has(key) === true;
+  }
+
   *receive(message: PgMessage): Steps {
-    const { groups } = this.#options;
+    const { groups, process } = this.#options;
+    if (!process.alive) return;
     const known = this.#known(message.peer);
     if (message.type === "discover") {
       this.#discovered(message.peer, known, message.version);
     } else if (message.type === "sync") {
       const peer = known ?? this.#add(message.peer);
-      if (peer !== undefined) this.#limited(peer, yield* groups.replace(peer.source, message.groups));
+      if (peer !== undefined)
+        this.#limited(peer, message.refused + (yield* groups.replace(peer.source, message.groups)));
     } else if (message.type === "leave") {
       if (known !== undefined) yield* groups.leave(known.source, message.groups, message.pids);
     } else if (known !== undefined) {
+      this.#limited(known, message.refused);
       for (const [key, { add, remove }] of message.changes) {
         yield* inSteps(add, (pids) => this.#limited(known, groups.add(known.source, key, pids)));
         yield* inSteps(remove, (pids) => groups.remove(known.source, key, pids));

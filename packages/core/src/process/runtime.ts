@@ -340,9 +340,11 @@ export class Runtime implements ProcessHost {
   /** See {@link SpawnOptions.encoded}. */
   #encoded(signal: Signal): Term {
     checkComplete(signal);
+    // A message that arrived in fragments has a buffer of its own, which may be too large to copy.
     const { bytes, bodyStart, bodyEnd, atomRefs } = signal;
+    const body = bytes.subarray(bodyStart, bodyEnd);
     const reader = new TermReader(this.#reader.limits);
-    reader.reset(Buffer.from(bytes.subarray(bodyStart, bodyEnd)), 0, bodyEnd - bodyStart, atomRefs);
+    reader.reset(signal.isGathered ? body : Buffer.from(body), 0, body.length, atomRefs);
     return reader as unknown as Term;
   }
 

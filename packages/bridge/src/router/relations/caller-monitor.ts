@@ -3,12 +3,11 @@ import { atom, ImproperList, Pid, Reference, type Term, TermMap, TermReader, Tup
 import { isIsthmusError } from "@isthmus/wire";
 import { TAG } from "../../policy/canonical-term.ts";
 import { OPERATION } from "../../policy/operation.ts";
+import { OWN_TERMS } from "../own-terms.ts";
 
 const IO_REQUEST = atom("io_request");
 const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
-/** Log events can contain large reports. */
-const MAX_LOG_ELEMENTS = 2 ** 14;
 /**
  * This reader is reused because it can be on the hot path. For a while after a node's monitor has ended with `noproc`,
  * every request from that node is parsed here (see `missing-processes.ts`).
@@ -34,7 +33,7 @@ export function callerMonitor(signal: Signal, operation: number): Reference | un
 
 /** The group leader in a log event: `{log, Level, Report, Meta}` or `{log, Level, Format, Args, Meta}`. */
 export function leaderOfLog(signal: Signal): Pid | undefined {
-  const meta = readTuple(signal, { maxElements: MAX_LOG_ELEMENTS }, (reader, size) => {
+  const meta = readTuple(signal, OWN_TERMS, (reader, size) => {
     if (size < 4 || reader.term() !== LOG) return undefined;
     for (let i = 2; i < size; i++) reader.term();
     return reader.term();

@@ -13,6 +13,7 @@ import { chargeNames, checkRelationLimit, countRelation, type RouterContext } fr
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { FailedSignals } from "../failed-signals.ts";
 import { endAll, notify } from "../flow/notices.ts";
+import { OWN_TERMS } from "../own-terms.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "../reasons.ts";
 import { callerMonitor } from "../relations/caller-monitor.ts";
 import { trustedToken } from "../relations/exit-reason.ts";
@@ -29,7 +30,7 @@ const LINK = atom("link");
 const MONITOR = atom("monitor");
 const LINKED = 1;
 const MONITORED = 2;
-const optionsReader = new TermReader({ maxElements: 1024 });
+const optionsReader = new TermReader({ ...OWN_TERMS, maxElements: 1024 });
 
 /** The other parts of the same router. */
 export interface ForwardedRpcParts {
