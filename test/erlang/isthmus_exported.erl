@@ -1,6 +1,6 @@
 %% Functions for a route to export. Several of them give a pid away, as careless code does.
 -module(isthmus_exported).
--export([whoami/0, echo/1, raise/2, killed/0, linked/0, pids/1, leader/0, print/0, log/0, later/1, wait/0]).
+-export([whoami/0, echo/1, raise/2, killed/0, linked/0, pids/1, leader/0, exit_with/1, traced/1, log/0, later/1, wait/0]).
 
 whoami() -> self().
 
@@ -17,7 +17,13 @@ pids(Names) -> [whereis(Name) || Name <- Names].
 
 leader() -> group_leader().
 
-print() -> io:format("printed~n").
+exit_with(Name) -> exit({timeout, whereis(Name)}).
+
+traced(To) ->
+    seq_trace:set_token(label, whereis(rex)),
+    To ! traced,
+    seq_trace:set_token([]),
+    ok.
 
 log() -> logger:error("logged by ~p", [self()]).
 

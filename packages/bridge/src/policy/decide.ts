@@ -26,7 +26,10 @@ export interface Question {
   /** @default {@link ANY_NODE} */
   readonly toNode?: string | undefined;
   readonly subject: Subject;
-  /** The registered name in `to`, `module:function/arity`, or the name of the group. */
+  /**
+   * The registered name in `to`, `module:function/arity`, or the name of the group. For a pid it is empty, unless the
+   * pid belongs to one of OTP's own processes. It is then that process's name.
+   */
   readonly target: string;
   /** One of `OPERATION`. */
   readonly operation: number;
@@ -57,6 +60,7 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
   const tried: CompiledRule[] = [];
   // A call to a process starts with a monitor, so a rule that denies the monitor also denies the call.
   let needsMonitor = operation === OPERATION.CALL && subject !== "rpc";
+  const isProtected = subject === "pid" && target !== "" && !isOpen(plan, question);
 
   const whyNot = (rule: CompiledRule): string | undefined => {
     const why = mismatch(rule, question, needsMonitor);
@@ -64,6 +68,9 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     if (why !== undefined) return why;
     if (!listMatches(rule.fromNodes, fromNode)) return "other sending nodes";
     if (!listMatches(rule.toNodes, toNode)) return "other receiving nodes";
+    // Any message to one of OTP's own processes may run code, so the rule has to allow that anyway.
+    if (isProtected && rule.allows && operation !== OPERATION.IO && !rule.has(OPERATION.SPAWN))
+      return "not for OTP's own processes";
     if (rule.allows && !rule.has(operation)) {
       needsMonitor = rule.isDryRun;
       return "other operations";
@@ -80,6 +87,18 @@ export function decide(plan: Plan, question: Question, trace?: Passed[]): Verdic
     return why === undefined;
   });
   return { rule, tried };
+}
+
+/**
+ * Whether a signal to the pid of one of OTP's own processes counts like a signal to any other pid. It does if the sender
+ * may do the same to the process by its name. So does the monitor with which an allowed io request starts.
+ */
+function isOpen(plan: Plan, question: Question): boolean {
+  const allows = (other: Partial<Question>): boolean => decide(plan, { ...question, ...other }).rule.allows;
+  // A link cannot be made to a name, and it tells the sender no more than a monitor does.
+  const operation = question.operation === OPERATION.LINK ? OPERATION.MONITOR : question.operation;
+  if (allows({ subject: "name", operation, isAtMirror: true })) return true;
+  return question.operation === OPERATION.MONITOR && allows({ operation: OPERATION.IO });
 }
 
 /** Says why a rule does not match a question, ignoring the rule's conditions on nodes. */

@@ -144,6 +144,7 @@ export class DirectionPolicy {
   readonly #names = new Map<Atom, CachedDecisions>();
   readonly #namesAtMirrors = new Map<Atom, CachedDecisions>();
   readonly #functions = new Map<string, Decision>();
+  readonly #systemPids = new Map<Atom, CachedDecisions>();
   #pids: CachedDecisions | undefined;
   #cached = 0;
 
@@ -171,10 +172,25 @@ export class DirectionPolicy {
     return cached.always ?? this.#atNodes(cached, sender, node);
   }
 
-  /** The decisions about signals from the node `sender` to a pid or alias on `node`. */
-  pid(sender: Atom, node: Atom): Decisions {
+  /**
+   * The decisions about signals from the node `sender` to a pid or alias on `node`.
+   * @param systemName the registered name, if the pid belongs to one of OTP's own processes
+   */
+  pid(sender: Atom, node: Atom, systemName?: Atom): Decisions {
     this.#pids ??= this.#evaluate({ ...this.#between, subject: "pid", target: "" });
-    return this.#pids.always ?? this.#atNodes(this.#pids, sender, node);
+    const cached = systemName === undefined ? this.#pids : this.#systemPid(systemName);
+    return cached.always ?? this.#atNodes(cached, sender, node);
+  }
+
+  #systemPid(name: Atom): CachedDecisions {
+    let cached = this.#systemPids.get(name);
+    if (cached === undefined) {
+      const question = { ...this.#between, subject: "pid", target: name.text } as const;
+      // The answer also depends on the rules about the name, so it is always worked out for each pair of nodes.
+      cached = { question, always: undefined, byNode: new Map() };
+      this.#systemPids.set(name, cached);
+    }
+    return cached;
   }
 
   /** Returns the decision that allows a function on one node, or undefined if the function is denied there. */
@@ -231,7 +247,7 @@ export class DirectionPolicy {
 
   #evictIfFull(): void {
     if (++this.#cached <= MAX_CACHED) return;
-    for (const cache of [this.#names, this.#namesAtMirrors, this.#functions]) cache.clear();
+    for (const cache of [this.#names, this.#namesAtMirrors, this.#systemPids, this.#functions]) cache.clear();
     this.#pids = undefined;
     this.#cached = 1;
   }

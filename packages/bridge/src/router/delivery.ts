@@ -57,6 +57,8 @@ export class Delivery {
   operation = -1;
   /** `module:function/arity` of a request to run a function. */
   mfa: string | undefined;
+  /** If the signal goes to the pid of one of OTP's own processes, that process's registered name. */
+  systemName: Atom | undefined;
   /** Whether the trace token is forwarded. */
   trace = false;
 
@@ -92,6 +94,7 @@ export class Delivery {
     this.hasFailed = false;
     this.operation = -1;
     this.mfa = undefined;
+    this.systemName = undefined;
     this.trace = false;
     return this;
   }
@@ -140,14 +143,15 @@ export class Delivery {
 
   /** The fields for the audit log. */
   describe(): AuditRecord {
-    const { cluster, source, signal, to, operation, node, mfa } = this;
+    const { cluster, source, signal, to, operation, node, mfa, systemName } = this;
+    const process = systemName === undefined ? "a process" : `OTP's process ${systemName.text}`;
     return {
       cluster: cluster.id,
       to: this.resolved?.to.id,
       node: source.peer.text,
       ...(source.localName === cluster.self.text ? {} : { mirror: source.localName }),
       operation: OPERATIONS[operation] ?? signalName(signal.kind),
-      target: mfa ?? (to instanceof Atom ? to.text : `a process of ${(node ?? cluster.self).text}`),
+      target: mfa ?? (to instanceof Atom ? to.text : `${process} of ${(node ?? cluster.self).text}`),
     };
   }
 }

@@ -93,7 +93,7 @@ export class Forwarder {
       if (known !== true) return known;
       const copied = copyBody(this.#context, delivery, target);
       if (copied !== true) return copied;
-      if (this.#authorize(delivery) && !this.#isAbandoned(delivery)) this.#forward(delivery, target);
+      if (this.#authorize(delivery, target) && !this.#isAbandoned(delivery)) this.#forward(delivery, target);
     } catch (error) {
       this.#parts.failed.denyAfter(error, delivery);
     }
@@ -168,18 +168,19 @@ export class Forwarder {
   }
 
   /** Makes a signal wait if it depends on OTP's own processes on the receiver's node, and those are not known yet. */
-  #learnSystem({ signal, direction, isRpc }: Delivery, target: Connection): Progress {
-    if (direction.policy.trusted || !isRpc || signal.kind !== SIGNAL.SEND) return true;
+  #learnSystem({ signal, direction, isRpc, to }: Delivery, target: Connection): Progress {
+    const isRexCall = isRpc && signal.kind === SIGNAL.SEND;
+    if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
     const { system, flowControl } = required(
       this.#context.states.get(target),
       "the state of an open connection",
     );
-    const until = system.learn(direction.to, undefined);
+    const until = system.learn(to instanceof Pid ? to : undefined);
     return until === undefined || { reason: flowControl.isDraining ? "backlog" : "node", until };
   }
 
   /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */
-  #authorize(delivery: Delivery): boolean {
+  #authorize(delivery: Delivery, target: Connection): boolean {
     const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
     const { policy } = direction;
     if (delivery.isRpc) return this.#parts.rpc.authorize(delivery);
@@ -193,10 +194,11 @@ export class Forwarder {
       : isMessage
         ? classify(body.out, to instanceof Reference)
         : required(OPERATIONS_OF[signal.kind], "the signal's operation");
+    delivery.systemName = to instanceof Pid ? this.#context.states.get(target)?.system.nameOf(to) : undefined;
     const decisions =
       to instanceof Atom && !isLog
         ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
-        : policy.pid(source.peer, node);
+        : policy.pid(source.peer, node, delivery.systemName);
     const decision = required(decisions[operation], "the policy decision for the operation");
     delivery.operation = operation;
     delivery.trace = decision.trace;

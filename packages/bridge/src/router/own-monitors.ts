@@ -16,7 +16,8 @@ export interface OwnSpawn {
   readonly arity: number;
   /** Returns the list of arguments. `ref` is the reference of the request. */
   args(ref: Reference): BodySource;
-  readonly groupLeader: Pid;
+  /** Needed only if the function may print something. */
+  readonly groupLeader?: Pid;
   readonly token?: TokenSource;
 }
 
@@ -46,7 +47,15 @@ export class OwnMonitors {
     const words = [++this.#lastNumber % WORD_0, Math.floor(this.#lastNumber / WORD_0), SPAWN_WORD];
     const ref = new Reference(node, localCreation, words);
     const from = new Pid(node, 0, 0, localCreation);
-    signals.spawnRequest(ref, from, request.groupLeader, request, MONITOR, request.args(ref), request.token);
+    signals.spawnRequest(
+      ref,
+      from,
+      request.groupLeader ?? from,
+      request,
+      MONITOR,
+      request.args(ref),
+      request.token,
+    );
     this.#pending.set(referenceNumbers(ref), onEnd);
   }
 

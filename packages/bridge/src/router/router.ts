@@ -229,7 +229,10 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.connected.version++;
     const { states, clock } = this.#context;
     const budget = this.connected.budget(connection);
-    states.set(connection, new ConnectionState(connection, budget, clock, this.isRemote));
+    const state = new ConnectionState(connection, budget, clock, this.isRemote);
+    states.set(connection, state);
+    // There can be many mirrors, so each of them asks only when it needs the answer.
+    if (connection.localName === this.self.text) void state.system.learn();
     this.health.up(connection);
   }
 

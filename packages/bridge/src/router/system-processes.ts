@@ -1,9 +1,9 @@
 // Finds out whether a node runs OTP, and which of its pids belong to OTP's own servers.
 //
-// One call looks up all reserved names. It is made when the first signal needs the answer, so a node that only calls is
-// never asked. Servers such as `timer_server` and those of Mnesia start later, and a BEAM does not report that. But it
-// numbers its processes in ascending order, so a lookup covers every process that is older than the process that made
-// it. A signal to a newer process waits for another lookup.
+// One call looks up all reserved names when the node connects, and signals to its pids wait for the answer. Servers such
+// as `timer_server` and those of Mnesia start later, and a BEAM does not report that. But it numbers its processes in
+// ascending order, so a lookup covers every process that is older than the process that made it. A signal to a newer
+// process waits for another lookup.
 //
 // An application that keeps sending to new processes would then wait all the time. So after a few lookups in a row,
 // there is only one every `LOOKUP_MS`, and the signals in between are judged by the last one.
@@ -15,6 +15,7 @@ import { type Atom, atom, ExportFun, Pid, parseTerm, type Term, Tuple, tuple } f
 import { type Clock, pause } from "@isthmus/wire";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import type { OwnMonitors } from "./own-monitors.ts";
+import { OWN_TERMS } from "./own-terms.ts";
 import { SYSTEM_LIMIT } from "./reasons.ts";
 import { readTuple } from "./relations/caller-monitor.ts";
 
@@ -35,11 +36,6 @@ const LOOKUP: Term = [
     {call, 0, {remote, 0, {atom, 0, lists}, {atom, 0, map}}, [{var, 0, 'Find'}, {var, 0, 'Names'}]}}]`),
   [tuple(atom("Find"), new ExportFun(atom("erlang"), atom("whereis"), 1)), tuple(atom("Names"), NAMES)],
 ];
-
-/** The cluster that a node belongs to. */
-interface Host {
-  readonly ioSink: { readonly pid: Pid };
-}
 
 /** OTP's own processes on the node at the other end of one connection. */
 export class SystemProcesses {
@@ -73,22 +69,22 @@ export class SystemProcesses {
    * @param pid the receiver of a signal, or undefined if only {@link SystemProcesses.isOtp} is needed
    * @returns a promise if the signal must wait. Call this method again once it has resolved.
    */
-  learn(cluster: Host, pid: Pid | undefined): Promise<void> | undefined {
+  learn(pid?: Pid): Promise<void> | undefined {
     if (this.isOtp === false || (this.isOtp === true && pid === undefined)) return undefined;
     const now = this.#clock.now();
     const number = pid === undefined ? -1 : numberOf(pid);
     const mayAsk = this.#busyUntil - now < (BURST - 1) * LOOKUP_MS;
     const waits = this.isOtp === undefined || (number > this.#covered && mayAsk);
-    if (waits || now - this.#askedAt > REFRESH_MS) this.#lookup ??= this.#ask(cluster, number, now);
+    if (waits || now - this.#askedAt > REFRESH_MS) this.#lookup ??= this.#ask(number, now);
     return waits ? this.#lookup : undefined;
   }
 
-  async #ask({ ioSink }: Host, number: number, now: number): Promise<void> {
+  async #ask(number: number, now: number): Promise<void> {
     this.#askedAt = now;
     this.#busyUntil = Math.max(this.#busyUntil, now) + LOOKUP_MS;
     const args = (ref: Term): TermBody => new TermBody().of([ref, atom("erl_eval"), atom("exprs"), LOOKUP]);
     const isAnswered = await new Promise<boolean>((resolve) =>
-      this.#monitors.spawn({ ...EXECUTE_CALL, args, groupLeader: ioSink.pid }, (signal) =>
+      this.#monitors.spawn({ ...EXECUTE_CALL, args }, (signal) =>
         resolve(signal === undefined || this.#read(signal, number)),
       ),
     );
@@ -118,7 +114,7 @@ export class SystemProcesses {
 
 /** Reads the value from `{Ref, return, {value, Value, Bindings}}`, or the reason from `{Ref, error, Reason, Stack}`. */
 function readAnswer(signal: Signal): Term | undefined {
-  return readTuple(signal, { maxElements: 2 * NAMES.length + 64 }, (reader, size) => {
+  return readTuple(signal, OWN_TERMS, (reader, size) => {
     if (size < 3) return undefined;
     reader.skip();
     const [kind, result] = [reader.term(), reader.term()];

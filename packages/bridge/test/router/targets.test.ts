@@ -300,7 +300,8 @@ it("a via name is used only on the node whose own process has it", async () => {
   for (const node of ["billing1", "billing2"])
     t.clusters.node(node).processes.expose({ "registry:whereis_name/1": () => found });
   const via = { ...NAME, name: "{via, registry, key}", as: "orders" };
-  await t.bridge.reload({ routes: [{ ...via, nodes: ["billing1@billing"] }] });
+  // A pattern, because a node that a route has named counts as leaving once no route names it any more.
+  await t.bridge.reload({ routes: [{ ...via, nodes: ["billing1@*"] }] });
   // The local name `orders` on billing1 is not the via name.
   expect(await failure(t.call())).toBe(atom("noproc"));
   await t.bridge.reload({ routes: [via] });
