@@ -10,7 +10,7 @@ import {
 import { trunkError } from "./errors.ts";
 import { type AcceptedLink, AcceptingHandshake } from "./handshake.ts";
 import { trunkLimits } from "./limits.ts";
-import { type CheckedLink, checkLink, type LinkOptions, TrunkLink } from "./link.ts";
+import { type CheckedLink, checkLink, type LinkOptions, type SessionRequest, TrunkLink } from "./link.ts";
 import type { TrunkVersion } from "./protocol.ts";
 import { runHandshake } from "./run-handshake.ts";
 import type { Wire } from "./wire.ts";
@@ -31,10 +31,21 @@ export interface AcceptorOptions {
   readonly clock?: Clock;
   /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
+  /** Called for each handshake that fails after the peer's HELLO. The peer may have made up the names. */
+  readonly onRefused?: (peer: { site: string; link: string; wire: string }, reason: IsthmusError) => void;
 }
 
-interface Accepted extends CheckedLink, AcceptedLink {
+/** Describes a link that a remote site dials. */
+export interface AcceptOptions extends LinkOptions {
+  /** Called once the peer has authenticated. To refuse the peer, throw a `TRUNK_REFUSED` error. @default admits every peer */
+  readonly admit?: (request: SessionRequest) => void;
+  /** @default the acceptor's logger */
+  readonly logger?: Logger;
+}
+
+interface Accepted extends CheckedLink {
   readonly trunk: TrunkLink;
+  readonly admit: AcceptOptions["admit"];
 }
 
 /**
@@ -74,7 +85,7 @@ export class TrunkAcceptor {
    * refused.
    * @throws IsthmusError `TRUNK_OPTIONS_INVALID`
    */
-  accept(options: LinkOptions): TrunkLink {
+  accept(options: AcceptOptions): TrunkLink {
     const checked = checkLink(this.site, options);
     const { peer, link } = checked;
     if (this.#closed || this.#find(peer, link) !== undefined) {
@@ -83,12 +94,8 @@ export class TrunkAcceptor {
         `Cannot accept the link ${JSON.stringify(link)} with site ${peer}. Either that link already exists, or the acceptor is closed.`,
       );
     }
-    const trunk = new TrunkLink(checked, this.#clock, this.#options.logger ?? silentLogger);
-    const accepted: Accepted = {
-      ...checked,
-      trunk,
-      start: (resume, terms) => trunk.start(resume, terms),
-    };
+    const trunk = new TrunkLink(checked, this.#clock, options.logger ?? this.#options.logger ?? silentLogger);
+    const accepted: Accepted = { ...checked, trunk, admit: options.admit };
     this.#accepted.add(accepted);
     trunk.onClosed = () => void this.#accepted.delete(accepted);
     return trunk;
@@ -105,13 +112,29 @@ export class TrunkAcceptor {
     }
     const { versions, handshakeMs } = this.#options;
     const limits = trunkLimits(handshakeMs === undefined ? {} : { handshakeMs });
-    const handshake = new AcceptingHandshake({
+    const admitting = ({ trunk, admit, ...link }: Accepted): AcceptedLink => ({
+      ...link,
+      start: (resume, terms) => {
+        const replace = handshake.peer?.replace === true;
+        admit?.({
+          wire: wire.description,
+          resumes: trunk.resumes(resume),
+          holder: trunk.status().wire,
+          replace,
+        });
+        return trunk.start(resume, terms);
+      },
+    });
+    const handshake: AcceptingHandshake = new AcceptingHandshake({
       site: this.site,
       limits,
-      lookup: (site, link) => ({
-        credentials: (this.#find(site, link) ?? this.#find(site))?.credentials,
-        link: this.#find(site, link),
-      }),
+      lookup: (site, link) => {
+        const accepted = this.#find(site, link);
+        return {
+          credentials: (accepted ?? this.#find(site))?.credentials,
+          link: accepted && admitting(accepted),
+        };
+      },
       certificateNames: wire.certificateNames,
       ...(versions === undefined ? {} : { versions }),
     });
@@ -146,7 +169,9 @@ export class TrunkAcceptor {
     return undefined;
   }
 
-  #failed({ code, message }: IsthmusError, { peer }: AcceptingHandshake, wire: string): void {
+  #failed(reason: IsthmusError, { peer }: AcceptingHandshake, wire: string): void {
+    const { code, message } = reason;
+    if (peer !== undefined) this.#options.onRefused?.({ site: peer.site, link: peer.link, wire }, reason);
     this.refused.set(code, (this.refused.get(code) ?? 0) + 1);
     // The log is rate-limited per address, so leave out the port, which changes with every attempt.
     const address = wire.replace(/^\w+ |:\d+$/g, "");

@@ -106,7 +106,8 @@ export function helloVersions(message: Message): readonly TrunkVersion[] {
 /** @throws IsthmusError `TRUNK_PROTOCOL` */
 export function decodeHello(message: Message): Hello {
   const versions = helloVersions(message);
-  const { site, link, nonce, secret, window, grace, metadata, session, acknowledged } = helloMap(message);
+  const { site, link, nonce, secret, window, grace, metadata, session, acknowledged, replace } =
+    helloMap(message);
   if (
     !isName(site) ||
     !isName(link) ||
@@ -127,6 +128,7 @@ export function decodeHello(message: Message): Hello {
     grace,
     nonce: Buffer.from(nonce),
     metadata: Buffer.from(metadata),
+    ...(replace === true && ({ replace } as const)),
   };
   if (session === undefined) return { ...hello, resume: undefined };
   if (!isBytes(session, SESSION_BYTES) || !isCount(acknowledged))
@@ -183,6 +185,7 @@ const REMOTE_CODES: readonly TrunkErrorCode[] = [
   "TRUNK_PROTOCOL",
   "TRUNK_SESSION_UNKNOWN",
   "TRUNK_REPLACED",
+  "TRUNK_REFUSED",
 ];
 
 /** Encodes the GOODBYE that tells the peer why we are ending the connection. */

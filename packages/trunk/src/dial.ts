@@ -29,6 +29,13 @@ export interface DialOptions extends LinkOptions {
    * the session can resume it.
    */
   readonly open: OpenWire | readonly OpenWire[];
+  /**
+   * Set this if the remote site's name is not known in advance. Any site that knows the secret is then accepted, and
+   * this function gets its name. `peer` is used only in messages.
+   */
+  readonly onPeer?: (site: string) => void;
+  /** Sets `SessionRequest.replace` until the link has connected for the first time. @default false */
+  readonly replace?: boolean;
   /** The delays between connection attempts. @default 200 ms to 10 s */
   readonly backoff?: BackoffOptions;
   readonly logger?: Logger;
@@ -64,6 +71,7 @@ class Dialer {
   readonly #stopped = new AbortController();
   #next = 0;
   #attempt = 0;
+  #hasConnected = false;
   #timer: Timer | undefined;
   #abortHandshake: ReturnType<typeof runHandshake> | undefined;
 
@@ -148,9 +156,11 @@ class Dialer {
   }
 
   #handshake(wire: Wire): void {
-    const { versions } = this.#options;
+    const { versions, onPeer, replace = false } = this.#options;
     const handshake = new DialingHandshake({
       ...this.#checked,
+      onPeer,
+      replace: replace && !this.#hasConnected,
       resume: this.#link.resumption(),
       certificateNames: wire.certificateNames,
       ...(versions === undefined ? {} : { versions }),
@@ -159,6 +169,7 @@ class Dialer {
     this.#abortHandshake = runHandshake(wire, handshake, this.#clock, handshakeMs, {
       established: (established) => {
         this.#attempt = 0;
+        this.#hasConnected = true;
         this.#link.welcomed(established, wire);
       },
       failed: (reason) => this.#failed(reason),

@@ -57,6 +57,10 @@ export const TRUNK_ERRORS = {
     meaning: "The remote site started a new session.",
     cure: "No action is needed. If this keeps happening, two bridges are using the same site name.",
   },
+  TRUNK_REFUSED: {
+    meaning: "The remote site accepted the secret, but does not allow a session now.",
+    cure: "The message says why.",
+  },
   TRUNK_CLOSED: {
     meaning: "One of the sites closed the session.",
     cure: "No action is needed.",

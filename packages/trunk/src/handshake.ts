@@ -67,6 +67,10 @@ export interface Handshake {
 export interface DialingOptions extends Introduction {
   /** The name of the site that we expect to answer. */
   readonly peer: string;
+  /** See `DialOptions.onPeer`. */
+  readonly onPeer?: ((site: string) => void) | undefined;
+  /** See `SessionRequest.replace`. */
+  readonly replace?: boolean;
   readonly link: string;
   readonly credentials: Credentials;
   readonly resume: Resumption | undefined;
@@ -92,6 +96,7 @@ export class DialingHandshake implements Handshake {
       link,
       resume,
       secret: credentials.secret !== undefined,
+      ...(options.replace === true && { replace: true }),
     };
     this.first = encodeHello(this.#hello);
   }
@@ -102,13 +107,13 @@ export class DialingHandshake implements Handshake {
   }
 
   #prove(message: Message, bytes: Buffer): Buffer {
-    const { peer, credentials, certificateNames } = this.#options;
+    const { peer, onPeer, credentials, certificateNames } = this.#options;
     const hello = decodeHello(message);
     const [version] = hello.versions;
     if (hello.versions.length !== 1 || !this.#hello.versions.some(([major]) => major === version![0])) {
       throw malformed("it chose a protocol version that we did not offer");
     }
-    if (hello.site !== peer) {
+    if (hello.site !== peer && (onPeer === undefined || credentials.certificate)) {
       throw trunkError(
         "TRUNK_SITE",
         `Expected site ${peer} at this address, but site ${hello.site} answered. Check the address and the site names.`,
@@ -141,6 +146,7 @@ export class DialingHandshake implements Handshake {
       throw malformed("it resumed a session that we did not ask to resume");
     }
     this.established = { ...state, terms: terms(this.#hello, answer.hello, answer.hello.versions[0]!) };
+    this.#options.onPeer?.(answer.hello.site);
     return encodeMessage(KIND.READY);
   }
 }
@@ -170,7 +176,7 @@ export class AcceptingHandshake implements Handshake {
   readonly first = undefined;
   established: Established | undefined;
   /** The site and link named in the peer's HELLO message. Undefined until that message has arrived. */
-  peer: Pick<Hello, "site" | "link"> | undefined;
+  peer: Pick<Hello, "site" | "link" | "replace"> | undefined;
   readonly #options: AcceptingOptions;
   #exchange: HelloExchange | undefined;
   #pending: Established | undefined;

@@ -3,13 +3,13 @@
  * run` uses a trunk to reach clusters at other sites, and this package lets your own programs do the same.
  * @module @isthmus/trunk
  */
-export { type AcceptorOptions, TrunkAcceptor } from "./acceptor.ts";
+export { type AcceptOptions, type AcceptorOptions, TrunkAcceptor } from "./acceptor.ts";
 export { type CredentialOptions, checkSites, credentials } from "./authentication.ts";
 export { isName } from "./codec.ts";
 export { type DialOptions, dialTrunk, type OpenWire } from "./dial.ts";
 export { TRUNK_ERROR_CODES, type TrunkErrorCode, trunkError } from "./errors.ts";
 export { DEFAULT_TRUNK_LIMITS, type TrunkLimits, trunkLimits } from "./limits.ts";
-export type { LinkOptions, TrunkLink, TrunkState, TrunkStatus } from "./link.ts";
+export type { LinkOptions, SessionRequest, TrunkLink, TrunkState, TrunkStatus } from "./link.ts";
 export type { NatsOptions } from "./nats-client.ts";
 export { type NatsDialerOptions, natsDialer } from "./nats-dialer.ts";
 export { type NatsListener, type NatsListenerOptions, startNatsListener } from "./nats-listener.ts";

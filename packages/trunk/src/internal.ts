@@ -2,6 +2,7 @@
  * Exports for the other Isthmus packages only. They may change in any release.
  * @module @isthmus/trunk/internal
  */
+export { isUnknownAuthority } from "./certificate-advice.ts";
 export { TRUNK_ERRORS } from "./errors.ts";
 export { TRUNK_LOG } from "./log-messages.ts";
 export { natsTarget } from "./nats-target.ts";

@@ -47,6 +47,18 @@ export interface LinkOptions extends CredentialOptions {
   readonly limits?: Partial<TrunkLimits>;
 }
 
+/** What an authenticated peer asks for. */
+export interface SessionRequest {
+  /** Describes the peer's connection. */
+  readonly wire: string;
+  /** Whether the peer continues the current session. Otherwise it starts a new session, which ends the current one. */
+  readonly resumes: boolean;
+  /** Describes the current session's connection. Undefined if there is no session, or if its connection is broken. */
+  readonly holder: string | undefined;
+  /** Whether the peer wants a new session even if the current session is in use. */
+  readonly replace: boolean;
+}
+
 /** A snapshot of a link for status displays. */
 export interface TrunkStatus {
   readonly site: string;
@@ -193,10 +205,15 @@ export class TrunkLink {
     this.#lastReason = reason;
   }
 
+  /** Whether `resume` names the current session. */
+  resumes(resume: Resumption | undefined): boolean {
+    return this.#session !== undefined && resume?.session.equals(this.#session.id) === true;
+  }
+
   /** Called on the accepting side once the peer has authenticated. */
   start(resume: Resumption | undefined, terms: SessionTerms): SessionState {
     const session = this.#session;
-    if (session !== undefined && resume?.session.equals(session.id)) {
+    if (session !== undefined && this.resumes(resume)) {
       this.#broken(
         trunkError(
           "TRUNK_BROKEN",
@@ -205,7 +222,12 @@ export class TrunkLink {
       );
       return { session: session.id, resumed: true, acknowledged: session.taken };
     }
-    this.#lose(trunkError("TRUNK_REPLACED", `Site ${this.peer} started a new session.`));
+    this.#lose(
+      trunkError(
+        "TRUNK_REPLACED",
+        `Site ${this.peer} started a new session. If this keeps happening, two bridges are using that site name.`,
+      ),
+    );
     const id = randomBytes(SESSION_BYTES);
     this.#session = this.#newSession(id, terms);
     this.#startGrace(terms.graceMs);

@@ -99,6 +99,8 @@ export interface Hello {
   /** Application data for the remote site. See `LinkOptions.metadata`. */
   readonly metadata: Buffer;
   readonly resume: Resumption | undefined;
+  /** Present only if the dialing side asks to end a session that is in use. See `SessionRequest.replace`. */
+  readonly replace?: true;
 }
 
 /** The session parameters that were negotiated from the two HELLO messages. */
