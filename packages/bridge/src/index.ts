@@ -38,6 +38,7 @@ export {
   type RouteOptions,
   type TakeoverOptions,
 } from "./plan/options.ts";
+export type { PeopleOptions } from "./plan/people-options.ts";
 export type { CheckedOptions, OptionProblem } from "./plan/problems.ts";
 export type { OtlpOptions, TracingOptions } from "./plan/tracing-options.ts";
 export type { SiteOptions, TrunkOptions } from "./plan/trunk-options.ts";

@@ -5,6 +5,7 @@
 export { BRIDGE_ERRORS } from "./errors.ts";
 export { BRIDGE_LOG } from "./log-messages.ts";
 export { type FunctionPattern, validFunctionPattern } from "./plan/mfa.ts";
+export { isPersonName, type Laptop, laptopOptions } from "./plan/people.ts";
 export { compilePlan, type Plan } from "./plan/plan.ts";
 export type { FunctionExport, NameExport, NameTarget, Target } from "./plan/routes.ts";
 export { ruleId, viaOf } from "./plan/routes.ts";

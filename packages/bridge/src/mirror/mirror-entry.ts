@@ -18,7 +18,7 @@ import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { Announcement } from "./announcement.ts";
 import { Mirror, type MirrorContext } from "./mirror.ts";
-import { type MirrorNames, mirrorName, mirrorNameProblem } from "./mirror-names.ts";
+import { type MirrorNames, mirrorName, mirrorNameProblem, numberedName } from "./mirror-names.ts";
 import { untilStarted } from "./retirement.ts";
 
 /** Describes one mirror in the bridge's status: the node that it stands for, and the nodes that it cannot reach. */
@@ -105,7 +105,8 @@ export class MirrorEntry {
    * mirrors by name.
    */
   get #dials(): boolean {
-    return this.options.as === OWN_NAMES || this.#context.cluster()?.epmd === false;
+    const { as, numbered } = this.options;
+    return as === OWN_NAMES || numbered === true || this.#context.cluster()?.epmd === false;
   }
 
   status(): MirrorStatus[] {
@@ -333,7 +334,11 @@ export class MirrorEntry {
     const cluster = this.#context.cluster();
     if (cluster === undefined) return node;
     const { as = `{name}@${parseNodeName(cluster.node).host}` } = this.options;
-    return mirrorName(as, node);
+    if (this.options.numbered !== true) return mirrorName(as, node);
+    return numberedName(
+      as,
+      Array.from(this.#mirrors.values(), ({ name }) => name),
+    );
   }
 
   async #startMirrorNode(

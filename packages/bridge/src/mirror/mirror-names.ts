@@ -15,6 +15,14 @@ export function mirrorName(as: string, node: string): string {
   });
 }
 
+/** Replaces `{name}` with the lowest number that gives a free name. Names are reused because each is a permanent atom. */
+export function numberedName(as: string, taken: readonly string[]): string {
+  for (let number = 1; ; number++) {
+    const name = as.replace("{name}", String(number));
+    if (!taken.includes(name)) return name;
+  }
+}
+
 /** Explains why BEAM nodes could not reach a mirror with this name. */
 export function mirrorNameProblem(name: string): string | undefined {
   const problem = nodeNameProblem(name);

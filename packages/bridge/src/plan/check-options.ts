@@ -25,6 +25,7 @@ import {
   type PairOptions,
   type PolicyRule,
 } from "./options.ts";
+import { checkPeople } from "./people.ts";
 import type { AnyCheckedOptions, OptionProblem, Report } from "./problems.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
@@ -85,7 +86,7 @@ class Checker {
 
   run(): void {
     const { routes, mirrors = [], groups = [], pairs = [], policy = [] } = this.#options;
-    if (this.#ids.size < 2)
+    if (this.#ids.size < 2 && this.#options.people === undefined)
       this.#report(["clusters"], "must have at least two clusters for the bridge to link.");
     else if (this.#own.length === 0)
       this.#report(
@@ -106,6 +107,7 @@ class Checker {
     const { silentAfterMs = 0 } = this.#options;
     if (!(Number.isSafeInteger(silentAfterMs) && silentAfterMs >= 0))
       this.#report(["silentAfterMs"], "must be a whole number of milliseconds, or 0 to turn the check off.");
+    checkPeople(this.#options, this.#report);
     checkPool(this.#options, this.#report);
     checkTracing(this.#options.tracing ?? {}, this.#report);
   }
@@ -158,9 +160,9 @@ class Checker {
 
   /** Checks the trunk and the clusters of other sites. */
   #sites(): void {
-    const { clusters, trunk } = this.#options;
+    const { clusters, trunk, people } = this.#options;
     const { site: here = "", sites = {}, listen, nats } = trunk ?? {};
-    if (trunk !== undefined && Object.keys(sites).length === 0)
+    if (trunk !== undefined && people === undefined && Object.keys(sites).length === 0)
       this.#report(["trunk", "sites"], "is empty. Add at least one other site.");
     for (const [name, { open = [] }] of Object.entries(sites)) {
       const path: OptionPath = ["trunk", "sites", name];

@@ -16,6 +16,8 @@ export interface JoinedClusters {
   /** The node names on this link: `node` is our bridge, and `peer` is the other site's bridge. */
   readonly node: string;
   readonly peer: string;
+  /** Set if the link's name does not depend on the clusters. */
+  readonly link?: string;
 }
 
 /** Lists each remote cluster together with the local cluster that it is linked to. */
@@ -28,13 +30,18 @@ export function joinedClusters({
     const own = joinedWith(clusters, id);
     if (!isRemote(options) || trunk === undefined || own === undefined) continue;
     const { site, as: remote = id } = options;
-    joined.push({ id, site, own, remote, node: nodeName(own, trunk.site), peer: nodeName(remote, site) });
+    const names = options.fixed ?? { node: nodeName(own, trunk.site), peer: nodeName(remote, site) };
+    joined.push({ id, site, own, remote, ...names });
   }
   return joined;
 }
 
 /** The name of the link. Both sites compute the same name, because both put the dialling site's cluster first. */
-export function linkName({ own, remote }: Pick<JoinedClusters, "own" | "remote">, dials: boolean): string {
+export function linkName(
+  { own, remote, link }: Pick<JoinedClusters, "own" | "remote" | "link">,
+  dials: boolean,
+): string {
+  if (link !== undefined) return link;
   return dials ? `${escaped(own)} ${escaped(remote)}` : `${escaped(remote)} ${escaped(own)}`;
 }
 

@@ -3,6 +3,7 @@ import type { NodeResolver } from "@isthmus/epmd-client";
 import type { TopologySpecification } from "@isthmus/strategies";
 import type { Clock, Logger } from "@isthmus/wire";
 import type { Operation } from "./operations.ts";
+import type { PeopleOptions } from "./people-options.ts";
 import type { TracingOptions } from "./tracing-options.ts";
 import type { TrunkOptions } from "./trunk-options.ts";
 
@@ -42,6 +43,8 @@ export interface RemoteClusterOptions {
   readonly joins?: string;
   /** The cluster's name in the other site's configuration. @default the same name as here */
   readonly as?: string;
+  /** Replaces the names that are otherwise derived from the clusters and sites. See `people.ts`. @internal */
+  readonly fixed?: { readonly link: string; readonly node: string; readonly peer: string };
 }
 
 /** A local cluster, or a cluster at another site. */
@@ -143,6 +146,8 @@ export interface MirrorOptions {
   readonly ports?: { readonly from: number; readonly to: number };
   /** Maximum number of mirrors. @default 64 */
   readonly max?: number;
+  /** Whether `{name}` stands for the lowest free number instead of the node's name. Such mirrors do not listen. @internal */
+  readonly numbered?: boolean;
 }
 
 /** Exports process groups of one cluster to another. */
@@ -309,6 +314,8 @@ export interface BridgeOptions<Route extends AnyRouteOptions = RouteOptions> {
   readonly pairs?: readonly PairOptions[];
   /** This site's name and its connections to other sites. Required if any cluster is at another site. @default none */
   readonly trunk?: TrunkOptions;
+  /** The people who may use `isthmus attach`. They connect through `trunk.listen`. @default none */
+  readonly people?: PeopleOptions;
   /** Rules of the policy, which are checked before the routes. The first matching rule decides. @default none */
   readonly policy?: readonly PolicyRule[];
   /** With `log`, signals that the rules deny are logged and forwarded anyway. @default "enforce" */
@@ -356,6 +363,7 @@ export type ReloadOptions<Route extends AnyRouteOptions = RouteOptions> = Pick<
     | "clusters"
     | "pairs"
     | "trunk"
+    | "people"
     | "limits"
     | "stateFile"
     | "tracing"

@@ -27,12 +27,14 @@ import {
   type MirrorOptions,
   type ReloadOptions,
 } from "../plan/options.ts";
+import { withPeople } from "../plan/people.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import { Pool } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
 import { MissingProcesses } from "../router/relations/missing-processes.ts";
 import { Router } from "../router/router.ts";
+import { People } from "../sites/people.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
 import { Sites } from "../sites/sites.ts";
 import { Calls } from "../tracing/calls.ts";
@@ -65,6 +67,11 @@ export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
 
 const START = Symbol("start");
 
+/** Copies the pairs, which a reload may keep, so that mutating the options later cannot change who is trusted. */
+function kept(options: AnyBridgeOptions): AnyBridgeOptions {
+  return { ...options, pairs: structuredClone(options.pairs ?? []) };
+}
+
 /** A running bridge, as {@link startBridge} returns it. */
 export class Bridge implements AsyncDisposable {
   /**
@@ -72,6 +79,8 @@ export class Bridge implements AsyncDisposable {
    * old plan.
    */
   #plan: Plan;
+  /** The options of the plan, without the entries that `people` compiles into. */
+  #given: AnyBridgeOptions;
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #context: RouterContext;
@@ -83,6 +92,7 @@ export class Bridge implements AsyncDisposable {
   readonly #routers = new Map<string, Router>();
   readonly #members = new Map<string, Member>();
   #sites: Sites | undefined;
+  readonly #people: People;
   readonly #pool: Pool;
   readonly #groups: GroupFederation;
   readonly #mirrors: Mirrors;
@@ -93,7 +103,9 @@ export class Bridge implements AsyncDisposable {
 
   /** Use {@link startBridge}. */
   constructor(options: AnyBridgeOptions, logger: Logger, clock: Clock) {
-    this.#plan = compilePlan(options);
+    this.#given = kept(options);
+    this.#plan = compilePlan(withPeople(options));
+    this.#people = new People(logger);
     this.#logger = logger;
     this.#clock = clock;
     const router = (id: string): Router => this.router(id);
@@ -164,7 +176,7 @@ export class Bridge implements AsyncDisposable {
   status(): BridgeStatus {
     const pool = this.#pool.status();
     const status = bridgeStatus({
-      options: this.#plan.options,
+      options: { ...this.#plan.options, clusters: this.#given.clusters },
       context: this.#context,
       members: this.#members,
       routers: this.#routers,
@@ -175,7 +187,10 @@ export class Bridge implements AsyncDisposable {
       state: this.#state,
       tracer: this.#tracer,
     });
-    return { ...status, ...(pool && { pool }) };
+    // People come and go, so their clusters and trunks are left out. They would look like outages.
+    const sites = status.sites.filter(({ peer }) => !this.#people.has(peer));
+    const people = this.#people.status();
+    return { ...status, sites, ...(pool && { pool }), ...(people && { people }) };
   }
 
   /**
@@ -198,12 +213,13 @@ export class Bridge implements AsyncDisposable {
   async reload(changes: ReloadOptions<AnyRouteOptions>): Promise<void> {
     const before = this.#plan;
     const removed = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
-    const clusters = changes.clusters ?? before.options.clusters;
-    const options = { ...before.options, ...removed, ...changes, clusters } as AnyBridgeOptions;
+    const clusters = changes.clusters ?? this.#given.clusters;
+    const options = { ...this.#given, ...removed, ...changes, clusters } as AnyBridgeOptions;
     requireValid(options);
     if (this.#closing) return;
     try {
-      await this.#apply(before, compilePlan(options));
+      await this.#apply(before, compilePlan(withPeople(options)));
+      this.#given = kept(options);
     } catch (error) {
       await this.#apply(this.#plan, before);
       throw error;
@@ -243,6 +259,7 @@ export class Bridge implements AsyncDisposable {
     const mirrors = this.#mirrors.close();
     const members = Array.from(this.#members.values(), (member) => member.close());
     await Promise.all([mirrors, ...members, this.#sites?.close()]);
+    this.#people.close();
     this.#calls.close();
     await Promise.all([this.#state.close(), this.#tracer.close()]);
   }
@@ -339,7 +356,11 @@ export class Bridge implements AsyncDisposable {
     context.policy = new Policy(this.#plan, this.#clock);
     context.audit.dryRun = policyMode === "log";
     context.audit.denials.forget();
-    for (const router of this.#routers.values()) router.configure();
+    this.#people.configure(this.#plan.options.people);
+    for (const router of this.#routers.values()) {
+      router.configure();
+      router.witness = this.#people.witness(router.id);
+    }
   }
 
   async #configureSites(): Promise<void> {
@@ -349,7 +370,12 @@ export class Bridge implements AsyncDisposable {
       this.#sites = undefined;
     }
     if (trunk === undefined) return;
-    this.#sites ??= new Sites({ site: trunk.site, logger: this.#logger, clock: this.#clock });
+    this.#sites ??= new Sites({
+      site: trunk.site,
+      people: this.#people,
+      logger: this.#logger,
+      clock: this.#clock,
+    });
     await this.#sites.configure(trunk, this.#remotes());
   }
 
@@ -456,7 +482,7 @@ export class Bridge implements AsyncDisposable {
   #logNode(cluster: string, event: NodeEvent): void {
     if (event.type === "up") {
       this.#logger.info({ cluster, node: event.node, hidden: event.hidden }, "node connected");
-    } else if (event.reason.code === "NODE_CLOSED") {
+    } else if (event.reason.code === "NODE_CLOSED" || this.#people.has(cluster)) {
       this.#logger.info({ cluster, node: event.node }, "node disconnected");
     } else {
       const { code, message, cause } = event.reason;

@@ -5,12 +5,14 @@ import type { Clock, Logger } from "@isthmus/wire";
 import { bridgeError } from "../errors.ts";
 import { linkName } from "../plan/joined-clusters.ts";
 import type { TrunkOptions } from "../plan/trunk-options.ts";
+import type { People } from "./people.ts";
 import type { RemoteCluster } from "./remote-cluster.ts";
 
 /** Our site's name, and the logger and clock for its trunks. */
 export interface SitesOptions {
   /** Our site's name. */
   readonly site: string;
+  readonly people: People;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -37,7 +39,10 @@ export class Sites {
   constructor(options: SitesOptions) {
     this.site = options.site;
     this.#options = options;
-    this.#acceptor = new TrunkAcceptor(options);
+    this.#acceptor = new TrunkAcceptor({
+      ...options,
+      onRefused: (peer, reason) => options.people.refused(peer, reason),
+    });
   }
 
   status(): TrunkStatus[] {
@@ -116,7 +121,7 @@ export class Sites {
   }
 
   #link(trunk: TrunkOptions, cluster: RemoteCluster, open: readonly OpenWire[]): TrunkLink {
-    const { logger, clock } = this.#options;
+    const { people, logger, clock } = this.#options;
     const { joined, metadata } = cluster;
     const dials = open.length > 0;
     const options = {
@@ -127,6 +132,7 @@ export class Sites {
       onSession: cluster.adopt.bind(cluster),
     };
     if (dials) return dialTrunk({ ...options, open, site: trunk.site, logger, clock });
+    if (people.has(joined.id)) return this.#acceptor.accept(people.link(options));
     if (trunk.listen !== undefined || trunk.nats !== undefined) return this.#acceptor.accept(options);
     throw bridgeError(
       "BRIDGE_OPTIONS_INVALID",
