@@ -24,6 +24,33 @@ export const ISTHMUS_ERRORS = {
     meaning: "`isthmus tap` was given a route that the bridge does not have.",
     cure: "Use the clusters and the exported name that `isthmus status` shows.",
   },
+  ATTACH_TOKEN_INVALID: {
+    meaning: "`isthmus attach`: the token is missing or malformed, or the bridge does not accept it.",
+    cure: "Set `ISTHMUS_TOKEN` to `NAME:SECRET`, with a name and its secret from the bridge's `people.allow`.",
+  },
+  ATTACH_CA_UNKNOWN: {
+    meaning:
+      "`isthmus attach`: the bridge's certificate is not signed by a trusted certificate authority (CA).",
+    cure: "Pass the CA's certificate with `--ca`.",
+  },
+  ATTACH_UNREACHABLE: {
+    meaning: "`isthmus attach`: no bridge answers at the URL.",
+    cure: "Check the URL, the network, and the bridge's `trunk.listen`.",
+  },
+  ATTACH_REFUSED: {
+    meaning:
+      "`isthmus attach`: you are attached from another machine, or the bridge cannot write its record.",
+    cure: "Add `--replace` to end the other connection. If the record is the cause, see the bridge's log.",
+  },
+  ATTACH_NO_NODE: {
+    meaning: "`isthmus attach`: the bridge is not connected to the node, or to any node of the cluster.",
+    cure: "Check `--node`, and the cluster's `discovery` in the bridge's configuration.",
+  },
+  ATTACH_FAILED: {
+    meaning:
+      "`isthmus attach`: the background process that holds the connection could not start, or has ended.",
+    cure: "The message says why.",
+  },
   LOCAL_NODE_DOWN: {
     meaning: "`isthmus form`: the local BEAM node is not connected.",
     cure: "Start the node. `isthmus form` reconnects by itself.",

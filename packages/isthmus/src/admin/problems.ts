@@ -40,6 +40,8 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
     problems.push(`The certificate ${key} ${left < 0 ? "has expired" : "expires soon"} (${expires}).`);
   }
   if (bridge?.stateProblem !== undefined) problems.push(bridge.stateProblem);
+  if (bridge?.people?.problem !== undefined)
+    problems.push(`Nobody can attach, because the record cannot be written: ${bridge.people.problem}.`);
   if (bridge?.tracing?.problem !== undefined)
     problems.push(`Spans are not being exported: ${bridge.tracing.problem}.`);
   if (lostLogLines > 0) problems.push(`${counted(lostLogLines, "line")} of the log could not be written.`);

@@ -31,9 +31,19 @@ export function describeConfig(written: BridgeConfig): string {
   return [
     ...clusters,
     ...describeOperation(config),
+    ...describePeople(config),
     ...describePolicy(config),
     ...describeWarnings(config),
   ].join("\n\n");
+}
+
+function describePeople({ people }: BridgeConfig): string[] {
+  if (people === undefined) return [];
+  const lines = Object.keys(people.allow).map(
+    (name) => `  ${name.padEnd(12)} can run any code on every node of ${people.cluster}, and read its cookie`,
+  );
+  if (lines.length === 0) lines.push("  nobody may attach");
+  return [["people", ...lines, `  recorded in  ${people.record}`].join("\n")];
 }
 
 /** Lists the policy's rules in the order in which they are evaluated. */

@@ -25,6 +25,8 @@ Examples:
                                  call a GenServer and print its reply
   isthmus call shop1@10.0.0.11 'MyApp.Orders.get(1)'
                                  call a function and print its result
+  isthmus attach wss://prod.example.com:8443/trunk -- iex --name me@127.0.0.1 --remsh {node}
+                                 open a shell in production from your laptop
   isthmus explain EPMD_UNREACHABLE
                                  explain an error and how to fix it
   isthmus names 10.0.0.11        list the nodes registered with a host's epmd
@@ -35,6 +37,7 @@ Examples:
 
 Environment:
   ISTHMUS_COOKIE                 cookie for commands that connect to a node (default: ~/.erlang.cookie)
+  ISTHMUS_TOKEN                  NAME:SECRET for isthmus attach
   ERL_EPMD_PORT                  epmd's port (default: 4369)
   NO_COLOR                       disables colours
 
@@ -120,6 +123,19 @@ export async function main(args: readonly string[]): Promise<number> {
     .option("--elixir", "print terms in Elixir syntax")
     .option("--json", "print JSON lines")
     .action(runs(async () => (await import("./commands/tap.ts")).tap));
+  program
+    .command("attach")
+    .description("connect this machine to a cluster through its bridge, and run a shell or another tool")
+    .argument("<url>", "the bridge's trunk, such as wss://prod.example.com:8443/trunk")
+    .argument(
+      "[command...]",
+      "command to run, after --. {node} stands for the node's name. Without a command, prints the node names and stays open",
+    )
+    .option("--token-file <file>", "file with the token, NAME:SECRET (default: ISTHMUS_TOKEN)")
+    .option("--ca <file>", "trust the CA certificates in this PEM file (default: the system's CAs)")
+    .option("--node <name>", "the node that {node} stands for (default: the first by name)", plainNodeName)
+    .option("--replace", "end your connection from another machine")
+    .action(runs(async () => (await import("./commands/attach.ts")).attach));
   program
     .command("names")
     .description("list the nodes that are registered with epmd")

@@ -9,6 +9,7 @@ import type {
   GroupOptions,
   MirrorOptions,
   PairOptions,
+  PeopleOptions,
   PolicyMode,
   PolicyRule,
   PoolOptions,
@@ -24,6 +25,7 @@ import { type AvailabilityConfig, readAvailability } from "./availability.ts";
 import type { OwnCertificate } from "./certificates.ts";
 import { type ReadCluster, readCluster } from "./cluster.ts";
 import { type LoadedFile, type LoadOptions, loadFile, readConfig } from "./load.ts";
+import { readPeople } from "./people.ts";
 import type { ConfigProblem } from "./problem.ts";
 import type { ConfigReader, ReadConfigOptions } from "./reader.ts";
 import { groupOptions, mirrorOptions, routeOptions, ruleOptions } from "./routing.ts";
@@ -44,6 +46,7 @@ export interface BridgeConfig extends LoadedFile {
   /** The URLs of each other site, with credentials removed. */
   readonly addresses: ReadonlyMap<string, readonly string[]>;
   readonly availability: AvailabilityConfig | undefined;
+  readonly people?: PeopleOptions | undefined;
   readonly pool?: PoolOptions | undefined;
   readonly silentAfterMs?: number | undefined;
   /** Where the admin server listens. */
@@ -128,6 +131,7 @@ async function readBridge(
     policy: file.policy.map(ruleOptions),
     policyMode: file.policy_mode,
     ...withoutUndefined({
+      people: file.people && readPeople(reader, file.people, file.trunk?.listen, hasFolder),
       pool: file.pool && withoutUndefined(file.pool),
       silentAfterMs: file.silent_after_ms,
     }),

@@ -3,6 +3,7 @@ import { about, filePath, flag, listenPort, milliseconds, oneOf, textOf } from "
 import * as v from "valibot";
 import { leaseSchema } from "./availability.ts";
 import { clusterSchema } from "./cluster.ts";
+import { peopleSchema } from "./people.ts";
 import { groupSchema, mirrorSchema, pairSchema, routeSchema, ruleSchema } from "./routing.ts";
 import { limitsOf, log, map, mapOf, name, oneOrMany, pattern, shutdownEntries } from "./schema-types.ts";
 import { tracingSchema } from "./tracing.ts";
@@ -64,7 +65,7 @@ const limits = map(
 /** The schema of isthmus.yaml. It checks each value by itself, not how the values fit together. */
 export const wholeSchema = map({
   clusters: about(
-    "The clusters to link, under names of your choice. There must be at least two, and at least one must be at this site.",
+    "The clusters to link, under names of your choice. There must be at least two unless the file has `people`, and at least one must be at this site.",
     mapOf(clusterSchema, "must be a map of names to clusters.", CLUSTER),
   ),
   routes: about(
@@ -93,6 +94,10 @@ export const wholeSchema = map({
     v.optional(milliseconds(0)),
   ),
   trunk: about("The connections to the bridges of other sites.", v.optional(trunkSchema)),
+  people: about(
+    "The people who may reach a cluster with `isthmus attach`. Each of them can run any code in that cluster. Default: nobody.",
+    v.optional(peopleSchema),
+  ),
   pool: about(
     "Makes this bridge one of several active bridges with the same routes. `pool: {}` is enough. It cannot be combined with `high_availability`. Default: no pool.",
     v.optional(pool),

@@ -126,7 +126,10 @@ export const trunkSchema = map({
   site: about("This site's name.", textOf("the name of this site")),
   listen: about("Where other sites can connect over WebSocket.", v.optional(listen)),
   nats: about("A NATS system through which sites can connect.", v.optional(nats)),
-  sites: about("The other sites, by name.", mapOf(site, "must be a map of names to sites.")),
+  sites: about(
+    "The other sites, by name. It may be left out if the file has `people`.",
+    v.optional(mapOf(site, "must be a map of names to sites.")),
+  ),
 });
 
 type TrunkInput = v.InferOutput<typeof trunkSchema>;
@@ -146,7 +149,7 @@ const NO_WIRE: OpenWire = () => Promise.reject(new TypeError("The address is not
 export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
   const listen = trunk.listen && readListen(reader, trunk.listen);
   const nats = trunk.nats && readNats(reader, trunk.nats);
-  const inputs = Object.entries(trunk.sites);
+  const inputs = Object.entries(trunk.sites ?? {});
   const acceptsSites = inputs.some(([, { connect }]) => connect === undefined);
   const sites = inputs.map(([name, one]) => [name, readSite(reader, trunk, name, one, nats)]);
   const addresses = new Map(inputs.map(([name, { connect = [] }]) => [name, connect.map(publicAddress)]));

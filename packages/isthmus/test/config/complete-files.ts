@@ -108,6 +108,10 @@ trunk:
       certificate: true
       limits: { window_bytes: 131072, keep_alive_ms: 1000, silence_ms: 3000, grace_ms: 1000, handshake_ms: 1000 }
       tls: { ca: ca.pem, certificate: node.pem, key: node.key, passphrase: a-long-passphrase, server_name: south.example }
+people:
+  cluster: shop
+  record: people.jsonl
+  allow: { alice: { secret: fedcba9876543210fedcba9876543210 } }
 high_availability: \${LEASE}
 admin: { listen: { host: 127.0.0.1, port: 4390 }, hosts: [bridge.example], socket: /run/isthmus.sock }
 limits: { max_identities: 65536, max_message_bytes: 1000000, max_relations: 65536, max_waiting_bytes: 1000000 }

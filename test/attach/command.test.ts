@@ -1,0 +1,260 @@
+// `isthmus attach` on loopback: its messages, its environment, the record, and what a person cannot reach.
+import { createHash } from "node:crypto";
+import { readFileSync, renameSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { startBridge } from "@isthmus/bridge";
+import { laptopOptions } from "@isthmus/bridge/internal";
+import { webSocket } from "@isthmus/trunk";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { BridgeCommands, command, type RunningBridge, start } from "../e2e/bridge-command.ts";
+import { until } from "../e2e/two-clusters.ts";
+import { type Beam, startBeam } from "../support/beam.ts";
+import { type Epmd, startEpmd } from "../support/epmd.ts";
+import { eachOtp } from "../support/peers.ts";
+import { makeCertificates } from "../trunk/certificates.ts";
+
+const SECRET = "alice-0123456789abcdef";
+const SITE_SECRET = "north-0123456789abcdef";
+const ALICE = `alice: { secret: ${SECRET} }`;
+const NODE = "shop1-127-0-0-1@127.0.0.1";
+const { cert, key, ca } = makeCertificates("127.0.0.1")[0]!;
+const files = new BridgeCommands();
+const recordFile = join(files.folder, "people.jsonl");
+let epmd: Epmd;
+let shop: Beam;
+let billing: Beam;
+let bridge: RunningBridge;
+let url: string;
+
+/** The rule has no `from`, so it applies to any cluster. */
+const config = (allow: string, record = recordFile): string => `
+clusters:
+  shop: { node: to_shop@127.0.0.1, cookie: shop-0123456789, listen: { host: 127.0.0.1 }, epmd: { port: ${epmd.port} }, discovery: { hosts: [shop1@127.0.0.1] } }
+  billing: { node: to_billing@127.0.0.1, cookie: billing-0123456789, listen: { host: 127.0.0.1 }, epmd: { port: ${epmd.port} } }
+policy: [{ action: allow, to: billing, rpc: "erlang:node/0", nodes: [billing1@127.0.0.1] }]
+trunk:
+  site: prod
+  listen: { host: 127.0.0.1, port: 0, tls: { certificate: door.pem, key: door.key } }
+  sites: { north: { secret: ${SITE_SECRET} } }
+admin: { listen: { port: 0 } }
+people:
+  cluster: shop
+  record: ${record}
+  allow:
+    ${allow}
+`;
+
+async function reload(text: string): Promise<void> {
+  const count = (): number => bridge.output.split("configuration reloaded").length;
+  const before = count();
+  files.write("isthmus.yaml", text);
+  bridge.signal("SIGHUP");
+  await until(() => count() > before, "the bridge has reloaded");
+}
+
+const record = (): Record<string, string>[] =>
+  readFileSync(recordFile, "utf8")
+    .split("\n")
+    .filter(Boolean)
+    .map((line) => JSON.parse(line));
+const status = async () => JSON.parse((await bridge.get("/status")).text);
+
+function launch(args: readonly string[], env: Record<string, string | undefined> = {}) {
+  return start([command, "attach", ...args], {
+    ISTHMUS_TOKEN: `alice:${SECRET}`,
+    TMPDIR: files.folder,
+    HOME: files.folder,
+    ...env,
+  });
+}
+
+async function attach(args: readonly string[], env: Record<string, string | undefined> = {}) {
+  const started = launch(args, env);
+  return { status: await started.ended, output: started.output };
+}
+
+const trusted = (...args: string[]): string[] => [url, "--ca", join(files.folder, "ca.pem"), ...args];
+const evaluate = (erl: string, code: string): string[] =>
+  trusted(
+    "--",
+    erl,
+    "-name",
+    "me@127.0.0.1",
+    "-hidden",
+    "-noshell",
+    "-eval",
+    `N = '{node}', ${code}, halt().`,
+  );
+
+async function stayOpen() {
+  const started = launch(trusted());
+  await until(() => started.output.includes("Press Ctrl+C"), "attach is open");
+  return started;
+}
+
+beforeAll(async () => {
+  epmd = await startEpmd();
+  [shop, billing] = await Promise.all([
+    startBeam({ name: "shop1@127.0.0.1", cookie: "shop-0123456789", epmdPort: epmd.port }),
+    startBeam({ name: "billing1@127.0.0.1", cookie: "billing-0123456789", epmdPort: epmd.port }),
+  ]);
+  for (const [name, text] of Object.entries({ "door.pem": cert, "door.key": key, "ca.pem": ca }))
+    files.write(name, text);
+  bridge = await files.run("isthmus.yaml", config(ALICE));
+  await bridge.ready();
+  url = `wss://127.0.0.1:${/"port":(\d+),"path"/.exec(bridge.output)![1]}/trunk`;
+});
+afterAll(async () => {
+  await Promise.all([files.stop(), shop.stop(), billing.stop()]);
+  await epmd.stop();
+});
+
+it("gives each failure its own message", async () => {
+  const failures = [
+    [trusted(), { ISTHMUS_TOKEN: undefined }, 1, "There is no token"],
+    [trusted(), { ISTHMUS_TOKEN: SECRET }, 1, "must contain NAME:SECRET"],
+    [trusted(), { ISTHMUS_TOKEN: `alice:${SECRET}x` }, 1, "does not accept this token"],
+    [trusted(), { ISTHMUS_TOKEN: `north:${SITE_SECRET}` }, 1, "does not accept this token"],
+    [[url], {}, 1, "pass its certificate with --ca. (ATTACH_CA_UNKNOWN)"],
+    [[`ws://127.0.0.1:${new URL(bridge.url).port}`], {}, 1, "(ATTACH_UNREACHABLE)"],
+    [["ws://prod.invalid/trunk"], {}, 2, "allowed only on loopback"],
+    [
+      trusted("--node", "billing1@127.0.0.1"),
+      {},
+      1,
+      "prod has no node billing1@127.0.0.1. Use one of: shop1@127.0.0.1.",
+    ],
+    [trusted("--", "no-such-command"), {}, 127, "there is no such command"],
+  ] as const;
+  for (const [args, env, status, text] of failures) {
+    const result = await attach(args, env);
+    expect(result).toEqual({ status, output: expect.stringContaining(text) });
+    expect(result.output).not.toContain(SECRET);
+  }
+  expect(record().filter(({ event }) => event === "refused")).toMatchObject([
+    { person: "alice", address: "127.0.0.1", reason: "The secret is wrong." },
+    { person: "north" },
+  ]);
+});
+
+it("runs a command without the token, and ends with its status", async () => {
+  const script = 'echo "$1"; env; exit 7';
+  const { status, output } = await attach(trusted("--", "sh", "-c", script, "sh", "<{node}>"));
+  expect(status).toBe(7);
+  expect(output).toContain(`<${NODE}>\n`);
+  expect(output).toContain(`LIVEBOOK_DEFAULT_RUNTIME=attached:${NODE}:`);
+  expect(output).not.toMatch(/ISTHMUS_TOKEN|0123456789/);
+  const token = files.write("token", `alice:${SECRET}\r\n`);
+  const killed = trusted("--token-file", token, "--", "sh", "-c", "kill -9 $$");
+  expect(await attach(killed, { ISTHMUS_TOKEN: undefined })).toMatchObject({ status: 137 });
+});
+
+it("commands that start at the same time share one connection", async () => {
+  const before = record().length;
+  const all = await Promise.all([stayOpen(), stayOpen(), stayOpen()]);
+  expect((await status()).bridge.people.attached).toEqual([{ person: "alice", address: "127.0.0.1" }]);
+  for (const one of all) await one.kill();
+  await until(() => record().at(-1)?.["event"] === "detached", "alice has left");
+  expect(record().slice(before)).toMatchObject([{ event: "attached" }, { event: "detached" }]);
+  expect((await bridge.get("/metrics")).text).not.toMatch(/isthmus_(trunk|cluster)_\w+\{[^}]*alice/);
+});
+
+eachOtp("the record", ({ erl }) => {
+  it("has every call and spawn, with hashes for code and a limit on the line", async () => {
+    const before = record().length;
+    const code = `[erpc:call(N, erlang, abs, [-1]) || _ <- lists:seq(1, 300)],
+      spawn(N, timer, sleep, [1]),
+      gen_server:call({rex, N}, {call, erlang, abs, [-2], user}),
+      erpc:call(N, erlang, is_function, [fun() -> ok end]),
+      erpc:call(N, erlang, is_binary, [<<"FOR1 module">>]),
+      erpc:call(N, erlang, is_binary, [binary:copy(<<"x">>, 1000000)]),
+      erpc:call(N, erlang, length, [lists:seq(1, 200000)])`;
+    expect(await attach(evaluate(erl, code))).toMatchObject({ status: 0 });
+    const lines = record()
+      .slice(before)
+      .filter(({ event }) => event === "call" || event === "spawn");
+    const call = { person: "alice", event: "call", node: "shop1@127.0.0.1" };
+    expect(lines).toMatchObject([
+      ...Array(300).fill({ ...call, function: "erlang:abs/1", text: "[-1]" }),
+      { event: "spawn", function: "timer:sleep/1", text: "[1]" },
+      { ...call, function: "erlang:abs/1", text: "[-2]" },
+      { text: expect.stringMatching(/^\[#Fun<erl_eval sha256:\w{64}>\]$/) },
+      { text: `[#Module<sha256:${createHash("sha256").update("FOR1 module").digest("hex")}>]` },
+      { text: `[<<"${"x".repeat(7996)}`, truncated: true },
+      { function: "erlang:length/1", truncated: true },
+    ]);
+  });
+});
+
+it("a laptop reaches only its cluster, even if a rule applies to any cluster", async () => {
+  const call = (node: string): string => `catch erpc:call('${node}', erlang, node, [], 20000)`;
+  expect(await shop.eval(call("to_shop@127.0.0.1"))).toBe("'billing1@127.0.0.1'");
+  // This laptop's bridge forwards the call, which the bridge of `isthmus attach` would deny itself.
+  const own = await startEpmd();
+  const open = webSocket({ url, tls: { ca }, proxy: false });
+  const laptop = { person: "alice", secret: SECRET, server: "the server", open, onPeer() {}, replace: false };
+  const options = laptopOptions({ ...laptop, node: "isthmus@127.0.0.1", cookie: "laptop", epmd: own });
+  const rule = { action: "allow", from: ["laptop"], to: ["cluster"], rpc: ["erlang:node/0"] } as const;
+  const near = await startBridge({ ...options, policy: [rule] });
+  const me = await startBeam({ name: "me@127.0.0.1", cookie: "laptop", epmdPort: own.port });
+  try {
+    await until(
+      () => near.status().mirrors.some(({ name, port }) => name === NODE && port),
+      "the mirror runs",
+    );
+    expect(await me.eval(call(NODE))).toBe("'shop1@127.0.0.1'");
+    expect(await me.eval(call("isthmus@127.0.0.1"))).toContain("undef");
+    expect(bridge.output).toMatch(/"cluster":"alice".*erlang:node\/0.*signal denied/);
+    expect(
+      near
+        .status()
+        .mirrors.map(({ of }) => of)
+        .sort(),
+    ).toEqual(["me@127.0.0.1", "shop1@127.0.0.1"]);
+    expect(await billing.eval("nodes(connected)")).toBe("['to_billing@127.0.0.1']");
+  } finally {
+    await Promise.all([near.close(), me.stop()]);
+    await own.stop();
+  }
+  await until(() => record().at(-1)?.["event"] === "detached", "alice has left");
+});
+
+it("a reload opens the record again, and a new secret or an empty list ends the connection", async () => {
+  const first = await stayOpen();
+  renameSync(recordFile, `${recordFile}.1`);
+  await reload(config(ALICE));
+  expect(statSync(recordFile).mode & 0o777).toBe(0o600);
+  expect((await status()).bridge.people.attached).toHaveLength(1);
+  await reload(config(`${ALICE.replace("alice-", "other-")}`));
+  expect(await first.ended).toBe(1);
+  expect(record()).toMatchObject([{ event: "detached" }, { event: "refused" }]);
+  await reload(config(ALICE));
+  const second = await stayOpen();
+  await reload(config(""));
+  expect(await second.ended).toBe(1);
+  expect(second.output).toContain("ATTACH_TOKEN_INVALID");
+  await reload(config(ALICE));
+});
+
+it("if the record cannot be written, nothing from a laptop runs, and other traffic goes on", async () => {
+  const go = join(files.folder, "go");
+  const code = `pong = net_adm:ping(N), io:format("ready~n"),
+    fun Wait() -> filelib:is_file("${go}") orelse (timer:sleep(20) == ok andalso Wait()) end(),
+    io:format("~p~n", [catch erpc:call(N, persistent_term, put, [unrecorded, true])])`;
+  const waiting = launch(evaluate("erl", code));
+  await until(() => waiting.output.includes("ready"), "the laptop's node is connected");
+  // This file can be opened, but every write fails as on a full disk.
+  await reload(config(ALICE, "/dev/full"));
+  files.write("go", "");
+  await waiting.ended;
+  expect(waiting.output).toContain("noconnection");
+  expect(await shop.eval("persistent_term:get(unrecorded, false)")).toBe("false");
+  expect(await attach(trusted())).toEqual({
+    status: 1,
+    output: expect.stringContaining("cannot write its record"),
+  });
+  expect((await status()).problems).toEqual([expect.stringContaining("ENOSPC")]);
+  expect(await shop.eval("erpc:call('to_shop@127.0.0.1', erlang, node, [])")).toBe("'billing1@127.0.0.1'");
+  await reload(config(ALICE));
+  expect(await attach(trusted("--", "true"))).toMatchObject({ status: 0 });
+});
