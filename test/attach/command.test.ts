@@ -6,6 +6,7 @@ import { startBridge } from "@isthmus/bridge";
 import { laptopOptions } from "@isthmus/bridge/internal";
 import { webSocket } from "@isthmus/trunk";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { decodeHello, decodeMessage, encodeHello } from "../../packages/trunk/src/codec.ts";
 import { BridgeCommands, command, type RunningBridge, start } from "../e2e/bridge-command.ts";
 import { until } from "../e2e/two-clusters.ts";
 import { type Beam, startBeam } from "../support/beam.ts";
@@ -137,6 +138,32 @@ it("gives each failure its own message", async () => {
   ]);
 });
 
+it("the bridge's greeting does not tell which people exist", async () => {
+  const greeting = async (site: string) => {
+    const wire = await webSocket({ url, tls: { ca }, proxy: false })(AbortSignal.timeout(30_000), "attach");
+    const hello = {
+      versions: [[2, 0]],
+      site,
+      link: "attach",
+      nonce: Buffer.alloc(32),
+      secret: true,
+    } as const;
+    const answer = await new Promise<Buffer>((message, closed) => {
+      wire.events = { message, closed };
+      wire.send(
+        encodeHello({ ...hello, window: 1 << 20, grace: 0, metadata: Buffer.alloc(0), resume: undefined }),
+      );
+    });
+    wire.close();
+    const { nonce: _, metadata, ...rest } = decodeHello(decodeMessage(answer));
+    return { creation: metadata.readUInt32BE(), rest: { ...rest, flags: metadata.subarray(4) } };
+  };
+  const [alice, bob, again, carol] = await Promise.all(["alice", "bob", "bob", "carol"].map(greeting));
+  expect(bob!.rest).toEqual(alice!.rest);
+  expect(again).toEqual(bob);
+  expect(new Set([alice, bob, carol].map((one) => one!.creation)).size).toBe(3);
+});
+
 it("runs a command without the token, and ends with its status", async () => {
   const script = 'echo "$1"; env; exit 7';
   const { status, output } = await attach(trusted("--", "sh", "-c", script, "sh", "<{node}>"));
@@ -153,6 +180,9 @@ it("commands that start at the same time share one connection", async () => {
   const before = record().length;
   const all = await Promise.all([stayOpen(), stayOpen(), stayOpen()]);
   expect((await status()).bridge.people.attached).toEqual([{ person: "alice", address: "127.0.0.1" }]);
+  const shown = start([command, "status", "--url", bridge.url]);
+  await shown.ended;
+  expect(shown.output).toMatch(/attached +alice from 127\.0\.0\.1/);
   for (const one of all) await one.kill();
   await until(() => record().at(-1)?.["event"] === "detached", "alice has left");
   expect(record().slice(before)).toMatchObject([{ event: "attached" }, { event: "detached" }]);
@@ -164,6 +194,7 @@ eachOtp("the record", ({ erl }) => {
     const before = record().length;
     const code = `[erpc:call(N, erlang, abs, [-1]) || _ <- lists:seq(1, 300)],
       spawn(N, timer, sleep, [1]),
+      gen_server:cast({runtime_server, N}, {evaluate_code, elixir, <<"1 + 1">>}),
       gen_server:call({rex, N}, {call, erlang, abs, [-2], user}),
       erpc:call(N, erlang, is_function, [fun() -> ok end]),
       erpc:call(N, erlang, is_binary, [<<"FOR1 module">>]),
@@ -172,11 +203,12 @@ eachOtp("the record", ({ erl }) => {
     expect(await attach(evaluate(erl, code))).toMatchObject({ status: 0 });
     const lines = record()
       .slice(before)
-      .filter(({ event }) => event === "call" || event === "spawn");
+      .filter(({ event }) => event !== "attached" && event !== "detached");
     const call = { person: "alice", event: "call", node: "shop1@127.0.0.1" };
     expect(lines).toMatchObject([
       ...Array(300).fill({ ...call, function: "erlang:abs/1", text: "[-1]" }),
       { event: "spawn", function: "timer:sleep/1", text: "[1]" },
+      { event: "input", to: "runtime_server", text: expect.stringContaining('<<"1 + 1">>') },
       { ...call, function: "erlang:abs/1", text: "[-2]" },
       { text: expect.stringMatching(/^\[#Fun<erl_eval sha256:\w{64}>\]$/) },
       { text: `[#Module<sha256:${createHash("sha256").update("FOR1 module").digest("hex")}>]` },

@@ -31,6 +31,12 @@ export interface AcceptorOptions {
   readonly clock?: Clock;
   /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
+  /**
+   * The metadata to announce for a link that does not exist. Metadata is sent before the peer has authenticated, so
+   * it must look like a real link's, or anyone could find out which sites exist.
+   * @default empty
+   */
+  readonly decoy?: (site: string, link: string) => Buffer;
   /** Called for each handshake that fails after the peer's HELLO. The peer may have made up the names. */
   readonly onRefused?: (peer: { site: string; link: string; wire: string }, reason: IsthmusError) => void;
 }
@@ -135,6 +141,7 @@ export class TrunkAcceptor {
           link: accepted && admitting(accepted),
         };
       },
+      decoy: this.#options.decoy,
       certificateNames: wire.certificateNames,
       ...(versions === undefined ? {} : { versions }),
     });

@@ -166,6 +166,8 @@ export interface AcceptingOptions {
   ) => { readonly credentials: Credentials | undefined; readonly link: AcceptedLink | undefined };
   /** The limits to announce to an unknown site. */
   readonly limits: TrunkLimits;
+  /** See `AcceptorOptions.decoy`. */
+  readonly decoy?: ((site: string, link: string) => Buffer) | undefined;
   readonly certificateNames: readonly string[] | undefined;
   /** The protocol versions to accept. @default {@link TRUNK_VERSIONS} */
   readonly versions?: readonly TrunkVersion[];
@@ -199,7 +201,7 @@ export class AcceptingHandshake implements Handshake {
   }
 
   #answer(message: Message, bytes: Buffer): Buffer {
-    const { site, limits, lookup, certificateNames, versions = TRUNK_VERSIONS } = this.#options;
+    const { site, limits, lookup, decoy, certificateNames, versions = TRUNK_VERSIONS } = this.#options;
     const version = common(versions, helloVersions(message));
     const theirs = decodeHello(message);
     this.peer = theirs;
@@ -208,7 +210,7 @@ export class AcceptingHandshake implements Handshake {
     // names exist.
     const credentials = known.credentials ?? { secret: randomBytes(NONCE_BYTES), certificate: false };
     checkCredentials(theirs, credentials, certificateNames);
-    const unknownSite = { site, limits, metadata: Buffer.alloc(0) };
+    const unknownSite = { site, limits, metadata: decoy?.(theirs.site, theirs.link) ?? Buffer.alloc(0) };
     const ours: Hello = {
       ...introduction(known.link ?? unknownSite),
       versions: [version],

@@ -189,8 +189,9 @@ export class Bridge implements AsyncDisposable {
     });
     // People come and go, so their clusters and trunks are left out. They would look like outages.
     const sites = status.sites.filter(({ peer }) => !this.#people.has(peer));
+    const mirrors = status.mirrors.filter(({ from }) => !this.#people.has(from));
     const people = this.#people.status();
-    return { ...status, sites, ...(pool && { pool }), ...(people && { people }) };
+    return { ...status, sites, mirrors, ...(pool && { pool }), ...(people && { people }) };
   }
 
   /**

@@ -1,3 +1,4 @@
+import { createHmac, randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { OpenWire, TrunkLink, TrunkStatus } from "@isthmus/trunk";
 import { dialTrunk, startNatsListener, startWebSocketListener, TrunkAcceptor } from "@isthmus/trunk";
@@ -33,6 +34,7 @@ export class Sites {
   readonly site: string;
   readonly #options: SitesOptions;
   readonly #acceptor: TrunkAcceptor;
+  readonly #decoyKey = randomBytes(32);
   readonly #links = new Map<RemoteCluster, Linked>();
   readonly #listeners = new Map<string, { readonly options: unknown; close(): Promise<void> }>();
 
@@ -41,6 +43,7 @@ export class Sites {
     this.#options = options;
     this.#acceptor = new TrunkAcceptor({
       ...options,
+      decoy: (site, link) => this.#decoy(site, link),
       onRefused: (peer, reason) => options.people.refused(peer, reason),
     });
   }
@@ -84,6 +87,14 @@ export class Sites {
     for (const [cluster, { trunk }] of this.#links) this.#close(cluster, trunk);
     this.#acceptor.close();
     await Promise.all(Array.from(this.#listeners.values(), (listener) => listener.close()));
+  }
+
+  /** Makes up the metadata of a link that does not exist: our real flags, after a creation that is stable for each name. */
+  #decoy(site: string, link: string): Buffer {
+    const [cluster] = this.#links.keys();
+    const metadata = Buffer.from(cluster?.metadata ?? []);
+    createHmac("sha256", this.#decoyKey).update(`${site}\n${link}`).digest().copy(metadata, 0, 0, 4);
+    return metadata;
   }
 
   async #listen<T>(

@@ -33,6 +33,10 @@ export function describeStatus(status: DaemonStatus, { ready, reasons }: Readine
   if (bridge !== undefined) {
     for (const cluster of bridge.clusters) lines.push(...describeCluster(cluster));
     for (const site of bridge.sites) lines.push(...describeTrunk(site));
+    if (bridge.people !== undefined) {
+      const attached = bridge.people.attached.map(({ person, address }) => `${person} from ${address}`);
+      lines.push("people", `  attached    ${listed(attached)}`);
+    }
     lines.push(...describePool(bridge), ...describeTraffic(bridge));
   }
   return lines.map(printable).join("\n");

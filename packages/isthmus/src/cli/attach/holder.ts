@@ -31,10 +31,16 @@ export async function hold(): Promise<void> {
   const clients = new Set<Socket>();
   /** The clients that have not been told about the session yet. */
   const waiting = new Set<Socket>();
+  /** The last notice, while the connection is down. It tells a new client why it has to wait. */
+  let outage: Message | undefined;
   const done = new AbortController();
+  const tell = (message: Message, to = clients): void => {
+    for (const socket of to) socket.write(`${JSON.stringify(message)}\n`);
+  };
   const server = createServer({ allowHalfOpen: true }, (socket) => {
     clients.add(socket);
     waiting.add(socket);
+    if (outage !== undefined) tell(outage, new Set([socket]));
     const leave = (): void => {
       // The last client's socket stays open until the session has ended, so that its next `attach` is not refused.
       if (clients.size === 1 && clients.has(socket)) done.abort();
@@ -47,11 +53,9 @@ export async function hold(): Promise<void> {
   // Our input ends with the command that started us. If that command died before it became a client, nobody needs us.
   process.stdin.on("close", () => clients.size === 0 && done.abort());
   process.stdout.write("listening\n");
-  const tell = (message: Message, to = clients): void => {
-    for (const socket of to) socket.write(`${JSON.stringify(message)}\n`);
-  };
   try {
     await connect(target, done.signal, (message) => {
+      outage = "notice" in message && message.notice !== NOTICES.up ? message : undefined;
       if (!("session" in message)) return tell(message);
       tell(message, waiting);
       waiting.clear();
