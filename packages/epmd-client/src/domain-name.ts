@@ -30,7 +30,7 @@ export function searchNames(name: string, { search, ndots }: SearchList): readon
   if (name.endsWith(".")) return [withoutFinalDot(name)];
   const dots = name.split(".").length - 1;
   const longer = search.map((suffix) => `${name}.${withoutFinalDot(suffix)}`).filter(isDomainName);
-  return dots >= Math.max(ndots, 1) ? [name, ...longer] : [...longer, name];
+  return dots >= ndots ? [name, ...longer] : [...longer, name];
 }
 
 /** Reads the search list of a `resolv.conf`. */

@@ -14,6 +14,8 @@ const SECOND_FAMILY_MS = 500;
 const PREFERRED_FAMILY_MS = 3000;
 /** Each server is asked twice, because a packet may be lost. */
 const ROUNDS = 2;
+/** The errors that prove that a server has replied. Any other error, whatever its name, means that it was not reached. */
+const ERROR_REPLIES = ["ESERVFAIL", "EREFUSED", "ENOTIMP", "EFORMERR", "EBADRESP", "EBADNAME"];
 const QUERY = { timeout: 5000, tries: 1 };
 
 /**
@@ -106,7 +108,7 @@ function query(
         if (code === "ENOTFOUND" || code === "ENODATA") {
           resolve([]);
           isAnswered = true;
-        } else if (!["ETIMEOUT", "ECONNREFUSED", "ECANCELLED"].includes(code)) failure = [];
+        } else if (ERROR_REPLIES.includes(code)) failure = [];
       }
     };
     const askAll = async (): Promise<Answer> => {

@@ -181,6 +181,21 @@ describe.runIf(process.platform === "linux")("a lookup on a difficult network", 
     expect(await new Machine(0, { ...plain(), servers }).find("db", {})).toBe("10.0.0.2");
   });
 
+  it("says that the lookup failed when the only server is down", async () => {
+    const udp = createSocket("udp4");
+    await once(udp.bind(0, "127.0.0.1"), "listening");
+    const { port } = udp.address();
+    udp.close();
+    await expect(new Machine(port, plain()).find("db")).rejects.toMatchObject({ code: "HOST_LOOKUP_FAILED" });
+  });
+
+  it("asks for the plain name first with Docker's ndots:0", async () => {
+    const { port, asked } = await serve(() => 0);
+    const resolvConf = file("docker.conf", "search two.test\noptions ndots:0\n");
+    await new Machine(port, { ...plain(), resolvConf }).find("db", {});
+    expect(asked[0]).toBe("A db");
+  });
+
   it("follows LOCALDOMAIN, RES_OPTIONS and the order in nsswitch.conf", async () => {
     const { port, asked } = await serve(() => 0);
     vi.stubEnv("LOCALDOMAIN", "two.test");

@@ -161,6 +161,10 @@ export const STRATEGIES_LOG = {
     meaning: "Too many processes subscribe to cluster events.",
     cure: "Look for a process that subscribes in a loop, or raise the limit.",
   },
+  "service not found": {
+    meaning: "One of the ECS services does not exist. The tasks of the other services are still found.",
+    cure: "Create the service, or correct its name in the strategy's `service` option.",
+  },
   "tasks without awsvpc skipped": {
     meaning: "ECS tasks with the network mode `bridge` or `host` have no address of their own.",
     cure: "Run the tasks in the `awsvpc` network mode, or use the `cloud-map` or `ec2` strategy.",

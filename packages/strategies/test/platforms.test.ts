@@ -49,6 +49,7 @@ describe("ecs", () => {
         return new Reply({ __type: "InvalidParameterException" }, 400);
       if (actionOf(asked) === "DescribeTasks")
         return { tasks: tasks.filter((one) => wanted.includes(one.taskArn) && one.lastStatus !== "MISSING") };
+      if (serviceName === "planned") return new Reply({ __type: "ServiceNotFoundException" }, 400);
       const all = tasks.filter(
         ({ group }) => serviceName === undefined || group === `service:${serviceName}`,
       );
@@ -83,6 +84,19 @@ describe("ecs", () => {
     await expect
       .poll(runStrategy(factory.from({ ...options, service_name: ["db", "web"] })).nodes)
       .toEqual(["app@10.0.0.2", "app@10.0.0.3"]);
+  });
+
+  it("finds the other services while one does not exist, and fails if none exists", async () => {
+    const { url } = await api([task(1)]);
+    const where = { cluster: "live", region: "eu-west-1", endpoint: url, pollingInterval: 100 };
+    const run = runStrategy(ecs({ ...where, service: ["planned", "shop"] }));
+    await expect.poll(() => run.reports.length).toBeGreaterThan(1);
+    expect(run.nodes()).toEqual(["me@10.0.0.1"]);
+    expect(run.logger.lines).toMatchObject([
+      { message: "service not found", fields: { service: "planned" } },
+    ]);
+    const alone = runStrategy(ecs({ ...where, service: ["planned"] }));
+    await expect.poll(() => alone.failure()?.message).toMatch(/ServiceNotFoundException/);
   });
 
   it("warns once of tasks without an address of their own, also among others", async () => {

@@ -39,7 +39,7 @@ export const ecs = defineStrategy({
       options,
       options.service?.join(", ") ?? "this task's service",
       async (signal, logger) => {
-        const all = (await tasks(signal)).map(hostsOf);
+        const all = (await tasks(signal, logger)).map(hostsOf);
         const skipped = all.filter(({ ipv4, ipv6 }) => !ipv4 && !ipv6).length;
         const hint =
           "These tasks have no IP address of their own. Run them in the awsvpc network mode, or use the cloud-map or ec2 strategy.";

@@ -1,3 +1,4 @@
+import { isIsthmusError, type Logger } from "@isthmus/wire";
 import * as v from "valibot";
 import { AWS_OPTIONS, awsApi } from "../aws/json-api.ts";
 import { ECS } from "../aws/services.ts";
@@ -36,22 +37,35 @@ const BATCH = 100;
 const RUNNING_STATES = ["ACTIVATING", "RUNNING"];
 
 /** Returns a function that lists the running tasks, except those being stopped. Each running task's details are cached. */
-export function runningTasks(search: TaskSearch): (signal: AbortSignal) => Promise<JsonObject[]> {
+export function runningTasks(
+  search: TaskSearch,
+): (signal: AbortSignal, logger: Logger) => Promise<JsonObject[]> {
   let place: Awaited<ReturnType<typeof locate>> | undefined;
   const running = new Map<unknown, JsonObject>();
-  return async (signal) => {
+  let missing: readonly unknown[] = [];
+  return async (signal, logger) => {
     place ??= await locate(search, signal);
     const { call, cluster, services } = place;
     const hasPattern = services.some((name) => name.includes("*"));
     const listed = new Set<unknown>();
-    for (const serviceName of hasPattern ? [undefined] : services)
+    const wanted = hasPattern ? [undefined] : services;
+    const notFound: unknown[] = [];
+    for (const serviceName of wanted)
       await eachPage("ECS", async (nextToken) => {
         const question = { cluster, serviceName, desiredStatus: "RUNNING", nextToken };
         const page = await call("ListTasks", question, signal);
         if (!Array.isArray(page["taskArns"])) throw notFrom("ECS", "endpoint");
         for (const arn of page["taskArns"]) listed.add(arn);
         return asText(page["nextToken"]);
+      }).catch((error: unknown) => {
+        // A service that has not been created yet has no tasks. If none of the services exists, the options are wrong.
+        const isMissing =
+          isIsthmusError(error) && String(error.context["body"]).includes("ServiceNotFoundException");
+        if (!isMissing || notFound.push(serviceName) === wanted.length) throw error;
       });
+    for (const service of notFound)
+      if (!missing.includes(service)) logger.warn({ service }, "service not found");
+    missing = notFound;
     for (const arn of running.keys()) if (!listed.has(arn)) running.delete(arn);
     const unknown = [...listed].filter((arn) => !running.has(arn));
     while (unknown.length > 0) {

@@ -9,7 +9,7 @@ it.each([
   ["shop.ns", 1, ["shop.ns", "shop.ns.a.test", "shop.ns.b.test"]],
   ["shop.ns", 5, ["shop.ns.a.test", "shop.ns.b.test", "shop.ns"]],
   ["shop.ns.", 5, ["shop.ns"]],
-  ["shop", 0, ["shop.a.test", "shop.b.test", "shop"]],
+  ["shop", 0, ["shop", "shop.a.test", "shop.b.test"]],
 ])("searches for %s with ndots %d as %j", (name, ndots, names) => {
   expect(searchNames(name, { search: ["a.test", "b.test."], ndots })).toEqual(names);
 });
