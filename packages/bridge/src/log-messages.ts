@@ -85,7 +85,8 @@ export const BRIDGE_LOG = {
     cure: "Check the other site's address. If the address is correct, upgrade the older of the two bridges.",
   },
   "signal allowed": {
-    meaning: "A rule with `audit: true` has allowed a signal.",
+    meaning:
+      "A rule with `audit: true` has allowed a signal. Identical signals from the same node are then counted for 30 seconds, or until the bridge stops, and a second line gives their number as `repeated`.",
   },
   "signal denied": {
     meaning:

@@ -180,7 +180,8 @@ class RunningDaemon implements Daemon {
     const bridge = await startBridge({
       ...withoutUndefined({ ...bridgeOptions(config), takeover: this.#takeover }),
       replacesOthers: config.availability !== undefined,
-      logger: this.#logger,
+      // The bridge limits the rate itself, and knows which lines must never be omitted.
+      logger: this.#options.logger,
       clock: this.#clock,
     });
     this.#bridge = bridge;

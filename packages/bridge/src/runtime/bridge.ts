@@ -112,7 +112,7 @@ export class Bridge implements AsyncDisposable {
     this.#tracer = new Tracer(logger, clock);
     this.#calls = new Calls(() => this.#context, this.#tracer);
     this.#context = {
-      audit: new AuditLog(logger, clock),
+      audit: new AuditLog(options.logger ?? logger, clock),
       traffic: new TrafficMeter(clock),
       calls: this.#calls,
       policy: new Policy(this.#plan, clock),
@@ -262,6 +262,7 @@ export class Bridge implements AsyncDisposable {
     await Promise.all([mirrors, ...members, this.#sites?.close()]);
     this.#people.close();
     this.#calls.close();
+    this.#context.audit.close();
     await Promise.all([this.#state.close(), this.#tracer.close()]);
   }
 

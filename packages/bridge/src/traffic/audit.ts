@@ -1,5 +1,5 @@
 import { FOUND } from "@isthmus/etf/raw";
-import { boundedLogger, type Clock, type Logger } from "@isthmus/wire";
+import { boundedLogger, type Clock, type Logger, type Timer } from "@isthmus/wire";
 import { type Decision, REASONS, VERDICT } from "../policy/decision.ts";
 import { type AuditRecord, Denials, reasonLabel } from "./denials.ts";
 import type { Traffic } from "./traffic.ts";
@@ -11,7 +11,7 @@ export interface Described {
   readonly traffic?: Traffic | undefined;
 }
 
-/** Identical records are logged at most once in this interval, with a count of the repeats. */
+/** After a record has been logged, identical ones from the same node are only counted for this long. */
 const REPEAT_MS = 30_000;
 /** The maximum number of distinct records to remember. It is needed because a peer can make up names. */
 const MAX_KINDS = 1000;
@@ -26,6 +26,14 @@ const OUTCOMES = {
   missed: { level: "info", message: "signal would be allowed" },
 } as const;
 
+/** A record that has been logged, and the number of identical ones since then. */
+interface Window {
+  readonly outcome: keyof typeof OUTCOMES;
+  readonly record: AuditRecord;
+  readonly ends: number;
+  repeated: number;
+}
+
 /** Applies and counts policy decisions, and logs denied signals. */
 export class AuditLog {
   /** Number of denied signals. */
@@ -37,12 +45,16 @@ export class AuditLog {
   readonly denials: Denials;
   /** A rate-limited logger for anything that a peer can trigger at will. */
   readonly logger: Logger;
-  readonly #kinds = new Map<string, { since: number; count: number }>();
+  readonly #unlimited: Logger;
+  /** The open windows, oldest first. */
+  readonly #windows = new Map<string, Window>();
+  #timer: Timer | undefined;
   readonly #clock: Clock;
 
   constructor(logger: Logger, clock: Clock) {
     // Limit the rate of log lines. A peer could otherwise flood the log by sending to made-up names.
     this.logger = boundedLogger(logger, clock);
+    this.#unlimited = logger;
     this.#clock = clock;
     this.denials = new Denials(clock);
   }
@@ -114,30 +126,51 @@ export class AuditLog {
     return verdict;
   }
 
+  /** Writes the counts that are still pending. */
+  close(): void {
+    this.#endWindows(Number.POSITIVE_INFINITY);
+  }
+
   #log(outcome: keyof typeof OUTCOMES, record: AuditRecord): void {
-    const { cluster, mirror, to, rule, reason, operation, target } = record;
-    const kind = `${outcome} ${cluster} ${mirror} ${to} ${rule} ${reason} ${operation} ${target}`;
-    const now = this.#clock.now();
-    const seen = this.#kinds.get(kind);
-    if (seen !== undefined && now - seen.since < REPEAT_MS) {
-      seen.count++;
+    const { cluster, node, mirror, to, rule, reason, operation, target } = record;
+    const kind = `${outcome} ${cluster} ${node} ${mirror} ${to} ${rule} ${reason} ${operation} ${target}`;
+    const open = this.#windows.get(kind);
+    if (open !== undefined) {
+      open.repeated++;
       return;
     }
-    if (seen === undefined && this.#kinds.size >= MAX_KINDS) {
-      const oldest = this.#kinds.keys().next();
-      if (!oldest.done) this.#kinds.delete(oldest.value);
+    if (this.#windows.size >= MAX_KINDS) this.#end(...this.#windows.entries().next().value!);
+    const window = { outcome, record, ends: this.#clock.now() + REPEAT_MS, repeated: 0 };
+    this.#windows.set(kind, window);
+    this.#timer ??= this.#clock.after(REPEAT_MS, () => this.#endWindows(window.ends));
+    this.#write(window);
+  }
+
+  #endWindows(until: number): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (const [kind, window] of this.#windows) {
+      if (window.ends > until) {
+        // Windows that end within a second of each other share a timer.
+        const next = window.ends + 1000;
+        this.#timer = this.#clock.after(next - this.#clock.now(), () => this.#endWindows(next));
+        return;
+      }
+      this.#end(kind, window);
     }
-    this.#kinds.delete(kind);
-    this.#kinds.set(kind, { since: now, count: 1 });
+  }
+
+  #end(kind: string, window: Window): void {
+    this.#windows.delete(kind);
+    if (window.repeated > 0) this.#write(window);
+  }
+
+  #write({ outcome, record, repeated }: Window): void {
     const { level, message } = OUTCOMES[outcome];
-    this.logger[level](
-      {
-        ...record,
-        ...(seen !== undefined && seen.count > 1 ? { repeated: seen.count } : {}),
-        total: outcome === "noted" ? this.noted : this.total,
-      },
-      message,
-    );
+    const total = outcome === "noted" ? this.noted : this.total;
+    // The operator has asked for a record of the allowed signals, so none of its lines may be omitted.
+    const logger = outcome === "allowed" ? this.#unlimited : this.logger;
+    logger[level]({ ...record, ...(repeated > 0 && { repeated }), total }, message);
   }
 }
 
