@@ -1,4 +1,4 @@
-import { functionName } from "@isthmus/wire";
+import { functionName, registeredName } from "@isthmus/wire";
 import { type Pattern, pattern } from "./pattern.ts";
 
 /** A pattern for functions of one module. */
@@ -7,9 +7,19 @@ export interface FunctionPattern {
   readonly function: Pattern;
   /** Undefined for any arity. */
   readonly arity: number | undefined;
+  /** Whether a part that is not in quotes has characters that Erlang and Elixir allow only in quotes. */
+  readonly isMisspelt: boolean;
 }
 
 const FORM = /^([^\s:*/]+):([^\s:/]+)(?:\/(\*|\d{1,3}))?$/u;
+const QUOTED = String.raw`'(?:[^'\\]|\\.)+'|:?"(?:[^"\\]|\\.)+"`;
+/** Like {@link FORM}, but the module or the function may be an atom in quotes. */
+const QUOTED_FORM = new RegExp(
+  String.raw`^(${QUOTED}|:?[^\s'":*/]+)[:.](${QUOTED}|[^\s'":./]+)(?:/(\*|\d{1,3}))?$`,
+  "u",
+);
+const PLAIN_MODULE = /^(?:Elixir(?:\.[A-Z]\w*)+|\p{Ll}[\p{L}\p{N}_@]*)$/u;
+const PLAIN_FUNCTION = /^[\p{Ll}\p{Lo}_*][\p{L}\p{N}_@*]*[?!]?$/u;
 
 /**
  * Functions whose purpose is to run any other function. Exporting such a function is an error, while exporting other OTP functions
@@ -28,17 +38,18 @@ const RUNS_ANYTHING: Readonly<Record<string, string>> = {
 };
 
 /**
- * Compiles `module:function/arity`, or the Elixir form `MyApp.Orders.get/1`. In the function name, `*` matches any
- * characters. An arity that is `*` or missing matches any arity.
+ * Compiles `module:function/arity`, or the Elixir form `MyApp.Orders.get/1`. It may start with `&` or `fun`, and its
+ * atoms may be in quotes. In the function name, `*` matches any characters. An arity that is `*` or missing matches any
+ * arity.
  * @returns the compiled pattern, or an error message if the text is not valid
  */
 export function functionPattern(text: string): FunctionPattern | string {
-  const match = FORM.exec(inErlangSyntax(text));
-  if (match === null) {
+  const parts = writtenParts(text);
+  if (parts === undefined) {
     const stars = text.includes("*") ? " The module must not contain a *." : "";
     return `must be module:function/arity, such as orders:lookup/1, MyApp.Orders.get/1 or MyApp.Orders.*.${stars}`;
   }
-  const [, module, name, arity] = match as unknown as [string, string, string, string | undefined];
+  const { module, name, arity, isMisspelt } = parts;
   const number = arity === undefined || arity === "*" ? undefined : Number(arity);
   if (number !== undefined && number > 255) return "has an arity above 255, which no function can have.";
   const compiled = pattern(name);
@@ -47,7 +58,61 @@ export function functionPattern(text: string): FunctionPattern | string {
     const shown = anything === "*" ? `${module}:${name}` : `${module}:${anything}`;
     return `would allow every function, because ${shown} calls any function that it is given. List the functions that callers need instead.`;
   }
-  return { module, function: compiled, arity: number };
+  return { module, function: compiled, arity: number, isMisspelt };
+}
+
+interface WrittenParts {
+  readonly module: string;
+  readonly name: string;
+  readonly arity: string | undefined;
+  readonly isMisspelt: boolean;
+}
+
+/** Splits a function as a user has written it. */
+function writtenParts(text: string): WrittenParts | undefined {
+  const bare = text.replace(/^(?:&|fun +)/, "");
+  const quoted = /['"]/.test(bare) ? QUOTED_FORM.exec(bare) : null;
+  const [, first, second, arity] = quoted ?? FORM.exec(inErlangSyntax(bare)) ?? [];
+  if (first === undefined || second === undefined) return undefined;
+  const [inQuotes, nameInQuotes] = quoted === null ? [] : [unquoted(first), unquoted(second)];
+  const module = inQuotes ?? (quoted === null ? first : registeredName(first));
+  const isMisspelt =
+    (inQuotes === undefined && !PLAIN_MODULE.test(module)) ||
+    (nameInQuotes === undefined && !PLAIN_FUNCTION.test(second));
+  return { module, name: nameInQuotes ?? second, arity, isMisspelt };
+}
+
+function unquoted(text: string): string | undefined {
+  return /^:?['"](.+)['"]$/su.exec(text)?.[1]?.replace(/\\(.)/gsu, "$1");
+}
+
+/** Converts one function, as a user has written it, to the form of {@link functionText}. */
+export function writtenFunction(text: string): string | undefined {
+  const parts = writtenParts(text);
+  return parts?.arity === undefined || parts.arity === "*"
+    ? undefined
+    : functionText(parts.module, parts.name, Number(parts.arity));
+}
+
+/**
+ * Returns `module:function/arity`, the form in which the policy knows a function. A module with a colon is put in
+ * quotes, so that the text always splits into the same three parts again.
+ */
+export function functionText(module: string, name: string, arity: number | "*"): string {
+  return `${moduleText(module)}:${name}/${arity}`;
+}
+
+function moduleText(module: string): string {
+  return module.includes(":") || module.includes("'") ? `'${module.replace(/['\\]/g, "\\$&")}'` : module;
+}
+
+/** The inverse of {@link functionText}. */
+function partsOf(mfa: string): { module: string; name: string; arity: number } {
+  const quoted = mfa.startsWith("'") ? /^'(?:[^'\\]|\\.)*'/s.exec(mfa)?.[0] : undefined;
+  const colon = quoted?.length ?? mfa.indexOf(":");
+  const slash = mfa.lastIndexOf("/");
+  const module = (quoted && unquoted(quoted)) ?? mfa.slice(0, colon);
+  return { module, name: mfa.slice(colon + 1, slash), arity: Number(mfa.slice(slash + 1)) };
 }
 
 /** Converts Elixir's spelling to `module:function/arity`. `Billing.Api.*` means that module's functions, and never its submodules. */
@@ -58,21 +123,17 @@ function inErlangSyntax(text: string): string {
 
 /** A key that is the same for all spellings of a pattern. */
 export function functionKey({ module, function: name, arity }: FunctionPattern): string {
-  return `${module}:${name.text}/${arity ?? "*"}`;
+  return functionText(module, name.text, arity ?? "*");
 }
 
 /** Returns `module:function`, which is the key for indexing function patterns. */
 export function withoutArity({ module, function: name }: FunctionPattern): string {
-  return `${module}:${name.text}`;
+  return `${moduleText(module)}:${name.text}`;
 }
 
 /** Whether any of `patterns` matches `module:function/arity`. */
 export function matchesFunction(patterns: readonly FunctionPattern[], mfa: string): boolean {
-  const colon = mfa.indexOf(":");
-  const slash = mfa.lastIndexOf("/");
-  const module = mfa.slice(0, colon);
-  const name = mfa.slice(colon + 1, slash);
-  const arity = Number(mfa.slice(slash + 1));
+  const { module, name, arity } = partsOf(mfa);
   return patterns.some(
     (one) =>
       one.module === module && (one.arity === undefined || one.arity === arity) && one.function.matches(name),
@@ -91,5 +152,5 @@ export function validFunctionPattern(text: string): FunctionPattern {
  * the impossible arity 256, so that rules for one fixed arity do not match it.
  */
 export function exampleFunction({ module, function: name, arity = 256 }: FunctionPattern): string {
-  return `${module}:${name.text}/${arity}`;
+  return functionText(module, name.text, arity);
 }

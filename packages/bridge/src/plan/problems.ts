@@ -17,7 +17,12 @@ export interface OptionProblem {
   readonly message: string;
   /** An error keeps the bridge from starting. */
   readonly severity: "error" | "warning";
+  /** The kind of warning, such as `full_trust`. A configuration file accepts a warning by this name. */
+  readonly name?: string;
 }
 
 /** Reports a problem with the option at `path`. */
 export type Report = (path: OptionPath, message: string) => void;
+
+/** Reports a warning about the option at `path`. Users write `name` in their files, so it must never change. */
+export type Warn = (path: OptionPath, message: string, name: string) => void;

@@ -53,6 +53,8 @@ export interface FunctionExport {
   readonly pattern: FunctionPattern;
   /** Whether the export comes from an `rpc` rule instead of a route. All functions of a rule share one target. */
   readonly isRule: boolean;
+  /** The index of that rule in `policy`. */
+  readonly rule?: number;
   /** Sorted by priority. */
   readonly targets: readonly Target[];
 }
@@ -145,7 +147,14 @@ function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteB
   if (mode === "log" || to === undefined || to === from) return [];
   if (rule.nodes === undefined && !bridges.has(to)) return [];
   const targets = [targetOf(ruleId(rule, i), { ...rule, to }, bridges)];
-  return rpc.map((label) => ({ from, label, pattern: validFunctionPattern(label), isRule: true, targets }));
+  return rpc.map((label) => ({
+    from,
+    label,
+    pattern: validFunctionPattern(label),
+    isRule: true,
+    rule: i,
+    targets,
+  }));
 }
 
 function targetOf(

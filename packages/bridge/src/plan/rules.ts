@@ -30,7 +30,10 @@ export class Rules {
   readonly forNodes: RuleIndex;
   /** The `allow` rules with a condition on nodes. */
   readonly allowsForNodes: RuleIndex;
-  readonly #ordered: readonly CompiledRule[];
+  /** The written rules, followed by those that routes and groups imply. */
+  readonly ordered: readonly CompiledRule[];
+  /** The directions between clusters with `trust: full`, each with the id of its pair. */
+  readonly trusted: { readonly from: string; readonly to: string; readonly id: string }[] = [];
   readonly #index: RuleIndex;
   /** The pairs of clusters that a route, mirror or group connects. Each pair is stored in both directions. */
   readonly #connected = new Set<string>();
@@ -46,10 +49,10 @@ export class Rules {
       ...routeRules(entries, bridges),
       ...groupRules(entries),
     ];
-    this.#ordered = all.map(({ id, rule, isBridgeOnly }, i) => new CompiledRule(id, rule, i, isBridgeOnly));
-    this.written = this.#ordered.slice(0, policy.length);
-    this.#index = new RuleIndex(this.#ordered);
-    const forNodes = this.#ordered.filter((rule) => (rule.fromNodes ?? rule.toNodes) !== undefined);
+    this.ordered = all.map(({ id, rule, isBridgeOnly }, i) => new CompiledRule(id, rule, i, isBridgeOnly));
+    this.written = this.ordered.slice(0, policy.length);
+    this.#index = new RuleIndex(this.ordered);
+    const forNodes = this.ordered.filter((rule) => (rule.fromNodes ?? rule.toNodes) !== undefined);
     this.hasNodeConditions = forNodes.length > 0;
     this.forNodes = new RuleIndex(forNodes);
     this.allowsForNodes = new RuleIndex(forNodes.filter(({ allows }) => allows));
@@ -62,6 +65,7 @@ export class Rules {
       const everything = { operations: OPERATIONS, funs: true, records: true, trace: true };
       const rule = new CompiledRule(`pairs[${i}]`, { action: "allow", ...everything }, -1);
       this.#trust.set(directionKey(one, other), rule).set(directionKey(other, one), rule);
+      this.trusted.push({ from: one, to: other, id: rule.id }, { from: other, to: one, id: rule.id });
     });
   }
 
@@ -83,7 +87,7 @@ export class Rules {
     const trust = this.#trust.size === 0 ? undefined : this.#trust.get(directionKey(from, to));
     if (trust !== undefined) return trust;
     let rule: CompiledRule | undefined;
-    if (lookup === undefined) rule = this.#ordered.find(test);
+    if (lookup === undefined) rule = this.ordered.find(test);
     else {
       const candidates = this.#index.candidates(lookup);
       do rule = candidates.next();

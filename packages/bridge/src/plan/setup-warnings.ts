@@ -3,7 +3,7 @@ import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, type OptionPath } from "@isthmus/wire";
 import { isRemote, type OwnClusterOptions } from "./options.ts";
-import type { AnyCheckedOptions, Report } from "./problems.ts";
+import type { AnyCheckedOptions, Warn } from "./problems.ts";
 
 /** Shorter cookies cause a warning. For comparison, OTP generates cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;
@@ -13,32 +13,56 @@ const DEFAULT_EPMD_PORT = 4369;
 type OwnClusters = readonly (readonly [string, OwnClusterOptions])[];
 
 /** Reports the warnings about the setup. The options must have no errors. */
-export function warnAboutSetup(options: AnyCheckedOptions, warn: Report): void {
+export function warnAboutSetup(options: AnyCheckedOptions, warn: Warn): void {
   const own = Object.entries(options.clusters).flatMap(([id, one]) =>
     isRemote(one) ? [] : [[id, one] as const],
   );
   checkCookies(own, warn);
   checkPorts(options, own, warn);
   checkExposure(options, own, warn);
+  checkVisiblePairs(options, warn);
 }
 
-function checkCookies(own: OwnClusters, warn: Report): void {
+/** `global` connects every node to all nodes that its peers see, and disconnects those for which that fails. */
+function checkVisiblePairs({ pairs = [] }: AnyCheckedOptions, warn: Warn): void {
+  const seen = new Map<string, Set<string>>();
+  for (const { clusters, visible } of pairs)
+    for (const [one, other] of visible ? [clusters, clusters.toReversed()] : [])
+      seen.set(one!, (seen.get(one!) ?? new Set<string>()).add(other!));
+  pairs.forEach(({ clusters, visible }, i) => {
+    for (const [shared, one] of visible ? [clusters, clusters.toReversed()] : []) {
+      const unseen = [...seen.get(shared!)!].find((other) => other !== one && !seen.get(one!)!.has(other));
+      if (unseen === undefined) continue;
+      warn(
+        ["pairs", i, "visible"],
+        `lets ${shared} see both ${one} and ${unseen}, which do not see each other. OTP's global treats that as a partition and disconnects their nodes. Add a visible pair of ${one} and ${unseen}, or remove visible.`,
+        "partial_mesh",
+      );
+      break;
+    }
+  });
+}
+
+function checkCookies(own: OwnClusters, warn: Warn): void {
   for (const [id, { cookie }] of own) {
     const texts = typeof cookie === "function" ? [] : [cookie].flat().map(bytesOf);
     if (texts.some((text) => text.length < MIN_COOKIE_LENGTH))
       warn(
         ["clusters", id, "cookie"],
         `has fewer than ${MIN_COOKIE_LENGTH} characters and can be guessed. Use a random cookie of 20 characters.`,
+        "short_cookie",
       );
     if (texts.some((text) => text.at(0) === SPACE || text.at(-1) === SPACE))
       warn(
         ["clusters", id, "cookie"],
         "starts or ends with a space, which is part of the cookie. Remove it.",
+        "misread",
       );
     if (texts.some((text) => /^(["']).*\1$/.test(text.toString("latin1"))))
       warn(
         ["clusters", id, "cookie"],
         "is in quotes, which are part of the cookie. Remove the quotes. They may come from an environment file, where some programs do not strip them.",
+        "misread",
       );
   }
 
@@ -51,11 +75,12 @@ function checkCookies(own: OwnClusters, warn: Report): void {
         warn(
           ["clusters", id, "cookie"],
           `is also the cookie of ${other}, so nodes of the two clusters can connect to each other and bypass the bridge. Give each cluster its own cookie.`,
+          "shared_cookie",
         );
     }
 }
 
-function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Report): void {
+function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Warn): void {
   const { groups = [], mirrors = [], pairs = [], policyMode, admin, trunk } = options;
   const checkHosts = (ids: readonly string[], path: OptionPath): void => {
     const open = own.flatMap(([id, one]) => (ids.includes(id) && !isVerified(one) ? [id] : []));
@@ -63,6 +88,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
       warn(
         path,
         `shows real node names to ${open.join(" and ")}, whose nodes may then dial the other cluster's hosts directly. A hostile node on such a host could use that connection to join the dialling node's cluster. Block those connections with a firewall, or use tls with verification in ${open.join(" and ")}.`,
+        "real_node_names",
       );
   };
   mirrors.forEach(({ from, as }, i) => {
@@ -72,6 +98,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     warn(
       ["policyMode"],
       "is set to log, so the bridge forwards signals even if the rules deny them. To try out a single rule, set mode: log on that rule instead.",
+      "log_mode",
     );
   groups.forEach(({ from, to, groups: patterns, presence }, i) => {
     const all = patterns.indexOf("*");
@@ -79,6 +106,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
       warn(
         ["groups", i, "groups", all],
         `lets ${from} see and send to the members of every group in ${to}, including groups that are added later. List the groups instead.`,
+        "all_groups",
       );
     if (presence === true) checkHosts([from, to], ["groups", i, "presence"]);
   });
@@ -87,6 +115,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     warn(
       ["pairs", i, "trust"],
       `lets any node of ${one} run any code on any node of ${other}, and vice versa. No rule can restrict this.`,
+      "full_trust",
     );
   });
 
@@ -100,6 +129,7 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
       warn(
         ["trunk", "sites", site, "secret"],
         `is also the secret of ${other}, so each of the two sites can pose as the other. Give each site its own secret.`,
+        "shared_secret",
       );
   }
 
@@ -108,17 +138,18 @@ function checkExposure(options: AnyCheckedOptions, own: OwnClusters, warn: Repor
     warn(
       ["admin", "listen", "host"],
       `shows the bridge's status to everyone who can reach ${host}. Use 127.0.0.1, or protect the port with a firewall.`,
+      "open_admin_port",
     );
 }
 
 /** Warns about listeners whose port is already taken by the local epmd, and about mirror port ranges that include a port in use. */
-function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnClusters, warn: Report): void {
+function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnClusters, warn: Warn): void {
   const epmds = own.flatMap(([, { epmd }]) =>
     epmd !== false && isLoopback(epmd?.host ?? "127.0.0.1") ? [epmd?.port ?? DEFAULT_EPMD_PORT] : [],
   );
   const taken = "is the port of epmd on this machine. Choose another port.";
   const check = (port: number | undefined, path: OptionPath): void => {
-    if (port !== undefined && epmds.includes(port)) warn([...path, "listen", "port"], taken);
+    if (port !== undefined && epmds.includes(port)) warn([...path, "listen", "port"], taken, "port_taken");
   };
   for (const [id, { listen }] of own) check(listen?.port, ["clusters", id]);
   check(trunk?.listen?.port, ["trunk"]);
@@ -127,11 +158,12 @@ function checkPorts({ admin, trunk, mirrors = [] }: AnyCheckedOptions, own: OwnC
     const isWithin = (port = 0): boolean => ports !== undefined && ports.from <= port && port <= ports.to;
     const other = own.find(([, { listen }]) => isWithin(listen?.port));
     if (epmds.some(isWithin))
-      warn(["mirrors", i, "ports"], "includes the port of epmd. Choose another range.");
+      warn(["mirrors", i, "ports"], "includes the port of epmd. Choose another range.", "port_taken");
     else if (other !== undefined)
       warn(
         ["mirrors", i, "ports"],
         `includes the port on which the bridge listens in ${other[0]}. Choose another range.`,
+        "port_taken",
       );
   });
 }

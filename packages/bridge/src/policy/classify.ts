@@ -5,6 +5,7 @@
  */
 import { type Atom, atom, type TermWriter } from "@isthmus/etf";
 import type { TermCopier } from "@isthmus/etf/raw";
+import { functionText } from "../plan/mfa.ts";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import { CanonicalTerm, TAG } from "./canonical-term.ts";
 import { OPERATION } from "./operation.ts";
@@ -220,7 +221,7 @@ export function spawnedCall(
     return called(isCall ? OPERATION.CALL : OPERATION.CAST);
   }
   if (term.length !== arity) return undefined;
-  return { operation: OPERATION.SPAWN, mfa: `${module.text}:${name.text}/${arity}`, leaderAt: -1 };
+  return { operation: OPERATION.SPAWN, mfa: functionText(module.text, name.text, arity), leaderAt: -1 };
 }
 
 /**
@@ -255,5 +256,5 @@ function called(operation: number): FunctionCall | undefined {
   term.skip();
   const arity = term.length;
   if (module === undefined || name === undefined || arity < 0 || arity > 255) return undefined;
-  return { operation, mfa: `${module}:${name}/${arity}`, leaderAt: -1 };
+  return { operation, mfa: functionText(module, name, arity), leaderAt: -1 };
 }

@@ -35,6 +35,8 @@ export interface Question {
   readonly operation: number;
   /** Whether the signal was sent to a mirror instead of the bridge's own node. */
   readonly isAtMirror?: boolean | undefined;
+  /** Asks what one `allow` rule would do without the others. This is the rule's position. */
+  readonly onlyAllowedBy?: number | undefined;
 }
 
 /** The answer to a {@link Question}. */
@@ -105,6 +107,7 @@ function isOpen(plan: Plan, question: Question): boolean {
 function mismatch(rule: CompiledRule, question: Question, needsMonitor: boolean): string | undefined {
   if (!rule.between(question.from, question.to)) return "other clusters";
   if (!rule.isAbout(question.subject, question.target)) return OTHER_TARGETS;
+  if (rule.allows && (question.onlyAllowedBy ?? rule.position) !== rule.position) return "another rule";
   if (rule.isBridgeOnly && question.isAtMirror)
     return "it applies only at the bridge's own node, not at mirrors";
   if (rule.has(question.operation) || (needsMonitor && rule.has(OPERATION.MONITOR))) return undefined;
@@ -144,18 +147,17 @@ export function functionExports(plan: Plan, from: string, mfa: string): Function
 }
 
 /**
- * Finds the export that serves a function call. `rpc` rules are tried first. A rule serves the call if, on at least one
- * of its nodes, it is the first rule to match. If no rule serves the call, the first matching route does, provided that
+ * Finds the export that serves a function call. `rpc` rules are tried first. A rule serves the call if it allows the call
+ * on at least one of its nodes, and no earlier rule denies it there. If no rule serves the call, the first matching route does, provided that
  * the call is allowed on at least one of the route's nodes.
  */
 export function servingExport(plan: Plan, question: FunctionQuestion): FunctionExport | undefined {
-  const serves = ({ id, to, nodes }: Target, isRule: boolean): boolean =>
+  const serves = ({ to, nodes }: Target, onlyAllowedBy: number | undefined): boolean =>
     plan.rules.isTrusted(question.from, to) ||
-    nodes.some((toNode) => {
-      const { rule } = decide(plan, { ...question, to, toNode, subject: "rpc" });
-      return rule.allows && (!isRule || rule.id === id);
-    });
-  return functionExports(plan, question.from, question.target).find(({ targets, isRule }) =>
-    targets.some((target) => serves(target, isRule)),
+    nodes.some(
+      (toNode) => decide(plan, { ...question, to, toNode, subject: "rpc", onlyAllowedBy }).rule.allows,
+    );
+  return functionExports(plan, question.from, question.target).find(({ targets, rule }) =>
+    targets.some((target) => serves(target, rule)),
   );
 }

@@ -8,7 +8,12 @@ import type { PolicyRule } from "../plan/options.ts";
 import { shippedWith } from "./standard-modules.ts";
 
 /** Reports a warning about the access that a rule's `key` gives. `at` is the index in the key's list, if it has a list. */
-export type ReportEffect = (key: keyof PolicyRule, at: number | undefined, effect: string) => void;
+export type ReportEffect = (
+  key: keyof PolicyRule,
+  at: number | undefined,
+  effect: string,
+  name: string,
+) => void;
 
 /** What each operation lets the sender do. In a warning, the receiving cluster's name follows the phrase. */
 const OPERATION_EFFECTS: Readonly<Record<string, string>> = {
@@ -37,7 +42,7 @@ const HARMLESS: ReadonlyMap<string, readonly string[]> = new Map(
     "Elixir.Node": "alive? self",
     "Elixir.Process": "alive?",
     "Elixir.String": "downcase length reverse trim upcase",
-    "Elixir.System": "monotonic_time os_time otp_release schedulers_online system_time version",
+    "Elixir.System": "monotonic_time/0 os_time/0 otp_release schedulers_online system_time/0 version",
   }).map(([module, names]) => [module, names.split(" ")]),
 );
 
@@ -54,7 +59,7 @@ const READS_SECRETS = "reveals the node's configuration, including its secrets";
 const CONFIGURES = "starts or stops applications, or changes their configuration";
 const STOPS = "stops the node";
 const USES_TABLES = "reads or changes any table";
-const READS_STATE = "reveals the state and messages of any process";
+const READS_STATE = "reveals the state and messages of any process, including the cookie";
 const MAKES_ATOMS = "creates atoms without a limit, which eventually crashes the node";
 
 /** The warning text for well-known dangerous functions. `*` stands for all functions of the modules. The first matching row is used. */
@@ -84,6 +89,7 @@ const WELL_KNOWN: readonly (readonly [modules: string, functions: string, effect
     "whereis whereis_name processes list lookup select match get_members get_local_members",
     FINDS_ALL,
   ],
+  ["observer_backend", "procs_info etop_collect", FINDS_ALL],
   ["erlang Elixir.Process", "process_info info", READS_STATE],
   ["erlang Elixir.Process", "exit", "kills any process"],
   [
@@ -125,17 +131,23 @@ export function findEffects(rule: PolicyRule, report: ReportEffect): void {
     // An `rpc` rule allows only the functions that it lists, so even `spawn` needs no warning there.
     if (effect === undefined || rule.rpc !== undefined) return;
     const which = pid === true ? ", using any pid that it receives" : "";
-    report("operations", at, `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`);
+    report(
+      "operations",
+      at,
+      `includes ${operation}, which lets ${who} ${effect} ${where}${which}.`,
+      operation,
+    );
   });
   rpc.forEach((text, at) => {
     const effect = functionEffect(text, who, where);
-    if (effect !== undefined) report("rpc", at, effect);
+    if (effect !== undefined) report("rpc", at, effect, "otp_function");
   });
   if (funs === true)
     report(
       "funs",
       undefined,
       `lets ${who} send funs to ${where}. A process that calls such a fun runs the sender's code.`,
+      "funs",
     );
 }
 

@@ -1,13 +1,7 @@
 /** Implements `isthmus check --explain`: parses the user's question, passes it to `decide`, and formats the answer. */
 import { inspectTerm, parseTerm } from "@isthmus/etf";
-import {
-  functionName,
-  isIsthmusError,
-  isNodeName,
-  nearest,
-  registeredName,
-  writtenName,
-} from "@isthmus/wire";
+import { isIsthmusError, isNodeName, nearest, registeredName, writtenName } from "@isthmus/wire";
+import { writtenFunction } from "../plan/mfa.ts";
 import { OPERATIONS, type Operation } from "../plan/operations.ts";
 import type {
   AnyBridgeOptions,
@@ -21,7 +15,6 @@ import type {
 } from "../plan/options.ts";
 import { groupPattern } from "../plan/pattern.ts";
 import { compilePlan, type Plan } from "../plan/plan.ts";
-import { FUNCTION, type Subject } from "../plan/rule.ts";
 import { DEFAULT_DENY } from "../plan/rules.ts";
 import { advise } from "./advise.ts";
 import { type Case, casesOf } from "./cases.ts";
@@ -238,9 +231,11 @@ function parseQuestion(
       return `${written} is not a valid process group name. Write it in Erlang syntax, such as {room,7}.`;
     return { question: { ...between, subject: "group", target }, shown: written };
   }
-  const target = /\/\d{1,3}$/.test(written) ? functionName(written) : registeredName(written);
-  const subject: Subject = target === "pid" ? "pid" : FUNCTION.test(target) ? "rpc" : "name";
-  return { question: { ...between, subject, target }, shown: writtenName(target) };
+  const mfa = writtenFunction(written);
+  const target = mfa ?? registeredName(written);
+  if (target === "pid") return { question: { ...between, subject: "pid", target: "" }, shown: target };
+  const shown = mfa?.startsWith("'") ? mfa : writtenName(target);
+  return { question: { ...between, subject: mfa === undefined ? "name" : "rpc", target }, shown };
 }
 
 /** Converts a group name to the form that patterns match, which is Erlang syntax without spaces. It is undefined for an invalid term. */

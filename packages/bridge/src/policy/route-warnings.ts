@@ -1,6 +1,6 @@
 /** Warnings about routes that give more access than they seem to, or that cannot work as they are written. */
 import { type OptionPath, registeredName } from "@isthmus/wire";
-import { exampleFunction, functionKey, validFunctionPattern } from "../plan/mfa.ts";
+import { exampleFunction, type FunctionPattern, functionKey, validFunctionPattern } from "../plan/mfa.ts";
 import {
   type AnyRouteOptions,
   type FunctionRouteOptions,
@@ -8,7 +8,7 @@ import {
   type RouteOptions,
 } from "../plan/options.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Report } from "../plan/problems.ts";
+import type { Warn } from "../plan/problems.ts";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
 import { isTuple, parseViaName } from "../plan/via-name.ts";
 import { functionExports } from "./decide.ts";
@@ -16,7 +16,7 @@ import { routeDenial } from "./denied-routes.ts";
 import { functionEffect, isSupervisor } from "./effects.ts";
 
 /** Reports the warnings about all routes of a plan. It yields after each route, so that the caller can pause. */
-export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
+export function* warnAboutRoutes(plan: Plan, warn: Warn): Generator<void> {
   const hosts = new Map(
     Object.entries(plan.options.clusters).map(([id, one]) => [id, new Set(isRemote(one) ? [] : one.hosts)]),
   );
@@ -30,6 +30,7 @@ export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
         warn(
           [...path, "name"],
           "looks like a supervisor's name. Requests that start or stop its children are denied, so export the servers below it instead.",
+          "supervisor",
         );
     }
     const denial = routeDenial(plan, route);
@@ -37,6 +38,7 @@ export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
       warn(
         path,
         `allows nothing: ${denial.messages.get("call")} denies it, and rules come before routes. Remove the route or the rule.`,
+        "no_effect",
       );
     checkNodes(plan, hosts, route, path, warn);
     yield;
@@ -44,23 +46,47 @@ export function* warnAboutRoutes(plan: Plan, warn: Report): Generator<void> {
 }
 
 /** Warns if a route or an `allow` rule exposes every name (`*`) or one of OTP's own processes. */
-export function warnAboutName(name: string, path: OptionPath, warn: Report): void {
+export function warnAboutName(name: string, path: OptionPath, warn: Warn): void {
   if (name === "*")
-    warn(path, "opens every registered name, including those that are added later. List the names instead.");
+    warn(
+      path,
+      "opens every registered name, including those that are added later. List the names instead.",
+      "all_names",
+    );
   else if (RESERVED_NAMES.has(registeredName(name)))
-    warn(path, `opens ${name}, which is one of OTP's own processes. Messages to it can take over the node.`);
+    warn(
+      path,
+      `opens ${name}, which is one of OTP's own processes. Messages to it can take over the node.`,
+      "otp_process",
+    );
 }
 
-function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn: Report): void {
+/** Warns about a function whose spelling has probably been misread, such as `Billing.delete(id)`. */
+export function warnAboutSpelling(
+  { module, function: name, isMisspelt }: FunctionPattern,
+  path: OptionPath,
+  warn: Warn,
+): void {
+  if (isMisspelt)
+    warn(
+      path,
+      `is read as the function ${JSON.stringify(name.text)} of the module ${JSON.stringify(module)}. Write one function, such as MyApp.Orders.get/1 or orders:lookup/1. If the name really has these characters, put it in quotes, as in orders:'look-up'/1.`,
+      "misread",
+    );
+}
+
+function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn: Warn): void {
   const path: OptionPath = ["routes", i, "function"];
   const effect = functionEffect(route.function, route.from, route.to);
-  if (effect !== undefined) warn(path, effect);
+  if (effect !== undefined) warn(path, effect, "otp_function");
   const own = validFunctionPattern(route.function);
+  warnAboutSpelling(own, path, warn);
   const first = functionExports(plan, route.from, exampleFunction(own)).at(-1)!;
   if (functionKey(first.pattern) !== functionKey(own))
     warn(
       path,
       `is never used, because ${first.targets[0]!.id} already exports ${first.label} and the first matching route wins. Move this route above it.`,
+      "no_effect",
     );
 }
 
@@ -68,19 +94,21 @@ function checkFunction(plan: Plan, route: FunctionRouteOptions, i: number, warn:
  * Warns about a tuple that cannot be used as a global or via name. This is only a warning, because earlier releases accepted such a
  * tuple as an atom.
  */
-function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath, warn: Report): void {
+function checkTuple(plan: Plan, { name, as, to }: RouteOptions, path: OptionPath, warn: Warn): void {
   const via = parseViaName(name);
   const asAtom = "It is treated as a locally registered atom, which probably does not exist.";
-  if (typeof via === "string") warn(path, `${via} ${asAtom}`);
+  if (typeof via === "string") warn(path, `${via} ${asAtom}`, "tuple_as_atom");
   else if (plan.bridges.has(to))
     warn(
       path,
       `is a tuple, but only the bridge of ${to} can look it up. ${asAtom} Move the tuple to a route at that site, give that route a plain name with the key 'as', and use the plain name here.`,
+      "tuple_as_atom",
     );
   else if (as === undefined)
     warn(
       path,
       `is a tuple, but the route lacks the key 'as'. ${asAtom} Add the key 'as', and set it to the name that callers will use.`,
+      "tuple_as_atom",
     );
 }
 
@@ -90,7 +118,7 @@ function checkNodes(
   hostsOf: ReadonlyMap<string, ReadonlySet<string>>,
   { from, to, nodes = [] }: AnyRouteOptions,
   path: OptionPath,
-  warn: Report,
+  warn: Warn,
 ): void {
   const cluster = plan.options.clusters[to]!;
   if (isRemote(cluster)) return;
@@ -101,11 +129,13 @@ function checkNodes(
       warn(
         [...path, "nodes", at],
         `is listed among the hosts of ${from}, but the route leads to ${to}. Swap the values of from and to.`,
+        "unknown_node",
       );
     else if (hosts.length > 0 && Object.keys(discovery).length === 0)
       warn(
         [...path, "nodes", at],
         `is not among the hosts of ${to}: ${hosts.join(", ")}. Correct the name, or add the node to hosts.`,
+        "unknown_node",
       );
   });
 }

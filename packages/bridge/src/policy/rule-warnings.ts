@@ -1,45 +1,44 @@
 /** Warnings about rules that give more access than they seem to, or that do not do what their author expects. */
-import { type OptionPath, registeredName, writtenName } from "@isthmus/wire";
+import type { OptionPath } from "@isthmus/wire";
 import { groupBy } from "../plan/group-by.ts";
 import { exampleFunction } from "../plan/mfa.ts";
 import { OPERATIONS } from "../plan/operations.ts";
 import { isRemote, type PolicyRule } from "../plan/options.ts";
 import { anyMatches, pattern } from "../plan/pattern.ts";
-import { PatternIndex } from "../plan/pattern-index.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { Report } from "../plan/problems.ts";
+import type { Warn } from "../plan/problems.ts";
 import { type CompiledRule, DEFAULT_OPERATIONS, type Subject } from "../plan/rule.ts";
 import { directionKey } from "../plan/rules.ts";
 import { isVerified } from "../plan/setup-warnings.ts";
 import { casesOf } from "./cases.ts";
 import { decide, type Question } from "./decide.ts";
 import { findEffects } from "./effects.ts";
+import { KEYS, SETTINGS, UnexportedTargets, warnAboutTrustedRule } from "./idle-rules.ts";
 import { deniedEverywhere } from "./outcomes.ts";
-import { warnAboutName } from "./route-warnings.ts";
-import { SimilarNames } from "./similar-names.ts";
+import { warnAboutName, warnAboutSpelling } from "./route-warnings.ts";
 
 interface Direction {
   readonly from: string;
   readonly to: string;
 }
 
-/** For each kind of target, the rule key that lists such targets. */
-const KEYS = { name: "names", rpc: "rpc", group: "groups", pid: "pid" } as const;
-
 /** Reports the warnings about all rules of a plan. It yields after each rule, so that the caller can pause. */
-export function* warnAboutRules(plan: Plan, warn: Report): Generator<void> {
+export function* warnAboutRules(plan: Plan, warn: Warn): Generator<void> {
   const directionsOf = ruleDirections(plan);
-  const checkDeniedName = deniedNameCheck(plan, warn);
+  const unexported = new UnexportedTargets(plan);
   for (const [i, compiled] of plan.rules.written.entries()) {
     if (compiled.isDryRun) continue;
     const rule = plan.options.policy![i]!;
     const path: OptionPath = ["policy", i];
     if (compiled.allows)
-      findEffects(rule, (key, at, effect) => warn([...path, key, ...(at === undefined ? [] : [at])], effect));
-    rule.names?.forEach((name, at) => {
-      if (compiled.allows) warnAboutName(name, [...path, "names", at], warn);
-      else checkDeniedName(compiled, name, [...path, "names", at]);
-    });
+      findEffects(rule, (key, at, effect, name) =>
+        warn([...path, key, ...(at === undefined ? [] : [at])], effect, name),
+      );
+    for (const [at, name] of (compiled.allows ? (rule.names ?? []) : []).entries())
+      warnAboutName(name, [...path, "names", at], warn);
+    for (const [at, one] of compiled.functions.entries()) warnAboutSpelling(one, [...path, "rpc", at], warn);
+    unexported.check(compiled, path, warn);
+    warnAboutTrustedRule(plan, compiled, path, warn);
     checkOrder(plan, compiled, directionsOf(compiled), path, warn);
     checkNodeConditions(plan, rule, path, warn);
     yield;
@@ -80,13 +79,13 @@ function ruleDirections(plan: Plan): (rule: CompiledRule) => readonly Direction[
   };
 }
 
-/** Warns if a rule never takes effect for one of its targets, because earlier rules always decide the opposite. */
+/** Warns if a rule never takes effect for one of its targets, because earlier rules always decide first. */
 function checkOrder(
   plan: Plan,
   rule: CompiledRule,
   directions: readonly Direction[],
   path: OptionPath,
-  warn: Report,
+  warn: Warn,
 ): void {
   const { subject } = rule;
   if (subject === undefined) return;
@@ -100,13 +99,18 @@ function checkOrder(
   targets.forEach((target, at) => {
     const earlier = overruledBy(plan, rule, questionsFor(rule, directions, subject, target));
     if (earlier === undefined) return;
-    const fix =
-      plan.rules.written[earlier.position] === earlier
-        ? `The first matching rule decides, so move this rule above ${earlier.id}.`
-        : "No rule can restrict full trust.";
+    const isTrust = plan.rules.written[earlier.position] !== earlier;
+    const hasSettings = SETTINGS.some((key) => rule.rule[key]);
+    // A rule with `nodes` still says where its functions run. Settings under full trust have a warning of their own.
+    const isAccountedFor = isTrust ? hasSettings : !hasSettings && rule.rule.nodes !== undefined;
+    if (earlier.allows === rule.allows && isAccountedFor) return;
+    const fix = isTrust
+      ? "No rule can restrict full trust."
+      : `The first matching rule decides, so move this rule above ${earlier.id}${earlier.allows === rule.allows ? ", or remove it" : ""}.`;
     warn(
       [...path, KEYS[subject], ...(subject === "pid" ? [] : [at])],
       `is never ${rule.allows ? "allowed" : "denied"} by this rule, because ${earlier.id} ${earlier.allows ? "allows" : "denies"} it first. ${fix}`,
+      "no_effect",
     );
   });
 }
@@ -131,7 +135,7 @@ function* questionsFor(
   }
 }
 
-/** Returns an earlier rule that overrules `rule`, but only if `rule` is overruled for every question. */
+/** Returns an earlier rule that decides instead of `rule`, but only if `rule` decides none of the questions. */
 function overruledBy(
   plan: Plan,
   rule: CompiledRule,
@@ -140,47 +144,23 @@ function overruledBy(
   let first: CompiledRule | undefined;
   for (const question of questions) {
     const deniesFunction = question.subject === "rpc" && !rule.allows;
-    if (deniesFunction && deniedEverywhere(plan, question) !== undefined) return undefined;
+    const denying = deniesFunction ? deniedEverywhere(plan, question) : undefined;
     // A function runs only on the nodes that export it, so check a `deny` rule only against these nodes.
-    const verdicts = deniesFunction ? casesOf(plan, question) : [decide(plan, question)];
-    if (verdicts.some((one) => one.rule.allows === rule.allows)) return undefined;
-    first ??= verdicts[0]!.rule;
+    const deciding = denying
+      ? [denying]
+      : (deniesFunction ? casesOf(plan, question) : [decide(plan, question)]).map((one) => one.rule);
+    if (deciding.some(({ position }) => position >= rule.position)) return undefined;
+    // A rule that decides the opposite is the more useful one to name.
+    for (const one of deciding) if (first === undefined || first.allows === rule.allows) first = one;
   }
   return first;
-}
-
-/** Returns a check that compares a `deny` rule's names with the routes' names, because a misspelt name would deny nothing. */
-function deniedNameCheck(
-  plan: Plan,
-  warn: Report,
-): (rule: CompiledRule, name: string, path: OptionPath) => void {
-  const exported = [...plan.exports.values()].flatMap(({ names }) =>
-    names.flatMap(({ from, as, targets }) => targets.map(({ to, name }) => ({ from, to, as, name }))),
-  );
-  const index = new PatternIndex(exported, ({ name, as }) => [name, as]);
-  const similar = new SimilarNames(exported);
-  return (rule, written, path) => {
-    if (written.includes("*")) return;
-    const name = registeredName(written);
-    const isBetween = ({ from, to }: Direction): boolean => rule.between(from, to);
-    const routes = index.candidates(name).filter(isBetween);
-    if (routes.some((route) => pattern(route.name).matches(name))) return;
-    const renamed = routes.find(({ as }) => as === name);
-    const guess = renamed?.name ?? similar.find(name, isBetween);
-    if (guess === undefined) return;
-    const problem =
-      renamed === undefined
-        ? "is not the name of any route"
-        : `is the name that callers use for a route, but rules match the name that the process has in ${renamed.to}`;
-    warn(path, `${problem}. Did you mean ${writtenName(guess)}?`);
-  };
 }
 
 function checkNodeConditions(
   { options, bridges }: Plan,
   rule: PolicyRule,
   path: OptionPath,
-  warn: Report,
+  warn: Warn,
 ): void {
   for (const [side, key] of [
     ["from", "fromNodes"],
@@ -192,6 +172,7 @@ function checkNodeConditions(
       warn(
         [...path, key],
         `never matches in ${remote}, because the bridge cannot tell the nodes of another site apart. Put this rule in that site's configuration.`,
+        "no_effect",
       );
   }
   if (rule.fromNodes === undefined) return;
@@ -203,5 +184,6 @@ function checkNodeConditions(
     warn(
       [...path, "fromNodes"],
       `cannot be enforced in ${unproven.join(", ")}: anyone with the cookie can use any node name. Use tls with check_names there.`,
+      "unverified_node_names",
     );
 }

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { findErrors } from "../plan/check-options.ts";
 import { compilePlan } from "../plan/plan.ts";
-import type { AnyCheckedOptions, OptionProblem, Report } from "../plan/problems.ts";
+import type { AnyCheckedOptions, OptionProblem, Warn } from "../plan/problems.ts";
 import { warnAboutSetup } from "../plan/setup-warnings.ts";
 import { warnAboutRoutes } from "./route-warnings.ts";
 import { warnAboutRules } from "./rule-warnings.ts";
@@ -35,7 +35,8 @@ function* checkInSteps(options: AnyCheckedOptions, problems: OptionProblem[]): G
   for (const error of findErrors(options)) problems.push(error);
   if (problems.length > 0) return;
   yield;
-  const warn: Report = (path, message) => void problems.push({ path, message, severity: "warning" });
+  const warn: Warn = (path, message, name) =>
+    void problems.push({ path, message, severity: "warning", name });
   const plan = compilePlan(options);
   yield;
   warnAboutSetup(options, warn);

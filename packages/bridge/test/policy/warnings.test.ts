@@ -66,7 +66,7 @@ describe("a rule that an earlier one overrules", () => {
   it.each<[PolicyRule, PolicyRule, string]>([
     [
       { action: "allow", from: ["shop"], names: ["ord*"] },
-      { action: "deny", names: ["carts", "orders"] },
+      { action: "deny", names: ["*ers", "orders"] },
       "1.names.1 is never denied",
     ],
     [
@@ -178,7 +178,10 @@ describe("a deny rule whose name matches no route", () => {
   it("gets a suggestion among thousands of routes", () => {
     const routes = Array.from({ length: 3000 }, (_one, i) => ({ ...ORDERS, name: `Tenant${i}.Orders` }));
     const policy = [{ action: "deny", names: ["Tenant2718.Odrers", "Tenant5.Admin"] }] as const;
-    expect(problemsOf({ routes, policy })).toEqual(only("Did you mean Tenant2718.Orders?"));
+    expect(problemsOf({ routes, policy })).toEqual([
+      ...only("Did you mean Tenant2718.Orders?"),
+      ...only("Correct it, or remove it."),
+    ]);
   });
 });
 

@@ -47,16 +47,20 @@ function describePeople({ people }: BridgeConfig): string[] {
 }
 
 /** Lists the policy's rules in the order in which they are evaluated. */
-function describePolicy({ policy, policyMode }: BridgeConfig): string[] {
+function describePolicy({ policy, policyMode, pairs }: BridgeConfig): string[] {
   if (policy.length === 0 && policyMode === "enforce") return [];
   const mode =
     policyMode === "log" ? ". Because policy_mode is log, denied signals are logged but still forwarded" : "";
-  const rules = policy.map((rule, i) => `  ${describeRule(rule, i)}`);
+  const hasFullTrust = ({ from, to }: PolicyRule): boolean =>
+    pairs.some(({ clusters }) =>
+      clusters.some((one, i) => (from?.includes(one) ?? true) && (to?.includes(clusters[1 - i]!) ?? true)),
+    );
+  const rules = policy.map((rule, i) => `  ${describeRule(rule, i, hasFullTrust(rule))}`);
   return [[`policy: the first matching rule applies${mode}`, ...rules].join("\n")];
 }
 
 /** Formats a rule as a single line. */
-function describeRule(rule: PolicyRule, i: number): string {
+function describeRule(rule: PolicyRule, i: number, hasFullTrust: boolean): string {
   const { id, action, from, to, fromNodes, toNodes, names, groups, pid, rpc, operations, nodes } = rule;
   const list = (items: readonly string[] | undefined): string => items?.join(", ") ?? "";
   const subject =
@@ -81,7 +85,7 @@ function describeRule(rule: PolicyRule, i: number): string {
     rule.maxBytes && `at most ${rule.maxBytes} bytes`,
     rule.rate && `at most ${rule.rate.perSecond} per second, in bursts of up to ${rule.rate.burst}`,
     rule.mode === "log" && "mode log (this rule only logs, and later rules decide)",
-    rule.audit && "logged",
+    rule.audit && (hasFullTrust ? "logged, except under full trust" : "logged"),
     rule.trace && "with trace tokens",
   ];
   return parts.filter(Boolean).join("; ");

@@ -163,6 +163,7 @@ function postgres(reader: ConfigReader, given: LeaseInput): object {
     reader.warn(
       [...at, part],
       "has no effect, because url sets a different value. Remove this key, or remove the value from url.",
+      "no_effect",
     );
   const database = reader.attempt(
     () => (reader.withoutSecrets ? {} : databaseConfig(options, ignored)),

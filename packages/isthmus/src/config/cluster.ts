@@ -147,7 +147,7 @@ export async function readCluster(
     const problem = nodeProblem(name, String(path.at(-1)), cluster.node);
     const advice = "If all nodes listen on the same port, set discovery.port instead.";
     if (problem !== undefined) reader.add(at, name.includes("*") ? `${problem} ${advice}` : problem, "key");
-    else if (name.includes("*")) reader.warn(at, `is not read as a pattern. ${advice}`);
+    else if (name.includes("*")) reader.warn(at, `is not read as a pattern. ${advice}`, "misread");
   }
   const tls = cluster.tls && readTls(reader, cluster.tls, cluster.node, [...path, "tls"]);
   return {

@@ -144,6 +144,7 @@ async function readBridge(
     reader.warn(
       ["state_file"],
       `is in a folder that does not exist, so nothing would be saved. Run: mkdir -p ${dirname(stateFile)}`,
+      "missing_file",
     );
   if (file.pool !== undefined && high_availability !== undefined)
     reader.add(
@@ -210,10 +211,10 @@ function readList<Item extends object, Options>(
 
 async function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): Promise<void> {
   const given = reader.yaml.value;
-  for (const { path, message, severity } of await checkOptionsAsync(options)) {
+  for (const { path, message, name } of await checkOptionsAsync(options)) {
     const { place, value } = placeOf(path, given);
     const isNested = typeof value === "object" && typeof place.at(-1) === "string";
-    if (severity === "warning") reader.warn(place, message);
+    if (name !== undefined) reader.warn(place, message, name);
     else reader.add(place, message, isNested ? "key" : "value");
   }
 }

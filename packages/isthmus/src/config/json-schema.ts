@@ -1,5 +1,6 @@
 import type * as v from "valibot";
 import { STRATEGY_FACTS } from "../reference/strategies.ts";
+import { ACCEPT_HELP, ACCEPT_KEY } from "./accepted-warnings.ts";
 import type { Shape } from "./shapes.ts";
 
 type JsonSchema = Readonly<Record<string, unknown>>;
@@ -21,7 +22,10 @@ export function jsonSchema(schema: v.GenericSchema, title: string): JsonSchema {
     title,
     ...convert(schema as unknown as Shape),
     patternProperties: { "^x-": { description: "Ignored. Use it to define anchors." } },
-    definitions: { topology: topology() },
+    definitions: {
+      topology: topology(),
+      accepted: { description: ACCEPT_HELP, type: ["string", "array"], items: { type: "string" } },
+    },
   };
 }
 
@@ -52,12 +56,13 @@ function convert(part: Shape): JsonSchema {
     return {
       type: "object",
       additionalProperties: false,
-      properties: Object.fromEntries(
-        Object.entries(entries).map(([key, one]) => {
+      properties: Object.fromEntries([
+        ...Object.entries(entries).map(([key, one]) => {
           const { description } = one;
           return [key, { ...convert(one), ...(description !== undefined && { description }) }];
         }),
-      ),
+        [ACCEPT_KEY, { $ref: "#/definitions/accepted" }],
+      ]),
       ...(required.length > 0 && { required }),
       ...("strategy" in entries && "config" in entries && { allOf: [{ $ref: "#/definitions/topology" }] }),
     };

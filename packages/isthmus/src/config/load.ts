@@ -11,7 +11,7 @@ import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import * as v from "valibot";
 import { openConfigFile } from "./named-file.ts";
-import { type ConfigProblem, configInvalid, inFileOrder } from "./problem.ts";
+import { type ConfigProblem, configInvalid } from "./problem.ts";
 import { ConfigReader, type ReadConfigOptions } from "./reader.ts";
 import { isRecord } from "./schema-types.ts";
 import { YamlSource } from "./yaml-source.ts";
@@ -24,6 +24,8 @@ export interface LoadedFile {
   readonly files: readonly string[];
   /** Valid settings that allow more than they seem to, or are probably a mistake. */
   readonly warnings: readonly ConfigProblem[];
+  /** The warnings that the file accepts with `accept_warnings`. They are not in `warnings`. */
+  readonly acceptedWarnings?: readonly ConfigProblem[];
   /** The SHA-256 of the file's text, in hex. */
   readonly digest: string;
 }
@@ -90,12 +92,18 @@ export async function readConfig<S extends v.GenericSchema, T>(
 
   const secret = isPublic ? yaml.writtenSecret() : undefined;
   if (secret !== undefined)
-    yaml.warn(secret, `is a secret, but every user can read this file. Run: chmod 600 ${file}`);
+    yaml.warn(
+      secret,
+      `is a secret, but every user can read this file. Run: chmod 600 ${file}`,
+      "readable_secret",
+    );
+  const acceptedWarnings = yaml.warnings(true);
   return {
     ...config,
     file: resolve(file),
     files: [resolve(file), ...reader.files],
-    warnings: inFileOrder(yaml.warnings),
+    warnings: yaml.warnings(false),
+    ...(acceptedWarnings.length > 0 && { acceptedWarnings }),
     digest: createHash("sha256").update(text).digest("hex"),
   };
 }

@@ -38,17 +38,20 @@ export function readPeople(
     reader.warn(
       ["trunk", "listen"],
       "accepts people over ws://, so anyone on the network path can read and take over their sessions. Add tls, or listen on 127.0.0.1 behind a proxy that has it.",
+      "unencrypted",
     );
   if (listen?.tls?.ca !== undefined)
     reader.warn(
       ["trunk", "listen", "tls", "ca"],
       "requires a client certificate, which isthmus attach does not have, so people cannot connect. Remove it, or use a separate bridge for people.",
+      "no_effect",
     );
   const record = reader.path(given.record);
   if (hasFolder?.(dirname(record)) === false)
     reader.warn(
       ["people", "record"],
       `is in a folder that does not exist, so nobody can attach. Run: mkdir -p ${dirname(record)}`,
+      "missing_file",
     );
   const allow = Object.entries(given.allow ?? {}).map(([name, one]) => [
     name,

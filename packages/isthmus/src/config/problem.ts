@@ -12,6 +12,8 @@ export interface ConfigProblem {
   readonly key: string;
   /** What is wrong and how to fix it. The message is printed after the key, so it starts with a verb: "must be a number." */
   readonly message: string;
+  /** For a warning, the name by which `accept_warnings` accepts it. */
+  readonly name?: string;
 }
 
 /** A line of the file with its secrets masked, and the problem's column in that text. */
@@ -58,17 +60,22 @@ export function configInvalid(
 interface WithWarnings {
   readonly file: string;
   readonly warnings: readonly ConfigProblem[];
+  readonly acceptedWarnings?: readonly ConfigProblem[];
 }
 
-/** The paragraph of warnings that `isthmus check` prints, if there are any. */
-export function describeWarnings({ file, warnings }: WithWarnings): string[] {
-  const name = relative("", file);
-  const lines = warnings.map((warning) => `  ${problemText(name, warning)}`);
-  return lines.length === 0 ? [] : [["warnings", ...lines].join("\n")];
+/** The paragraphs of warnings that `isthmus check` prints, if there are any. */
+export function describeWarnings({ file, warnings, acceptedWarnings = [] }: WithWarnings): string[] {
+  const shown = relative("", file);
+  const paragraph = (title: string, all: readonly ConfigProblem[], ...end: string[]): string[] =>
+    all.length === 0
+      ? []
+      : [[title, ...all.map((one) => `  ${problemText(shown, one)} (${one.name})`), ...end].join("\n")];
+  const advice = `  To accept a warning, add its name to the entry: accept_warnings: ${warnings[0]?.name}`;
+  return [...paragraph("accepted warnings", acceptedWarnings), ...paragraph("warnings", warnings, advice)];
 }
 
 /** Logs the warnings of a configuration that has just become active, at the start or after a reload. */
 export function logWarnings(logger: Logger, { file, warnings }: WithWarnings): void {
-  for (const { line, key, message } of warnings)
-    logger.warn({ file, line, key, reason: `${key} ${message}` }, "configuration warning");
+  for (const { line, key, message, name } of warnings)
+    logger.warn({ file, line, key, warning: name, reason: `${key} ${message}` }, "configuration warning");
 }

@@ -124,7 +124,7 @@ export class ConfigReader {
     else if (text === "" || text.includes("\n"))
       this.add(at, "cannot be used: the file must have exactly one line.");
     const warning = secretWarning(text);
-    if (warning !== undefined) this.warn(at, `names a file whose content ${warning}`);
+    if (warning !== undefined) this.warn(at, `names a file whose content ${warning}`, "misread");
     return text || placeholderFor(given.file);
   }
 
@@ -153,9 +153,9 @@ export class ConfigReader {
     this.yaml.add(path, message, on);
   }
 
-  /** Like {@link add}, but the file is still accepted. */
-  warn(path: OptionPath, message: string): void {
-    this.yaml.warn(path, message);
+  /** Like {@link add}, but the file is still accepted. `name` is what the user writes in `accept_warnings`. */
+  warn(path: OptionPath, message: string, name: string): void {
+    this.yaml.warn(path, message, name);
   }
 
   #checkDates(pem: Buffer, path: OptionPath, isOwn: boolean): void {
@@ -168,7 +168,7 @@ export class ConfigReader {
       isOwn ? "peers refuse the bridge" : `the bridge refuses ${refused}`,
     );
     const subject = isOwn && deciding !== all[0] ? "has a CA in its chain that " : "";
-    if (warning !== undefined) this.warn(path, subject + warning);
+    if (warning !== undefined) this.warn(path, subject + warning, "certificate_dates");
   }
 
   #read(name: string, checkPermissions: boolean, path: OptionPath): Buffer | undefined {

@@ -48,7 +48,7 @@ export const routeSchema = map({
     balance,
   ),
   ready: about(
-    "A node gets calls only while this name is registered on it. Use the name of the last child in your supervision tree. Without `ready`, function routes prefer nodes that have finished booting. Default: none.",
+    "Nodes on which this name is registered get the calls. A function is never called on another node. Use the name of the last child in your supervision tree. Without `ready`, function routes prefer nodes that have finished booting. Default: none.",
     v.optional(name(NAME)),
   ),
   priority: about(
@@ -207,7 +207,7 @@ export const ruleSchema = map({
     v.optional(rate),
   ),
   audit: about(
-    "If `true`, the signals that the rule allows are logged too. Default: `false`.",
+    "If `true`, the signals that the rule allows are logged too. Identical signals from one node are counted, and logged once every 30 seconds. Default: `false`.",
     v.optional(flag),
   ),
   trace: about(

@@ -51,19 +51,21 @@ function resolved(reader: ConfigReader, name: string, at: OptionPath): string {
   if (!existsSync(old)) {
     // The file may be created later. Warn anyway, because the program that creates it may write to the working directory.
     if (!reader.withoutSecrets && !existsSync(path))
-      reader.warn(at, `refers to ${path}, which does not exist. ${rule}`);
+      reader.warn(at, `refers to ${path}, which does not exist. ${rule}`, "missing_file");
     return path;
   }
   if (existsSync(path)) {
     reader.warn(
       at,
       `refers to ${path}, and not to ${old}, which also exists. ${rule} Write the full path of the file that you mean.`,
+      "relative_path",
     );
     return path;
   }
   reader.warn(
     at,
     `was found only in the working directory. ${rule} Write the full path ${old}, or move the file to ${path}.`,
+    "relative_path",
   );
   return old;
 }
@@ -103,5 +105,6 @@ function warnAboutList(reader: ConfigReader, value: unknown, at: OptionPath): vo
     reader.warn(
       at,
       `has the single entry ${JSON.stringify(joined)}. For several entries, write [${listItems(joined).join(", ")}].`,
+      "misread",
     );
 }

@@ -61,7 +61,7 @@ export function readTracing(
 ): TracingOptions | undefined {
   const variables = new Variables(reader, env);
   if (variables.choice("OTEL_SDK_DISABLED", ["true", "false"]) === "true") {
-    reader.warn(["tracing"], "is turned off by OTEL_SDK_DISABLED.");
+    reader.warn(["tracing"], "is turned off by OTEL_SDK_DISABLED.", "no_effect");
     return undefined;
   }
   return withoutUndefined({
@@ -99,6 +99,7 @@ function readCollector(reader: ConfigReader, given: Given, variables: Variables)
     reader.warn(
       ["tracing"],
       "seems to point to a collector's gRPC port. The bridge sends OTLP over HTTP, for which the usual port is 4318.",
+      "grpc_port",
     );
   const pem = (name: string, what: "authorities" | "certificate" | "private key") =>
     url.protocol === "https:"
@@ -223,7 +224,11 @@ class Variables {
   }
 
   ignore(name: string, problem: string): undefined {
-    this.#reader.warn(["tracing"], `ignores the environment variable ${name}, which ${problem}`);
+    this.#reader.warn(
+      ["tracing"],
+      `ignores the environment variable ${name}, which ${problem}`,
+      "ignored_variable",
+    );
     return undefined;
   }
 }

@@ -159,6 +159,7 @@ export function readTrunk(reader: ConfigReader, trunk: TrunkInput): ReadTrunk {
         reader.warn(
           [...AT, "sites", site, "connect"],
           `has the unencrypted URL ${address}, so anyone on the network path can read all messages. Use wss://.`,
+          "unencrypted",
         );
   // if this site dials all the other sites, it does not need to listen on NATS
   const listeners = withoutUndefined({ listen, nats: acceptsSites ? nats : undefined });

@@ -4,8 +4,9 @@ import { setImmediate } from "node:timers/promises";
 import { type OptionPath, pathText } from "@isthmus/wire";
 import type * as v from "valibot";
 import { LineCounter } from "yaml";
+import { ACCEPT_KEY, AcceptedWarnings } from "./accepted-warnings.ts";
 import { FOREIGN_TAG, TEMPLATE, valueWarning } from "./misreadings.ts";
-import type { ConfigProblem, ShownLine } from "./problem.ts";
+import { type ConfigProblem, inFileOrder, type ShownLine } from "./problem.ts";
 import { hasPassword, holdsSecret, isSecret, isShown, placeholderFor } from "./secrets.ts";
 import { expandVariables } from "./variables.ts";
 import { KEY_WITH_VALUE, parseYaml, YamlSyntaxError } from "./yaml-syntax.ts";
@@ -21,7 +22,8 @@ export interface YamlOptions {
 export class YamlSource {
   readonly problems: ConfigProblem[] = [];
   /** Valid settings that are risky, or probably a mistake. */
-  readonly warnings: ConfigProblem[] = [];
+  readonly #warnings: { readonly path: OptionPath; readonly problem: ConfigProblem }[] = [];
+  readonly #accepted = new AcceptedWarnings();
   readonly #text: string;
   readonly #options: YamlOptions;
   readonly #lines = new LineCounter();
@@ -70,8 +72,16 @@ export class YamlSource {
     );
   }
 
-  warn(path: OptionPath, message: string): void {
-    this.warnings.push(this.#problem(path, message, "value"));
+  warn(path: OptionPath, message: string, name: string): void {
+    this.#warnings.push({ path, problem: { ...this.#problem(path, message, "value"), name } });
+  }
+
+  /** The warnings that the file accepts, or those that it does not. */
+  warnings(isAccepted: boolean): ConfigProblem[] {
+    const wanted = this.#warnings.filter(
+      ({ path, problem }) => this.#accepted.has(path, problem.name!) === isAccepted,
+    );
+    return inFileOrder(wanted.map(({ problem }) => problem));
   }
 
   /** The path of the first secret that is written in the file itself. */
@@ -130,8 +140,16 @@ export class YamlSource {
     if (items !== undefined) return items.map((item, i) => this.#plain(item, [...path, i]));
     if (entries !== undefined) {
       if (entries.has(COMPLEX_KEY)) this.#warnOfMisreading(path, TEMPLATE);
+      const accepted = entries.get(ACCEPT_KEY)?.value;
+      if (accepted !== undefined && !this.#accepted.add(path, this.#plain(accepted, [...path, ACCEPT_KEY])))
+        this.add(
+          [...path, ACCEPT_KEY],
+          "must be the name of a warning, such as full_trust, or a list of names.",
+        );
       // as in Docker Compose, top-level keys that start with x- are ignored, so that they can hold YAML anchors
-      const used = [...entries].filter(([key]) => path.length > 0 || !key.startsWith("x-"));
+      const used = [...entries].filter(
+        ([key]) => key !== ACCEPT_KEY && (path.length > 0 || !key.startsWith("x-")),
+      );
       return Object.fromEntries(used.map(([key, { value }]) => [key, this.#plain(value, [...path, key])]));
     }
     if (scalar === undefined) return null;
@@ -158,12 +176,14 @@ export class YamlSource {
   #warnOfMisreading(path: OptionPath, message: string | undefined): void {
     if (message === undefined || this.#misreadings.has(pathText(path))) return;
     this.#misreadings.set(pathText(path), message);
-    this.warn(path, message);
+    this.warn(path, message, "misread");
   }
 
   #isHidden(span: Span): boolean {
     if (isReference(this.#text.slice(span.start, span.end))) return false;
-    return !this.#uses.get(span)?.every((path) => isShown(this.#options.schema, path));
+    return !this.#uses
+      .get(span)
+      ?.every((path) => path.includes(ACCEPT_KEY) || isShown(this.#options.schema, path));
   }
 
   /** Creates a problem that points at the value or its key. If the path does not exist, the problem points at the nearest parent key. */

@@ -176,10 +176,12 @@ describe("isthmus check with a policy", () => {
   policy[3]: allow any cluster -> any cluster; names logger; funs allowed; logged
 
 warnings
-  isthmus.yaml:10:46: policy[1].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name. Use tls with check_names there.
-  isthmus.yaml:10:91: policy[1].operations includes exit, which lets shop kill processes in billing, using any pid that it receives.
-  isthmus.yaml:12:29: policy[3].names opens logger, which is one of OTP's own processes. Messages to it can take over the node.
-  isthmus.yaml:12:56: policy[3].funs lets every cluster send funs to every other cluster. A process that calls such a fun runs the sender's code.`);
+  isthmus.yaml:10:46: policy[1].from_nodes cannot be enforced in shop: anyone with the cookie can use any node name. Use tls with check_names there. (unverified_node_names)
+  isthmus.yaml:10:91: policy[1].operations includes exit, which lets shop kill processes in billing, using any pid that it receives. (exit)
+  isthmus.yaml:12:29: policy[3].names opens logger, which is one of OTP's own processes. Messages to it can take over the node. (otp_process)
+  isthmus.yaml:12:29: policy[3].names matches no name that is exported, so it has no effect. Export it first, or remove it. (no_effect)
+  isthmus.yaml:12:56: policy[3].funs lets every cluster send funs to every other cluster. A process that calls such a fun runs the sender's code. (funs)
+  To accept a warning, add its name to the entry: accept_warnings: unverified_node_names`);
     expect(describeConfig(await config(`${BASE}policy_mode: log\n`))).toContain("policy_mode is log");
     expect(describeConfig(await config(BASE))).not.toContain("policy");
   });
@@ -281,6 +283,6 @@ warnings
     for (const spy of spies) spy.mockRestore();
     expect(said[1]).toContain("no-casts decides");
     expect(said[2]).toContain("isthmus: ");
-    expect(said[3]).toContain(`${file} has no errors, and 4 warnings.\n`);
+    expect(said[3]).toContain(`${file} has no errors, and 5 warnings.\n`);
   });
 });

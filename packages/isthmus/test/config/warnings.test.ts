@@ -16,11 +16,51 @@ const shown = ({ warnings }: BridgeConfig): string[] =>
 const warningsOf = async (more: string, clusters = SAFE): Promise<string[]> =>
   shown(await parseConfig(clusters + more, { file: "isthmus.yaml", env }));
 
+/** A rule that allows a name needs a route or a mirror to have any effect. */
+const withMirrors = (text: string): string =>
+  `${text}\n${/^policy:.* names:/.test(text) ? "mirrors: [{ from: shop, to: billing }]\n" : ""}`;
+
+describe("accept_warnings", () => {
+  const pair = (more: string) => `{ clusters: [shop, billing], trust: full${more} }`;
+  const load = (more: string) => parseConfig(SAFE + more, { file: "isthmus.yaml", env });
+
+  it("accepts one warning for one entry", async () => {
+    const route = (name: string, more = "") =>
+      `  - { from: shop, to: billing, name: ${name}, node: b@10.0.0.7${more} }\n`;
+    const routes = [
+      route("init", ", accept_warnings: otp_process"),
+      route("rex"),
+      route("A.Sup", ", accept_warnings: [otp_process]"),
+    ];
+    const config = await load(`routes:\n${routes.join("")}`);
+    expect(config.warnings.map(({ key, name }) => `${key} ${name}`)).toEqual([
+      "routes[1].name otp_process",
+      "routes[2].name supervisor",
+    ]);
+    expect(config.acceptedWarnings).toMatchObject([{ key: "routes[0].name" }]);
+    expect(config.routes[0]).not.toHaveProperty("accept_warnings");
+    expect(describeConfig(config)).toMatch(/accepted warnings\n.*opens init.*\(otp_process\)\n\nwarnings\n/);
+  });
+
+  it("at the top of the file, accepts only the warnings about keys at the top", async () => {
+    const { warnings } = await load(
+      `accept_warnings: [log_mode, full_trust]\npolicy_mode: log\npairs: [${pair("")}]\n`,
+    );
+    expect(warnings.map(({ name }) => name)).toEqual(["full_trust"]);
+  });
+
+  it("must list names", async () => {
+    await expect(load(`pairs: [${pair(", accept_warnings: true")}]\n`)).rejects.toThrow(
+      /pairs\[0\].accept_warnings must be the name of a warning/,
+    );
+  });
+});
+
 describe("access that a configuration allows", () => {
   it("causes no warning when names are complete", async () => {
     expect(
       await warningsOf(`routes: [{ from: shop, to: billing, name: "orders_*", node: b@10.0.0.7 }]
-policy: [{ action: deny, to: shop, names: "*" }, { action: deny, names: rex }, { action: allow, names: logger_ui }]
+policy: [{ action: deny, to: billing, names: "*", operations: cast }, { action: allow, names: orders_ui }]
 admin: {}
 `),
     ).toEqual([]);
@@ -66,7 +106,7 @@ admin: {}
       "trunk.sites.c.secret is also the secret of b, so each of the two sites can pose as the other.",
     ],
   ])("causes a warning with its line: %s", async (text, warning) => {
-    expect(await warningsOf(`${text}\n`)).toEqual([expect.stringContaining(`4 ${warning}`)]);
+    expect(await warningsOf(withMirrors(text))).toEqual([expect.stringContaining(`4 ${warning}`)]);
   });
 
   it.each([
@@ -105,7 +145,9 @@ admin: {}
       "mirrors[0].ports includes the port of epmd.",
     ],
   ])("names the effect of %s", async (text, ...expected) => {
-    expect(await warningsOf(`${text}\n`)).toEqual(expected.map((one) => expect.stringContaining(`4 ${one}`)));
+    expect(await warningsOf(withMirrors(text))).toEqual(
+      expected.map((one) => expect.stringContaining(`4 ${one}`)),
+    );
   });
 
   it("causes no warning for a rule that has mode: log, or names one function", async () => {
@@ -255,7 +297,9 @@ describe("a probable mistake", () => {
       .join(", ");
     const names = "[Billing.Secrest, Billing.Invoices, Billing.Users, ledger_1]";
     expect(await warningsOf(`routes: [${routes}]\npolicy: [{ action: deny, names: ${names} }]\n`)).toEqual([
-      "5 policy[0].names[0] is not the name of any route. Did you mean Billing.Secrets?",
+      "5 policy[0].names[0] matches no name that is exported, so it has no effect. Did you mean Billing.Secrets?",
+      "5 policy[0].names[1] matches no name that is exported, so it has no effect. Correct it, or remove it.",
+      "5 policy[0].names[2] matches no name that is exported, so it has no effect. Correct it, or remove it.",
     ]);
   });
 });

@@ -5,6 +5,7 @@
 import { SIGNAL, type Signal } from "@isthmus/core/channel";
 import { atom, TermReader } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
+import { functionText } from "../../plan/mfa.ts";
 import { TAG } from "../../policy/canonical-term.ts";
 import type { FunctionCall } from "../../policy/classify.ts";
 import { OPERATION } from "../../policy/operation.ts";
@@ -29,7 +30,7 @@ export function peekCall(signal: Signal): FunctionCall | undefined {
  * `erpc:execute_cast(M, F, Args)`, the result is the inner function `M:F`.
  */
 function spawned({ module, function: name, arity }: Signal): FunctionCall | undefined {
-  const mfa = `${module?.text}:${name?.text}/${arity}`;
+  const mfa = functionText(module?.text ?? "", name?.text ?? "", arity);
   const isCall = mfa === "erpc:execute_call/4";
   if (!isCall && mfa !== "erpc:execute_cast/3") return { operation: OPERATION.SPAWN, mfa, leaderAt: -1 };
   if (reader.bytes[reader.offset] !== TAG.LIST || listLength() !== arity) return undefined;
@@ -51,7 +52,7 @@ function called(operation: number): FunctionCall | undefined {
   const [module, name] = [reader.atom(), reader.atom()];
   const arity = listLength();
   if (arity < 0 || arity > 255) return undefined;
-  return { operation, mfa: `${module.text}:${name.text}/${arity}`, leaderAt: -1 };
+  return { operation, mfa: functionText(module.text, name.text, arity), leaderAt: -1 };
 }
 
 /** The length of the next term, or -1 if it is not a list. */

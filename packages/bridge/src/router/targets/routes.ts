@@ -91,7 +91,7 @@ export class Routes {
       cluster.direction(target.cluster).policy.rpc(mfa, sender, node.text, operation) !== undefined;
     const chosen = targets.length > 1 ? chooseTarget(targets, caller, allows) : undefined;
     const target = chosen ?? targets[0]!;
-    const destination = target.pick(chosen && allows);
+    const destination = target.pick(this.#context.policy.plan.rules.hasNodeConditions ? allows : undefined);
     for (const one of targets) one.cluster.health.phases.used();
     if (destination.node === undefined) this.#logNoNode(target);
     return destination;

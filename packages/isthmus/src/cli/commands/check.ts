@@ -29,7 +29,7 @@ export async function check(file: string, options: CheckOptions = {}): Promise<n
     ? checkBridge(file, config, options)
     : checkForm(file, config, options));
   if (!options.strict || config.warnings.length === 0) return status;
-  if (options.explain !== undefined) console.error(safe(describeWarnings(config).join("")));
+  if (options.explain !== undefined) console.error(safe(describeWarnings(config).join("\n\n")));
   console.error("isthmus: with --strict, warnings count as errors.");
   return EXIT.CONFIG;
 }

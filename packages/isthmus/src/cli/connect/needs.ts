@@ -3,7 +3,7 @@
 import { type AnyRouteOptions, isRemote, type PolicyRule, type RouteOptions } from "@isthmus/bridge";
 import { ruleId, validFunctionPattern, viaOf } from "@isthmus/bridge/internal";
 import { type Pattern, pattern, RESERVED_NAMES } from "@isthmus/bridge/policy";
-import { Pid } from "@isthmus/etf";
+import { atom, Pid } from "@isthmus/etf";
 import { isIsthmusError, nearest, registeredName, writtenName } from "@isthmus/wire";
 import type { BridgeConfig } from "../../config/config.ts";
 import type { CallNode } from "../../running-node.ts";
@@ -77,9 +77,22 @@ function ruleNeeds(rule: PolicyRule, index: number, allClusters: readonly string
 
 function localName(name: string): Need["find"] {
   const wanted = pattern(registeredName(name));
-  return async ({ node, names, exportsOf }) => {
+  return async ({ node, names, call, exportsOf }) => {
     const open = names.filter((one) => !RESERVED_NAMES.has(one));
     if ((wanted.literal ? names : open).some((one) => wanted.matches(one))) return { on: node };
+    if (name.trimStart().startsWith("{"))
+      return {
+        hint: "The tuple is read as one atom. To have it looked up, write it as {:global, name} or {:via, Module, name}, and add the key 'as' with the name that callers will use.",
+      };
+    // A node that is not a BEAM has no `global`.
+    const inGlobal =
+      wanted.literal && (await call("global", "whereis_name", [atom(wanted.text)]).catch(() => false));
+    if (inGlobal instanceof Pid) {
+      const written = writtenName(wanted.text).replace(/^[a-z]/, ":$&");
+      return {
+        hint: `That name is registered only in global. Write name: "{:global, ${written}}" and as: ${name}.`,
+      };
+    }
     const functions = wanted.literal ? await exportsOf(wanted.text) : undefined;
     if (
       functions !== undefined &&

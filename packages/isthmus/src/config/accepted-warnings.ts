@@ -1,0 +1,37 @@
+// Lets a user accept a warning where it occurs: `{ clusters: [a, b], trust: full, accept_warnings: full_trust }`. Any map
+// may have this key, so it is taken out before the schema sees the file.
+import { type OptionPath, pathText } from "@isthmus/wire";
+
+export const ACCEPT_KEY = "accept_warnings";
+export const ACCEPT_HELP =
+  "The names of the warnings that you accept for this entry, as `isthmus check` prints them. Accepted warnings are not logged, and do not fail `check --strict`.";
+
+/** The sections whose keys are names of entries, which the user chooses. */
+const NAMED_ENTRIES: ReadonlySet<unknown> = new Set(["clusters", "topologies", "sites", "allow"]);
+
+/** The warnings that one file accepts. */
+export class AcceptedWarnings {
+  /** The accepted names, by the path of the map that lists them. */
+  readonly #names = new Map<string, readonly unknown[]>();
+
+  /** @returns false if `names` is neither a name nor a list of names */
+  add(map: OptionPath, names: unknown): boolean {
+    const list = [names].flat();
+    this.#names.set(pathText(map), list);
+    return list.every((one) => typeof one === "string");
+  }
+
+  /**
+   * Whether a warning is accepted in its own entry. An outer map does not count, because it would also accept the
+   * warning for entries that are added later.
+   */
+  has(path: OptionPath, name: string): boolean {
+    if (this.#names.size === 0) return false;
+    const isEntry = (key: unknown, i: number): boolean =>
+      (i === 1 && typeof key === "number") || (typeof key === "string" && NAMED_ENTRIES.has(path[i - 1]));
+    const outermost = Math.max(path.findLastIndex(isEntry) + 1, Math.min(path.length - 1, 1));
+    for (let length = outermost; length <= path.length; length++)
+      if (this.#names.get(pathText(path.slice(0, length)))?.includes(name)) return true;
+    return false;
+  }
+}
