@@ -77,6 +77,7 @@ describeNetwork("isthmus attach, with real releases", () => {
             { person: "alice", event: "input", node: "shop@10.0.0.11", text: "kept * 1000\n" },
             { person: "bob", event: "call", node: "shop@10.0.0.12", function: "shell:start/0" },
             { person: "bob", event: "input", node: "shop@10.0.0.12", text: "Kept + 2 ." },
+            { person: "alice", event: "resumed" },
             { person: "bob", event: "detached" },
             { person: "bob", event: "refused", address: "10.0.0.14" },
           ].map((line) => expect.objectContaining(line)),

@@ -81,7 +81,9 @@ function readToken({ tokenFile }: AttachOptions): Pick<Target, "person" | "secre
       "ATTACH_TOKEN_INVALID",
       "There is no token. Set ISTHMUS_TOKEN to NAME:SECRET, or use --token-file.",
     );
-  const [, person = "", secret = ""] = (typeof text === "string" && /^([^:]*):(.*)$/.exec(text.trim())) || [];
+  if (typeof text !== "string")
+    throw isthmusError("ATTACH_TOKEN_INVALID", `The file ${tokenFile} ${text.problem}.`);
+  const [, person = "", secret = ""] = /^([^:]*):(.*)$/.exec(text.trim()) ?? [];
   if (isPersonName(person) && Buffer.byteLength(secret) >= 16) return { person, secret };
   throw isthmusError(
     "ATTACH_TOKEN_INVALID",
