@@ -17,6 +17,11 @@ const OPTIONAL = ["@aws-sdk/client-ec2", "bufferutil", "nats", "pg", "pg-native"
 export async function bundlePackage({ source, manifest, folder, entries, alone }) {
   const library = { entryPoints: entries, outdir: "dist", packages: "external" };
   const outputs = (await bundle(source, library, shareClasses({ alone }))).outputFiles;
+  if (manifest.exports["."].browser !== undefined) {
+    const entryPoints = { index: entries.index };
+    const browser = { entryPoints, outdir: "dist/browser", platform: "browser", target: "es2022" };
+    outputs.push(...(await bundle(source, browser)).outputFiles);
+  }
   if (manifest.bin !== undefined) {
     // Bundled CommonJS dependencies need `require`. `import.meta.url` is missing if a user has bundled the CLI itself as CommonJS.
     const require =
@@ -39,6 +44,8 @@ async function bundle(source, options, ...plugins) {
   // Imported late, because scripts import this file before they have installed the dependencies.
   const { build } = await import("esbuild");
   return build({
+    platform: "node",
+    target: "node20",
     ...options,
     absWorkingDir: source,
     bundle: true,
@@ -46,8 +53,6 @@ async function bundle(source, options, ...plugins) {
     write: false,
     metafile: true,
     format: "esm",
-    platform: "node",
-    target: "node20",
     sourcemap: true,
     sourcesContent: false,
     logLevel: "warning",

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } from "./manifest.mjs";
 
@@ -8,7 +8,16 @@ import { compiledFile, entriesOf, folderOf, readManifest, withDependencies } fro
  * The libraries that recognise their objects with `instanceof`, and so must share their classes. The other libraries use plain
  * objects. They are left out, because sharing a library loads all its entry points, including those that need optional packages.
  */
-const SHARED = ["client", "core", "dist-handshake", "etf", "wire"].map(folderOf);
+const SHARED = ["client", "core", "dist-handshake", "wire"].map(folderOf);
+/** `instanceof` recognises our errors from any copy, so the codec can import them without all of `wire`. */
+const ERRORS = compiledFile("@isthmus/wire/errors/internal");
+/**
+ * The codec is shared module by module, so that an application's bundler can drop the modules that it does not use.
+ * Only the modules that define classes or keep state on terms need sharing.
+ */
+const CODEC = join(folderOf("@isthmus/etf"), "dist");
+const hasIdentity = (path) =>
+  /\/(terms\/.*|name-hash)\.js$/.test(path) || /^export class /m.test(readFileSync(path, "utf8"));
 
 /**
  * An esbuild plugin that makes the copies of a library in one program share their classes and module state. Copies arise because each
@@ -21,7 +30,7 @@ export function shareClasses({ alone }) {
     // Imports from outside a library get the shared copy. Imports within the library are left alone.
     const shared = (path, importer = "") => {
       const home = SHARED.find((one) => path.startsWith(`${one}/`));
-      return home === undefined || importer.startsWith(`${home}/`)
+      return home === undefined || path === ERRORS || importer.startsWith(`${home}/`)
         ? { path }
         : { path, namespace: "shared", pluginData: home };
     };
@@ -29,6 +38,10 @@ export function shareClasses({ alone }) {
       alone ? shared(compiledFile(path), importer) : { path, external: true },
     );
     onResolve({ filter: /^\// }, ({ path, kind }) => (kind === "entry-point" ? shared(path) : undefined));
+    onResolve({ filter: /^\./, namespace: "file" }, ({ path, resolveDir }) => {
+      const file = resolve(resolveDir, path);
+      return file.startsWith(CODEC) && hasIdentity(file) ? { path: file, namespace: "module" } : undefined;
+    });
     onResolve({ filter: /^copy of / }, ({ path, pluginData }) => ({ path, namespace: "copy", pluginData }));
 
     onLoad({ filter: /.*/, namespace: "shared" }, async ({ path, pluginData: home }) => {
@@ -36,6 +49,17 @@ export function shareClasses({ alone }) {
       const contents = `import { copy } from "copy of ${home}";
 export const { ${names.join(", ")} } = copy[${JSON.stringify(path.slice(home.length))}];`;
       return { contents, pluginData: home };
+    });
+    let codecHash;
+    onLoad({ filter: /.*/, namespace: "module" }, async ({ path }) => {
+      codecHash ??= hashOf("@isthmus/etf");
+      const key = JSON.stringify(`@isthmus/etf ${codecHash} ${path.slice(CODEC.length)}`);
+      const names = Object.keys(await import(pathToFileURL(path).href));
+      const own = names.map((name) => `${name}: own.${name}`).join(", ");
+      const contents = `import * as own from ${JSON.stringify(path)};
+const copy = /* @__PURE__ */ (() => (globalThis[Symbol.for(${key})] ??= { ${own} }))();
+${names.map((name) => `export const ${name} = /* @__PURE__ */ (() => copy.${name})();`).join("\n")}`;
+      return { contents, resolveDir: CODEC };
     });
     onLoad({ filter: /.*/, namespace: "copy" }, ({ pluginData: home }) => {
       const manifest = readManifest(home);

@@ -26,13 +26,19 @@ export async function writePackage({ name, folder, alone = false, declarations =
   if (manifest.exports["./*"] !== undefined) entries.push(...writeLibraries({ source, folder }));
   const modules = Object.fromEntries(entries.map(([file, path]) => [file.slice(5, -3), path]));
   await bundlePackage({ source, manifest, folder, entries: modules, alone });
+  if (manifest.exports["."].browser !== undefined) writeBrowserDeclarations({ source, folder });
   if (alone) includeDeclarations(folder, declarations, withDependencies(name).slice(1));
   return manifest;
 }
 
 /** The manifest of a package as it is published. */
 export function publishedManifest({ name, alone = false }) {
-  const { devDependencies: _, ...manifest } = readManifest(folderOf(name));
+  const { devDependencies: _, imports, ...manifest } = readManifest(folderOf(name));
+  // Bundling resolves `imports`, so a package with code for browsers is bundled a second time.
+  if (imports?.["#platform"] !== undefined) {
+    const browser = { types: "./dist/browser/index.d.ts", default: "./dist/browser/index.js" };
+    manifest.exports["."] = { browser, ...manifest.exports["."] };
+  }
   const all = alone ? withDependencies(name).map((one) => readManifest(folderOf(one))) : [manifest];
   for (const kind of ["dependencies", "optionalDependencies", "peerDependencies", "peerDependenciesMeta"]) {
     const wanted = Object.entries(Object.assign({}, ...all.map((one) => one[kind])))
@@ -55,6 +61,17 @@ function addresses(name) {
     homepage: `${address}/tree/${GITHUB_REF_NAME}/${directory}`,
     repository: { type: "git", url: `git+${address}.git`, directory },
   };
+}
+
+/** Copies the type declarations for the browser's bundle, in which every `Buffer` is a `Uint8Array`. */
+function writeBrowserDeclarations({ source, folder }) {
+  for (const file of readdirSync(join(source, "dist"), { recursive: true })) {
+    if (!file.endsWith(".d.ts") || file.startsWith("platform")) continue;
+    const text = readFileSync(join(source, "dist", file), "utf8").replace(/^\/\/# sourceMappingURL.*/m, "");
+    const copy = join(folder, "dist", "browser", file);
+    mkdirSync(dirname(copy), { recursive: true });
+    writeFileSync(copy, text.replaceAll(/\bBuffer\b/g, "Uint8Array"));
+  }
 }
 
 /** Re-exports each `@isthmus/NAME/ENTRY` as `isthmus/NAME/ENTRY`. @returns the new files */

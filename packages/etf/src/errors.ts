@@ -1,5 +1,10 @@
-import { type ErrorOf, IsthmusError, newError } from "@isthmus/wire";
-import { codesOf, type ErrorFacts } from "@isthmus/wire/internal";
+import {
+  codesOf,
+  type ErrorFacts,
+  type ErrorOf,
+  IsthmusError,
+  newError,
+} from "@isthmus/wire/errors/internal";
 
 /** The codes that this package throws. For invalid input, `context.offset` is the index of the offending byte. */
 export const ETF_ERRORS = {
@@ -35,6 +40,10 @@ export const ETF_ERRORS = {
   ETF_COMPRESSED_INVALID: {
     meaning: "A compressed term is corrupt, or does not expand to the size that its header declares.",
     cure: "Check the sender.",
+  },
+  ETF_ZLIB_MISSING: {
+    meaning: "A term is compressed, or is to be compressed, in a runtime without zlib, such as a browser.",
+    cure: "Pass `inflate` to `decode`, or `deflate` to `encode`. The packages pako and fflate have such functions.",
   },
   ETF_DEPTH_LIMIT: {
     meaning: "A term is nested deeper than `maxDepth`.",
@@ -79,7 +88,7 @@ export const ETF_ERRORS = {
 } satisfies ErrorFacts;
 
 /** The codes of {@link ETF_ERRORS}. */
-export const ETF_ERROR_CODES = codesOf(ETF_ERRORS);
+export const ETF_ERROR_CODES = /* @__PURE__ */ codesOf(ETF_ERRORS);
 
 /** A code of {@link ETF_ERROR_CODES}. */
 export type EtfErrorCode = keyof typeof ETF_ERRORS;

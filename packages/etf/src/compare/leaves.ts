@@ -1,5 +1,6 @@
 // Compares the terms that contain no other terms, such as numbers, atoms, binaries and pids. `order.ts` handles containers.
 
+import { bytesOfText, compareBytes } from "#platform";
 import type { Atom } from "../terms/atom.ts";
 import type { ExportFun } from "../terms/funs.ts";
 import type { Pid, Port, Reference } from "../terms/identifiers.ts";
@@ -59,7 +60,7 @@ export function compareBits(a: Uint8Array | BitString | string, b: Uint8Array | 
   const bitsY = bitLength(b, y);
   const common = Math.min(bitsX, bitsY);
   const whole = common >>> 3;
-  const order = Buffer.compare(x.subarray(0, whole), y.subarray(0, whole));
+  const order = compareBytes(x.subarray(0, whole), y.subarray(0, whole));
   if (order !== 0) return order;
   const rest = common & 7;
   if (rest > 0) {
@@ -71,7 +72,7 @@ export function compareBits(a: Uint8Array | BitString | string, b: Uint8Array | 
 
 function bytesOf(data: Uint8Array | BitString | string): Uint8Array {
   return typeof data === "string"
-    ? Buffer.from(data, "utf8")
+    ? bytesOfText(data, "utf8")
     : data instanceof Uint8Array
       ? data
       : data.bytes;

@@ -1,5 +1,6 @@
 // Erlang's term order. Nested terms are compared with an explicit stack, so deep nesting cannot overflow the call stack.
 
+import { compareBytes } from "#platform";
 import { etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
@@ -132,7 +133,7 @@ function compareOne(a: Term, b: Term, exact: boolean, stack: Rows[]): number {
     case "record":
       return recordRows(a as NativeRecord, b as NativeRecord, exact, stack);
     default:
-      return Buffer.compare((a as LocalTerm).bytes, (b as LocalTerm).bytes);
+      return compareBytes((a as LocalTerm).bytes, (b as LocalTerm).bytes);
   }
 }
 
@@ -215,7 +216,7 @@ function funRows(a: Fun, b: Fun, exact: boolean, stack: Rows[]): number {
     a.oldIndex - b.oldIndex ||
     a.oldUniq - b.oldUniq ||
     a.index - b.index ||
-    Buffer.compare(a.uniq, b.uniq) ||
+    compareBytes(a.uniq, b.uniq) ||
     a.arity - b.arity ||
     sizedRows(a.free, b.free, exact, stack)
   );

@@ -1,7 +1,4 @@
-// Import `Buffer` instead of using the global. The global is a getter, and each access costs as much as decoding an
-// atom.
-import { Buffer } from "node:buffer";
-import { isAnyArrayBuffer } from "node:util/types";
+import { allocate, BufferView, isAnyArrayBuffer, isBuffer } from "#platform";
 import { errorAt, etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
@@ -19,7 +16,7 @@ export interface DecodeOptions extends TermReaderOptions {
 const VERSION = 131;
 const LOCAL_EXT = 121;
 
-let shared = new TermReader();
+let shared = /* @__PURE__ */ new TermReader();
 
 /**
  * Decodes the output of `term_to_binary`, which is the version byte 131 followed by one term. The term may be
@@ -74,11 +71,11 @@ export function decodePrefix(
 }
 
 function bufferOf(input: Uint8Array | ArrayBufferLike): Buffer {
-  if (Buffer.isBuffer(input)) return input;
-  if (ArrayBuffer.isView(input)) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
-  if (isAnyArrayBuffer(input)) return Buffer.from(input);
+  if (isBuffer(input)) return input;
+  if (ArrayBuffer.isView(input)) return new BufferView(input.buffer, input.byteOffset, input.byteLength);
+  if (isAnyArrayBuffer(input)) return new BufferView(input, 0, input.byteLength);
   const advice = typeof input === "string" ? ' For Base64, use Buffer.from(text, "base64").' : "";
   throw etfError("ETF_MALFORMED", `The input must be a Buffer, a Uint8Array or an ArrayBuffer.${advice}`);
 }
 
-const NONE = Buffer.alloc(0);
+const NONE = /* @__PURE__ */ allocate(0);

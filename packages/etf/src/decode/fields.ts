@@ -1,3 +1,4 @@
+import { copyOf, textOf } from "#platform";
 import { malformed } from "./problems.ts";
 
 /**
@@ -82,10 +83,11 @@ export function readMagnitude(
   }
   if (length <= 16) {
     const high = BigInt(readMagnitude(bytes, start + 8, length - 8, false));
-    const value = (high << 64n) | bytes.readBigUInt64LE(start);
+    for (let i = 0; i < 8; i++) scratch.setUint8(i, bytes[start + i] as number);
+    const value = (high << 64n) | scratch.getBigUint64(0, true);
     return negative ? -value : value;
   }
-  const digits = Buffer.from(bytes.subarray(start, start + length)).reverse();
-  const value = BigInt(`0x${digits.toString("hex")}`);
+  const digits = copyOf(bytes.subarray(start, start + length)).reverse();
+  const value = BigInt(`0x${textOf(digits, "hex")}`);
   return negative ? -value : value;
 }

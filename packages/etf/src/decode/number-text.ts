@@ -1,3 +1,5 @@
+import { textOf } from "#platform";
+
 /** FLOAT_EXT stores a float as a string of this many bytes. */
 export const FLOAT_TEXT_BYTES = 31;
 
@@ -11,7 +13,7 @@ const FLOAT_TEXT = /^[+-]?\d+[.,]\d+([eE][+-]?\d+)?$/;
 export function parseFloatText(bytes: Buffer, start: number): number {
   let end = start;
   while (end < start + FLOAT_TEXT_BYTES && bytes[end] !== 0) end++;
-  const text = bytes.toString("latin1", start, end);
+  const text = textOf(bytes, "latin1", start, end);
   if (!FLOAT_TEXT.test(text)) return Number.NaN;
   const value = Number(text.replace(",", "."));
   return Number.isFinite(value) ? value : Number.NaN;

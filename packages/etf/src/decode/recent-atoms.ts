@@ -13,7 +13,7 @@ const WIDTH = 64;
  * has two possible slots, and a new atom goes into the first slot. A peer that floods the cache can cause nothing worse
  * than cache misses.
  */
-const texts = Buffer.alloc(SLOTS * WIDTH);
+const texts = new Uint8Array(SLOTS * WIDTH);
 const atoms: (Atom | undefined)[] = new Array(SLOTS).fill(undefined);
 
 /**
@@ -43,7 +43,7 @@ export function atomFromBytes(bytes: Buffer, start: number, length: number, lati
   texts.copyWithin(second * WIDTH, base, base + WIDTH);
   atoms[first] = made;
   texts[base] = length;
-  bytes.copy(texts, base + 1, start, end);
+  texts.set(bytes.subarray(start, end), base + 1);
   return made;
 }
 

@@ -2,6 +2,7 @@
 //
 // This file is long because the decoder is a single loop over the tags. A function call for each term would cost as much as
 // decoding a small term.
+import { allocate, BufferView, copyOf } from "#platform";
 import { truncatedAt } from "../errors.ts";
 import { completeLimits, type TermLimits } from "../limits.ts";
 import { skipTerm } from "../raw/skip.ts";
@@ -13,9 +14,8 @@ import { MAX_REFERENCE_WORDS, Pid, Port, Reference } from "../terms/identifiers.
 import { hasDuplicateAtoms, hasDuplicateKeys } from "../terms/map-keys.ts";
 import { BitString, Float } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
-import { BufferView } from "../view.ts";
 import { checkOldWord, readI32, readMagnitude, readOldCreation, readU16, readU32 } from "./fields.ts";
-import { inflateTerm } from "./inflate.ts";
+import { type Inflate, inflateTerm } from "./inflate.ts";
 import { FLOAT_TEXT_BYTES, parseFloatText } from "./number-text.ts";
 import {
   bignumTooLarge,
@@ -43,6 +43,12 @@ export interface TermReaderOptions extends Partial<TermLimits> {
    * @default true
    */
   readonly checkKeys?: boolean;
+  /**
+   * Decompresses zlib data, such as `inflate` from pako or `unzlibSync` from fflate. A browser needs this to decode a
+   * compressed term. `maxInflatedBytes` then limits only the size that the term declares.
+   * @default `node:zlib`
+   */
+  readonly inflate?: Inflate | undefined;
 }
 
 // The kinds of container that the decoder can be inside.
@@ -65,7 +71,7 @@ interface Paused {
 
 /** The reader keeps its stacks for reuse unless they have grown deeper than this. */
 const KEPT_DEPTH = 10_000;
-const EMPTY_BYTES = Buffer.alloc(0);
+const EMPTY_BYTES = allocate(0);
 const EMPTY: Term[] = [];
 const NO_ATOMS: readonly Atom[] = [];
 const scratch = new DataView(new ArrayBuffer(8));
@@ -107,6 +113,7 @@ export class TermReader {
   readonly #maxDepth: number;
   readonly #copy: boolean;
   readonly #checkKeys: boolean;
+  readonly #inflate: Inflate | undefined;
   // The stack of containers that are being decoded. The arrays are reused between terms.
   readonly #targets: Term[][] = [];
   readonly #filled: number[] = [];
@@ -128,6 +135,7 @@ export class TermReader {
     this.#maxDepth = this.limits.maxDepth;
     this.#copy = options?.copy ?? false;
     this.#checkKeys = options?.checkKeys ?? true;
+    this.#inflate = options?.inflate;
   }
 
   /**
@@ -255,7 +263,7 @@ export class TermReader {
           if (end - at < length) throw truncatedAt(at);
           memory ??= bytes.buffer;
           value = new BufferView(memory, bytes.byteOffset + at, length);
-          if (this.#copy) value = Buffer.from(value as Buffer);
+          if (this.#copy) value = copyOf(value as Buffer);
           at += length;
           break;
         }
@@ -642,7 +650,10 @@ export class TermReader {
     let at = this.offset;
     const size = tag === 120 ? 12 : tag === 89 ? 8 : 5;
     if (this.end - at < size) throw truncatedAt(at);
-    const id = tag === 120 ? bytes.readBigUInt64BE(at) : BigInt(readU32(bytes, at));
+    const id =
+      tag === 120
+        ? (BigInt(readU32(bytes, at)) << 32n) | BigInt(readU32(bytes, at + 4))
+        : BigInt(readU32(bytes, at));
     at += tag === 120 ? 8 : 4;
     const creation = tag === 102 ? readOldCreation(bytes, at) : readU32(bytes, at);
     this.offset += size;
@@ -693,7 +704,7 @@ export class TermReader {
       );
     }
     const view = bytes.subarray(at, at + length);
-    const data = this.#copy ? Buffer.from(view) : view;
+    const data = this.#copy ? copyOf(view) : view;
     this.offset = at + length;
     return bits === 8 ? data : new BitString(data, bits);
   }
@@ -722,7 +733,7 @@ export class TermReader {
     this.#freeCount = free;
     return {
       arity: bytes[at + 4] as number,
-      uniq: Buffer.from(bytes.subarray(at + 5, at + 21)),
+      uniq: copyOf(bytes.subarray(at + 5, at + 21)),
       index: readU32(bytes, at + 21),
       module,
       oldIndex,
@@ -749,7 +760,7 @@ export class TermReader {
   }
 
   #compressed(at: number): Term {
-    const inflated = inflateTerm(this.bytes, at, this.end, this.limits.maxInflatedBytes);
+    const inflated = inflateTerm(this.bytes, at, this.end, this.limits.maxInflatedBytes, this.#inflate);
     const inner = new TermReader({ ...this.limits, checkKeys: this.#checkKeys });
     inner.reset(inflated.bytes, 0, inflated.bytes.length, this.atomRefs);
     if (inflated.bytes[0] === 80) throw unknownTag(80, at);

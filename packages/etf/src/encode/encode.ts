@@ -1,4 +1,4 @@
-import { constants, deflateSync } from "node:zlib";
+import { allocate, concat, copyOf, pin, zlib } from "#platform";
 import { etfError } from "../errors.ts";
 import type { Term } from "../term.ts";
 import { LocalTerm } from "../terms/scalars.ts";
@@ -11,6 +11,12 @@ export interface EncodeOptions {
    * The default is false.
    */
   readonly compressed?: boolean | number;
+  /**
+   * Compresses to the zlib format, such as `deflate` from pako or `zlibSync` from fflate. A browser needs this for
+   * `compressed`. The default is `node:zlib`.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: each library has its own type for the levels 1 to 9
+  readonly deflate?: ((bytes: Uint8Array, options: { level: any }) => Uint8Array) | undefined;
   /**
    * Writes the same format as `term_to_binary/1` in the given OTP release. OTP 25 and older use Latin-1 atoms and the
    * short port format where possible. Every release can read the old and the new format. The default is the new format.
@@ -29,15 +35,19 @@ const LOCAL_EXT = 121;
  */
 const SHARED_BYTES = 8 * 1024;
 const LAST_OLD_RELEASE = 25;
+const DEFAULT_LEVEL = 6;
 
 let shared: TermWriter | undefined;
+/** The last shared buffer that was protected from being transferred. */
+let pinned: Buffer | undefined;
 
 /**
- * Encodes a term as `term_to_binary` does. The result starts with the version byte 131.
+ * Encodes a term as `term_to_binary` does. The result starts with the version byte 131. Like any small `Buffer` in
+ * Node.js, a small result may share memory that cannot be transferred to another thread, so post it without a transfer list.
  * @throws IsthmusError the codes of {@link TermWriter.term}
  */
 export function encode(term: Term, options?: EncodeOptions): Buffer {
-  if (term instanceof LocalTerm) return Buffer.concat([Buffer.from([VERSION, LOCAL_EXT]), term.bytes]);
+  if (term instanceof LocalTerm) return ownCopy(concat([copyOf([VERSION, LOCAL_EXT]), term.bytes]));
   if (options?.otpRelease !== undefined || options?.maxDepth !== undefined) {
     return finish(new TermWriter(writerOptions(options)), term, options);
   }
@@ -45,8 +55,18 @@ export function encode(term: Term, options?: EncodeOptions): Buffer {
   const writer = shared ?? new TermWriter({ slabBytes: SHARED_BYTES });
   shared = undefined;
   const bytes = finish(writer, term, options);
-  if (writer.bytes.length === SHARED_BYTES) shared = writer;
+  if (writer.bytes.length !== SHARED_BYTES) return bytes;
+  shared = writer;
+  // Transferring a shared buffer to another thread would empty all the other results in it.
+  if (writer.bytes !== pinned && !pin(writer.bytes)) return ownCopy(bytes);
+  pinned = writer.bytes;
   return bytes;
+}
+
+function ownCopy(bytes: Buffer): Buffer {
+  const own = allocate(bytes.length);
+  own.set(bytes);
+  return own;
 }
 
 function finish(writer: TermWriter, term: Term, options: EncodeOptions | undefined): Buffer {
@@ -55,7 +75,11 @@ function finish(writer: TermWriter, term: Term, options: EncodeOptions | undefin
   const plain = writer.take();
   const compressed = options?.compressed ?? false;
   if (compressed === false) return plain;
-  return compress(plain, compressed === true ? constants.Z_DEFAULT_COMPRESSION : compressed);
+  return compress(
+    plain,
+    compressed === true || compressed === -1 ? DEFAULT_LEVEL : compressed,
+    options?.deflate,
+  );
 }
 
 function writerOptions(options: EncodeOptions): TermWriterOptions {
@@ -68,17 +92,21 @@ function writerOptions(options: EncodeOptions): TermWriterOptions {
   };
 }
 
-function compress(plain: Buffer, level: number): Buffer {
-  if (level !== -1 && !(Number.isInteger(level) && level >= 1 && level <= 9)) {
+function compress(plain: Buffer, level: number, deflate = zlib?.deflate): Buffer {
+  if (!(Number.isInteger(level) && level >= 1 && level <= 9)) {
     throw etfError(
       "ETF_UNREPRESENTABLE",
       `The compression level is ${level}, but must be an integer from 1 to 9.`,
     );
   }
-  const packed = deflateSync(plain.subarray(1), { level });
+  if (deflate === undefined)
+    throw etfError(
+      "ETF_ZLIB_MISSING",
+      "This runtime has no zlib. Pass the option deflate together with compressed.",
+    );
+  const packed = deflate(plain.subarray(1), { level });
   // Like a BEAM, use the compressed form only if it is smaller.
   if (packed.length + 6 >= plain.length) return plain;
-  const head = Buffer.from([VERSION, COMPRESSED, 0, 0, 0, 0]);
-  head.writeUInt32BE(plain.length - 1, 2);
-  return Buffer.concat([head, packed]);
+  const size = plain.length - 1;
+  return ownCopy(concat([copyOf([VERSION, COMPRESSED, size >>> 24, size >>> 16, size >>> 8, size]), packed]));
 }

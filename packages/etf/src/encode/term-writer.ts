@@ -2,6 +2,7 @@
 //
 // This file is long because the encoder and the buffer are a single class. Splitting them would need a function call
 // for each byte, which costs more than writing the byte.
+import { allocate, BufferView, bytesOfText, concat, utf8Length, writeUtf8 } from "#platform";
 import { etfError } from "../errors.ts";
 import { adoptTerm, clientValues } from "../other-copies.ts";
 import type { Term } from "../term.ts";
@@ -12,7 +13,6 @@ import { Pid, Port, Reference } from "../terms/identifiers.ts";
 import { hasDuplicateKeys } from "../terms/map-keys.ts";
 import { BitString, Float, LocalTerm } from "../terms/scalars.ts";
 import { TermMap } from "../terms/term-map.ts";
-import { BufferView } from "../view.ts";
 import type { AtomReferences } from "./atom-references.ts";
 
 /** How a {@link TermWriter} uses memory, and which format it writes. */
@@ -177,7 +177,7 @@ export class TermWriter {
     this.#attachBytes = Math.max(options.attachBytes ?? 2 ** 31 - 1, LOOP_COPY_BYTES + 1);
     this.#onLargeCopy = options.onLargeCopy;
     this.atomReferences = undefined;
-    this.bytes = Buffer.allocUnsafeSlow(this.#slabBytes);
+    this.bytes = allocate(this.#slabBytes);
     this.#memory = this.bytes.buffer;
     this.#slab = wordsOf(this.bytes);
     this.position = 0;
@@ -325,7 +325,7 @@ export class TermWriter {
 
   /** Appends `source[start, end)` without copying it. Do not change those bytes until the output has been sent. */
   attach(source: Uint8Array, start: number, end: number): void {
-    const bytes = Buffer.from(source.buffer, source.byteOffset + start, end - start);
+    const bytes = new BufferView(source.buffer, source.byteOffset + start, end - start);
     this.#attached.push({ at: this.mark(), bytes });
     this.#attachedBytes += end - start;
   }
@@ -338,7 +338,7 @@ export class TermWriter {
     if (this.#attachedBytes > 0) {
       const parts: Buffer[] = [];
       this.takeParts(parts);
-      return Buffer.concat(parts);
+      return concat(parts);
     }
     const taken = new BufferView(this.#memory, this.#start, this.position - this.#start);
     this.#start = this.position;
@@ -664,7 +664,7 @@ export class TermWriter {
     let magnitude = n < 0n ? -n : n;
     if (magnitude >= SMALL_BIG_LIMIT) {
       const hex = magnitude.toString(16);
-      const digits = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, "hex").reverse();
+      const digits = bytesOfText(hex.length % 2 === 0 ? hex : `0${hex}`, "hex").reverse();
       this.ensure(5);
       this.position = this.#head(111, digits.length, this.position);
       this.u8(n < 0n ? 1 : 0);
@@ -717,9 +717,10 @@ export class TermWriter {
         "A string has an unpaired surrogate and cannot be encoded in UTF-8. Call toWellFormed() on it first.",
       );
     }
-    const size = Buffer.byteLength(text, "utf8");
+    const size = utf8Length(text);
     at = this.#head(109, size, this.#reserve(5 + size, at));
-    return at + this.bytes.write(text, at, size, "utf8");
+    writeUtf8(this.bytes, text, at, size);
+    return at + size;
   }
 
   /** @param bits the number of bits in the last byte of a BIT_BINARY_EXT, or -1 for a binary */
@@ -733,7 +734,7 @@ export class TermWriter {
     }
     let isCopied = length < this.#attachBytes || this.copiesBinaries;
     if (length >= LARGE_COPY_BYTES && this.copiesBinaries && this.#onLargeCopy !== undefined) {
-      const copy = Buffer.allocUnsafeSlow(length);
+      const copy = allocate(length);
       copy.set(data);
       this.#onLargeCopy(copy);
       data = copy;
@@ -870,7 +871,7 @@ export class TermWriter {
     // Double the used size, so that many small writes cause few copies. If a large write needs more, reserve its `n`
     // bytes plus half the used size.
     const size = Math.max(this.#slabBytes, used + Math.max(n + (used >>> 1), used) + 1024);
-    const slab = Buffer.allocUnsafeSlow(size);
+    const slab = allocate(size);
     slab.set(this.bytes.subarray(this.#start, this.position));
     this.bytes = slab;
     this.#memory = slab.buffer;

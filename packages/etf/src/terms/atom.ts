@@ -1,4 +1,4 @@
-import { isUtf8 } from "node:buffer";
+import { BufferView, isUtf8, textOf, utf8Length, writeUtf8 } from "#platform";
 import { etfError } from "../errors.ts";
 import { defineTerms } from "./define-terms.ts";
 
@@ -127,19 +127,19 @@ export function atomWire(a: Atom): Buffer {
 }
 
 function makeWire(a: Atom): Buffer {
-  const length = Buffer.byteLength(a.text, "utf8");
+  const length = utf8Length(a.text);
   const size = length + (length > 255 ? 3 : 2);
   const memory = new ArrayBuffer(Math.max(8, (size + 3) & ~3));
-  const wire = Buffer.from(memory, 0, size);
+  const wire = new BufferView(memory, 0, size);
   if (length > 255) {
     wire[0] = 118;
-    wire.writeUInt16BE(length, 1);
-    wire.write(a.text, 3, "utf8");
+    wire[1] = length >>> 8;
+    wire[2] = length;
   } else {
     wire[0] = 119;
     wire[1] = length;
-    wire.write(a.text, 2, "utf8");
   }
+  writeUtf8(wire, a.text, size - length, length);
   a.wire = wire;
   a.words = new DataView(memory);
   a.head = a.words.getFloat64(0, true);
@@ -161,9 +161,9 @@ function checkText(text: string): void {
 
 /** Decodes the text of an atom. Returns undefined if it is too long or is not valid UTF-8. */
 export function atomText(bytes: Buffer, start: number, end: number, latin1: boolean): string | undefined {
-  if (latin1) return end - start > MAX_CHARACTERS ? undefined : bytes.toString("latin1", start, end);
+  if (latin1) return end - start > MAX_CHARACTERS ? undefined : textOf(bytes, "latin1", start, end);
   if (end - start > MAX_CHARACTERS * 4 || !isUtf8(bytes.subarray(start, end))) return undefined;
-  const text = bytes.toString("utf8", start, end);
+  const text = textOf(bytes, "utf8", start, end);
   return text.length > MAX_CHARACTERS && countCharacters(text) > MAX_CHARACTERS ? undefined : text;
 }
 

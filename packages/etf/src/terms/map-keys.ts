@@ -1,5 +1,6 @@
 // Finds duplicate keys in decoded maps, and duplicate fields in records. `raw/key-hash.ts` does the same for encoded terms.
 
+import { bytesOfText, textOf } from "#platform";
 import { compareTermsExact, sortKeys } from "../compare/order.ts";
 import type { Term } from "../term.ts";
 import { ATOM_FALSE, ATOM_TRUE, Atom } from "./atom.ts";
@@ -80,11 +81,7 @@ function binariesRepeat(keys: readonly (Uint8Array | string)[]): boolean {
   // V8 hashes strings with a random seed, so a peer cannot cause collisions in this set.
   const texts = new Set<string>();
   for (const key of keys) {
-    texts.add(
-      typeof key === "string"
-        ? Buffer.from(key, "utf8").toString("latin1")
-        : Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1"),
-    );
+    texts.add(textOf(typeof key === "string" ? bytesOfText(key, "utf8") : key, "latin1"));
   }
   return texts.size < keys.length;
 }

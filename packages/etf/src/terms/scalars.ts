@@ -1,3 +1,4 @@
+import { copyOf } from "#platform";
 import { etfError } from "../errors.ts";
 import { defineTerms } from "./define-terms.ts";
 
@@ -48,7 +49,7 @@ export class BitString {
     const last = bytes[bytes.length - 1] as number;
     const used = last & (0xff << (8 - bits)) & 0xff;
     if (used !== last) {
-      bytes = Buffer.from(bytes);
+      bytes = copyOf(bytes);
       bytes[bytes.length - 1] = used;
     }
     this.bytes = bytes;

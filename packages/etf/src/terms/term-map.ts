@@ -8,6 +8,10 @@ import { hasDuplicateKeys } from "./map-keys.ts";
 /** In maps up to this size, a linear search is as fast as an index. */
 const SCAN_LIMIT = 8;
 
+// These caches are kept outside the maps, so that two equal maps stay deeply equal after one of them was used.
+const indexes = new WeakMap<TermMap, Index>();
+const orders = new WeakMap<TermMap, readonly number[]>();
+
 /**
  * An Erlang map. It is a `ReadonlyMap`, but compares keys as terms (`=:=`), so `map.get(tuple(a, 1))` works. Entries
  * keep their order. A large map builds an index on its first lookup.
@@ -16,9 +20,6 @@ export class TermMap implements ReadonlyMap<Term, Term> {
   declare readonly kind: "map";
   /** The entries in order, as alternating keys and values. @internal */
   readonly flat: readonly Term[];
-  /** The indexes of the keys in {@link TermMap.flat}, sorted by key. Created when needed. @internal */
-  order: readonly number[] | undefined;
-  private index: Index | undefined;
 
   /**
    * @param entries key-value pairs without duplicate keys
@@ -28,8 +29,15 @@ export class TermMap implements ReadonlyMap<Term, Term> {
    */
   constructor(entries?: Iterable<readonly [Term, Term]>, flat?: readonly Term[]) {
     this.flat = flat ?? flatten(entries ?? []);
-    this.order = undefined;
-    this.index = undefined;
+  }
+
+  /** The indexes of the keys in {@link TermMap.flat}, sorted by key. Created when needed. @internal */
+  get order(): readonly number[] | undefined {
+    return orders.get(this);
+  }
+
+  set order(order: readonly number[]) {
+    orders.set(this, order);
   }
 
   get size(): number {
@@ -84,8 +92,12 @@ export class TermMap implements ReadonlyMap<Term, Term> {
       }
       return -1;
     }
-    this.index ??= new Index(flat);
-    return this.index.find(flat, key);
+    let index = indexes.get(this);
+    if (index === undefined) {
+      index = new Index(flat);
+      indexes.set(this, index);
+    }
+    return index.find(flat, key);
   }
 }
 

@@ -1,4 +1,4 @@
-import { isUtf8 } from "node:buffer";
+import { bytesOfText, isUtf8, textOf } from "#platform";
 import type { Term } from "../term.ts";
 import type { Atom } from "../terms/atom.ts";
 import type { ImproperList, NativeRecord, Tuple } from "../terms/containers.ts";
@@ -110,7 +110,7 @@ function show(term: Term, style: Style, remaining: number): Shown {
       return atomSource(typeof term === "boolean" ? `${term}` : (term as Atom).text, syntax);
     case "binary":
       return binarySource(
-        typeof term === "string" ? Buffer.from(term) : (term as Uint8Array),
+        typeof term === "string" ? bytesOfText(term, "utf8") : (term as Uint8Array),
         style,
         remaining,
       );
@@ -192,7 +192,7 @@ function binarySource(bytes: Uint8Array, { syntax, numeric }: Style, remaining: 
   while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
   const start = bytes.subarray(0, end);
   if (!numeric && isUtf8(start)) {
-    const text = Buffer.from(start.buffer, start.byteOffset, start.length).toString("utf8");
+    const text = textOf(start, "utf8");
     if (isPrintableText(text)) {
       const source = quoted(text, '"', syntax);
       return syntax === "elixir" ? source : isAscii(text) ? `<<${source}>>` : `<<${source}/utf8>>`;

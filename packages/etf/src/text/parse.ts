@@ -1,3 +1,4 @@
+import { allocate, bytesOfText } from "#platform";
 import type { Term } from "../term.ts";
 import { type Atom, atom } from "../terms/atom.ts";
 import { ImproperList, Tuple } from "../terms/containers.ts";
@@ -109,7 +110,7 @@ abstract class TermParser {
       } while (scanner.takeNext(","));
       scanner.expect(">>");
     }
-    const bytes = Buffer.alloc(Math.ceil(text.length / 8));
+    const bytes = allocate(Math.ceil(text.length / 8));
     for (let i = 0; i < bytes.length; i++) {
       bytes[i] = Number.parseInt(text.slice(i * 8, i * 8 + 8).padEnd(8, "0"), 2);
     }
@@ -117,11 +118,11 @@ abstract class TermParser {
   }
 
   #binaryText(text: string): Buffer {
-    if (this.scanner.take("/utf8") || this instanceof ElixirParser) return Buffer.from(text, "utf8");
+    if (this.scanner.take("/utf8") || this instanceof ElixirParser) return bytesOfText(text, "utf8");
     if ([...text].some((character) => (character.codePointAt(0) as number) > 255)) {
       throw this.scanner.error('a character in a binary does not fit in one byte, so write <<"..."/utf8>>');
     }
-    return Buffer.from(text, "latin1");
+    return bytesOfText(text, "latin1");
   }
 }
 
@@ -191,7 +192,7 @@ class ElixirParser extends TermParser {
     if (scanner.take("?"))
       return (scanner.take("\\") ? scanner.escape() : scanner.character()).codePointAt(0) as number;
     if (scanner.take('~c"')) return codePoints(scanner.quoted('"'));
-    if (scanner.take('"')) return Buffer.from(scanner.quoted('"'), "utf8");
+    if (scanner.take('"')) return bytesOfText(scanner.quoted('"'), "utf8");
     if (scanner.take("'")) return codePoints(scanner.quoted("'"));
     if (scanner.take("<<")) return this.bits("::");
     if (scanner.take("[")) return this.list(inner, (at) => this.#pairOrTerm(at));
