@@ -84,6 +84,11 @@ export const CORE_ERRORS = {
     meaning: "The called process exited. `context.reason` holds its exit reason.",
     cure: "Look for the cause in the log of the node where the process ran.",
   },
+  CALL_ABANDONED: {
+    meaning:
+      "This is the reason of a handler's aborted `signal`. The caller has exited, disconnected or timed out, or the server has stopped.",
+    cure: "Stop working on the request, because nobody is waiting for its result.",
+  },
   PROCESS_DEAD: {
     meaning: "The process has exited.",
     cure: "Spawn a new process.",

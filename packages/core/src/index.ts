@@ -5,9 +5,12 @@
  */
 
 // Re-exported so that a program needs no other package to build messages and recognize errors.
+export { Cookie, type TlsSide } from "@isthmus/dist-handshake";
+export { type NodeResolver, staticResolver } from "@isthmus/epmd-client";
 export {
   Atom,
   atom,
+  equals,
   Float,
   ImproperList,
   inspectTerm,
@@ -17,10 +20,11 @@ export {
   Reference,
   type Term,
   TermMap,
+  type TermReaderOptions,
   Tuple,
   tuple,
 } from "@isthmus/etf";
-export { IsthmusError, isIsthmusError } from "@isthmus/wire";
+export { type Clock, IsthmusError, isIsthmusError, type Logger, type Timeout } from "@isthmus/wire";
 export type { MulticallResult, RemoteCalls } from "./calls/erpc.ts";
 export type { ExposedFunction } from "./calls/exposed.ts";
 export { type CallOptions, DEFAULT_CALL_TIMEOUT_MS } from "./calls/gen-call.ts";
@@ -30,6 +34,8 @@ export type { IoServerOptions, IoSink } from "./calls/io-server.ts";
 export type { ProcessTable, ProcessTableOptions, TableCallOptions } from "./calls/process-table.ts";
 export type { RemoteProcess, RemoteSpawnOptions } from "./calls/remote-spawn.ts";
 export type { ServerContext, ServerHandlers, ServerOptions } from "./calls/server.ts";
+export type { CallContext } from "./calls/server-call.ts";
+export type { ServerLimits } from "./calls/server-queue.ts";
 export type { SystemCalls } from "./calls/sys.ts";
 export { CORE_ERROR_CODES, type CoreErrorCode } from "./errors.ts";
 export { type Connection, type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from "./net/connection.ts";

@@ -27,6 +27,19 @@ export const CORE_LOG = {
     meaning: "Another node could not connect to this node. The `code` field says why.",
     cure: "Check that both nodes use the same cookie, and that the peer's OTP release is supported. If the `peer` field is missing or names a node that you do not know, check who can reach the port.",
   },
+  "listener failed": {
+    meaning:
+      "One of your listeners or callbacks threw an error. The other listeners were still called, and the connections are not affected.",
+    cure: "Fix the listener. The logged error includes its stack trace.",
+  },
+  "exposed function failed": {
+    meaning: "A function that you have exposed threw an error, so the remote call failed.",
+    cure: "Fix the function. The logged error includes its stack trace.",
+  },
+  "server dropped cast": {
+    meaning: "A cast was dropped because its server is stopping, or because the server's queue is full.",
+    cure: "Raise `concurrency` or `maxQueued`, or use a call, whose sender learns that it was refused.",
+  },
   "local signal failed": {
     meaning: "An error occurred while delivering a signal between two processes on this node.",
     cure: "Report this as a bug, and include the error.",

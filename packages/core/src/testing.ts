@@ -3,8 +3,12 @@
  * @module @isthmus/core/testing
  */
 import { type StaticEndpoint, staticResolver } from "@isthmus/epmd-client";
+import { type Atom, atom } from "@isthmus/etf";
 import { type HiddenNode, startNode } from "./node/node.ts";
 import type { NodeOptions } from "./node/options.ts";
+import { findPhoenixPubSub } from "./pg/phoenix-pubsub.ts";
+import { OK } from "./process/atoms.ts";
+import { raise } from "./process/exit-reason.ts";
 
 /**
  * A cluster that runs inside the test process. Its nodes listen on free ports of 127.0.0.1.
@@ -33,6 +37,12 @@ export class TestCluster implements AsyncDisposable {
   async start(name: string, options: Partial<NodeOptions> = {}): Promise<HiddenNode> {
     const full = name.includes("@") ? name : `${name}@127.0.0.1`;
     const node = await startNode({ ...this.options, listen: { host: "127.0.0.1" }, ...options, name: full });
+    // This is the function that a client's `broadcast` calls.
+    node.processes.exposeStandIn("Elixir.Phoenix.PubSub:broadcast/3", (server, topic, message) => {
+      const pubSub = findPhoenixPubSub(node, server as Atom) ?? raise("error", atom("unknown_registry"));
+      pubSub.broadcast(String(topic), message);
+      return OK;
+    });
     this.#ports[full] = { host: "127.0.0.1", port: node.port as number };
     this.#nodes.push(node);
     return node;

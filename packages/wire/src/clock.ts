@@ -1,5 +1,6 @@
 // Import `performance`, because the global `performance` is a getter, which is slow.
 import { performance } from "node:perf_hooks";
+import { nextTurn } from "./event-loop.ts";
 
 /** A running timer. */
 export interface Timer {
@@ -15,10 +16,15 @@ export interface Clock {
   after(ms: number, run: () => void, options?: TimerOptions): Timer;
 }
 
-/** How a timer affects the process's lifetime. */
+/** How a timer fits into the event loop. */
 export interface TimerOptions {
   /** Whether the timer keeps the process running. Set it when the program is awaiting the result. @default false */
   readonly keepAlive?: boolean;
+  /**
+   * Whether to read pending input before the callback runs. Set it for a deadline. If the program was busy, the answer
+   * may have arrived in time and still be unread. @default false
+   */
+  readonly afterInput?: boolean;
 }
 
 /** The longest delay that a Node.js timer supports, about 25 days. A timer with a longer delay fires immediately. */
@@ -27,12 +33,38 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 /** The real clock. */
 export const systemClock: Clock = {
   now: () => performance.now(),
-  after(ms, run, { keepAlive = false } = {}) {
+  after(ms, run, { keepAlive = false, afterInput = false } = {}) {
+    if (afterInput) return deadline(ms, run, keepAlive);
     const handle = setTimeout(run, Math.min(ms, MAX_TIMER_MS));
     if (!keepAlive) handle.unref();
     return { cancel: () => clearTimeout(handle) };
   },
 };
+
+/** A timer that fires this late shows that the event loop was blocked. */
+const BLOCKED_MS = 5;
+/** The longest time that a deadline allows for reading the input that piled up while the event loop was blocked. */
+const CATCH_UP_MS = 250;
+
+function deadline(ms: number, run: () => void, keepAlive: boolean): Timer {
+  const due = performance.now() + ms;
+  let timer: Timer | undefined;
+  const expired = (): void => {
+    const lateMs = performance.now() - due;
+    nextTurn(() => {
+      if (timer === undefined) return;
+      if (lateMs < BLOCKED_MS) run();
+      else timer = systemClock.after(Math.min(lateMs, CATCH_UP_MS), run, { keepAlive });
+    });
+  };
+  timer = systemClock.after(ms, expired, { keepAlive });
+  return {
+    cancel() {
+      timer?.cancel();
+      timer = undefined;
+    },
+  };
+}
 
 /** Resolves after `ms` milliseconds, or when `signal` is aborted. */
 export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {

@@ -29,3 +29,4 @@ export { loadOptional } from "./optional-package.ts";
 export { promiseOf } from "./promise-of.ts";
 export { functionName, registeredName, writtenName } from "./registered-name.ts";
 export { closeOldestFirst, onlyRequest, readInTurns, Strangers, takeTurn } from "./strangers.ts";
+export type { Timeout } from "./timeout.ts";

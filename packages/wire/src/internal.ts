@@ -3,6 +3,7 @@
  * @module @isthmus/wire/internal
  */
 export { type CopyingStream, copiesWrites } from "./copying-stream.ts";
+export { detached, nextTurn } from "./event-loop.ts";
 export { codesOf, type ErrorFact, type ErrorFacts, type LogFacts, WIRE_ERRORS } from "./facts.ts";
 export { WIRE_LOG } from "./log-messages.ts";
 export { plainNodeName } from "./node-name.ts";
@@ -10,4 +11,5 @@ export { backoffDelays, type RetryDelays } from "./retry-delays.ts";
 export { isNodeJs } from "./run-time.ts";
 export { limitAdvice, warnOfLimits } from "./system-limits.ts";
 export { decodeText, type EncodingProblem, invisibleCharacter } from "./text-file.ts";
+export { millisecondsOf } from "./timeout.ts";
 export { endWork, isTurnOver, type Job, runInTurns, runNow, startWork, TURN_MS } from "./turns.ts";

@@ -20,6 +20,7 @@
 // and on whether V8 has optimized the code yet.
 
 import { performance } from "node:perf_hooks";
+import { nextTurn } from "./event-loop.ts";
 
 /** The time that one job gets in a turn. All work done directly in socket callbacks shares one budget of the same size. */
 export const TURN_MS = 2;
@@ -81,7 +82,7 @@ export function endWork(start: number): void {
 function schedule(): void {
   if (isScheduled) return;
   isScheduled = true;
-  setImmediate(turn);
+  nextTurn(turn);
 }
 
 /** Runs one job of each owner until the time is up. The owners that were left out come first in the next turn. */

@@ -52,7 +52,7 @@ export class RemoteCalls {
    * `{erpc, notsup}`.
    * @example `await table.erpc.call("b@host", "lists", "sum", [[1, 2, 3]])`
    */
-  call(
+  async call(
     node: string | Atom,
     module: string | Atom,
     name: string | Atom,
@@ -68,7 +68,7 @@ export class RemoteCalls {
    * Calls a function, like `rpc:call/5`. Unlike {@link RemoteCalls.call}, it falls back to the `rex` server if the node
    * does not support spawn requests.
    */
-  rpc(
+  async rpc(
     node: string | Atom,
     module: string | Atom,
     name: string | Atom,

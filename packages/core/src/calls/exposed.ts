@@ -1,5 +1,5 @@
 import { type Atom, type Term, tuple } from "@isthmus/etf";
-import { functionName, type Logger, promiseOf } from "@isthmus/wire";
+import { functionName, isIsthmusError, type Logger, promiseOf } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
 import { NOCATCH, NORMAL, OK, UNDEF } from "../process/atoms.ts";
 import { describe } from "../process/error-text.ts";
@@ -26,6 +26,15 @@ const KEY = /^(.+):(.+)\/(\d{1,3})$/su;
  */
 export class Exposed {
   readonly #functions = new Map<string, ExposedFunction>();
+  /** Functions that apply only while the application has not exposed its own under the same name. */
+  readonly standIns = new Map<string, ExposedFunction>();
+  readonly #logger: Logger;
+  /** How many calls have not finished. */
+  unfinished = 0;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
 
   /**
    * Exposes `functions` to other nodes.
@@ -55,14 +64,18 @@ export class Exposed {
   }
 
   has(module: Atom, name: Atom, arity: number): boolean {
-    return this.#functions.has(`${module.text}:${name.text}/${arity}`);
+    const key = `${module.text}:${name.text}/${arity}`;
+    return this.#functions.has(key) || this.standIns.has(key);
   }
 
   /** Calls a function. If the function is not exposed, the outcome is `error:undef`, as on a BEAM. */
   run(module: Atom, name: Atom, args: readonly Term[]): Outcome | Promise<Outcome> {
-    const run = this.#functions.get(`${module.text}:${name.text}/${args.length}`);
+    const key = `${module.text}:${name.text}/${args.length}`;
+    const run = this.#functions.get(key) ?? this.standIns.get(key);
     if (run === undefined) return { class: "error", reason: UNDEF, stack: [tuple(module, name, args, [])] };
     const failed = (error: unknown): Outcome => {
+      if (!isIsthmusError(error) || error.code !== "RAISED")
+        this.#logger.error({ function: key, error }, "exposed function failed");
       const raised = raisedBy(error);
       return raised.class === "error"
         ? { class: "error", reason: raised.reason, stack: [tuple(module, name, args.length, [])] }
@@ -70,7 +83,10 @@ export class Exposed {
     };
     try {
       const value = run(...args);
-      return promiseOf(value)?.then(returned, failed) ?? returned(value as Term | undefined);
+      const later = promiseOf(value);
+      if (later === undefined) return returned(value as Term | undefined);
+      this.unfinished++;
+      return later.then(returned, failed).finally(() => this.unfinished--);
     } catch (error) {
       return failed(error);
     }

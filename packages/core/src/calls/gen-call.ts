@@ -70,7 +70,7 @@ export class PendingCall {
         const text = `${what} was not answered within ${timeoutMs} ms. Check the called process, or raise timeoutMs.`;
         fail(coreError("CALL_TIMEOUT", text, { context: { timeoutMs } }));
       };
-      this.#timer = clock.after(timeoutMs, () => late(), { keepAlive: true });
+      this.#timer = clock.after(timeoutMs, () => late(), { keepAlive: true, afterInput: true });
     }
     this.#stopExit = process.whenExited((reason) =>
       fail(

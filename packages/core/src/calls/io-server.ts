@@ -30,6 +30,16 @@ export type IoServerOptions = Pick<SpawnOptions, "name">;
  * `io:format`, `io:put_chars` and `io:write` goes to `sink`. Read requests get `eof`.
  */
 export function serveIo(runtime: Runtime, sink: IoSink, options: IoServerOptions = {}): LocalProcess {
+  const reporting: IoSink = {
+    write(text) {
+      try {
+        sink.write(text);
+      } catch (error) {
+        runtime.context.logger.error({ event: "io", error }, "listener failed");
+        throw error;
+      }
+    },
+  };
   const server = runtime.spawn({
     trapExit: true,
     ...options,
@@ -37,7 +47,7 @@ export function serveIo(runtime: Runtime, sink: IoSink, options: IoServerOptions
       const [kind, from, replyAs, request] = message instanceof Tuple ? message.elements : [];
       if (kind !== IO_REQUEST || !(from instanceof Pid) || replyAs === undefined || request === undefined)
         unanswered(runtime, server, message);
-      else server.send(from, tuple(IO_REPLY, replyAs, handleRequest(request, sink)));
+      else server.send(from, tuple(IO_REPLY, replyAs, handleRequest(request, reporting)));
     },
   });
   return server;

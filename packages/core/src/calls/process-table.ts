@@ -9,6 +9,7 @@ import { LocalProcess } from "../process/local-process.ts";
 import type { Outbound } from "../process/outbound.ts";
 import type { Process, SpawnOptions } from "../process/process.ts";
 import { DEFAULT_PROCESS_LIMITS, type ProcessLimits, Runtime } from "../process/runtime.ts";
+import { drain } from "./draining.ts";
 import { RemoteCalls } from "./erpc.ts";
 import { Exposed, type ExposedFunction } from "./exposed.ts";
 import { type CallOptions, genCall, genCast } from "./gen-call.ts";
@@ -54,13 +55,14 @@ export class ProcessTable {
   /** `sys`: inspects and controls OTP processes. */
   readonly sys: SystemCalls;
   readonly #runtime: Runtime;
-  readonly #exposed = new Exposed();
+  readonly #exposed: Exposed;
   readonly #io: IoSink;
   #caller: LocalProcess | undefined;
   #ioServer: LocalProcess | undefined;
 
   constructor(context: ProcessContext, options: ProcessTableOptions = {}) {
     const { io, ...limits } = options;
+    this.#exposed = new Exposed(context.logger);
     this.#io = io ?? { write: (text) => context.logger.info({ text }, "remote function output") };
     const runtime = new Runtime(
       context,
@@ -196,7 +198,7 @@ export class ProcessTable {
     genCast(this.#as(options.as), to, message);
   }
 
-  /** Calls a function on another node, like `rpc:call/5`. See {@link RemoteCalls.rpc}. */
+  /** An alias of {@link RemoteCalls.rpc}, which calls a function on another node like `rpc:call/5`. */
   async rpc(
     node: string | Atom,
     module: string | Atom,
@@ -225,6 +227,16 @@ export class ProcessTable {
    */
   expose(functions: Readonly<Record<string, ExposedFunction>>): () => void {
     return this.#exposed.add(functions);
+  }
+
+  /** Like {@link ProcessTable.expose}, but the application can still expose its own function under `key`. @internal */
+  exposeStandIn(key: string, run: ExposedFunction): void {
+    this.#exposed.standIns.set(key, run);
+  }
+
+  /** Leaves all groups, and finishes the requests that have been accepted. See `HiddenNode.drain`. @internal */
+  drain(timeoutMs: number): Promise<void> {
+    return drain(this.#runtime, this.#exposed, timeoutMs);
   }
 
   /** Starts a process that can be a group leader, and passes printed text to `sink`. */

@@ -173,9 +173,14 @@ export class SignalWriter {
    */
   groupLeader(leader: Pid, to: Pid, from?: Sender): void {
     const { out } = this.frames;
-    this.frames.begin(OP.GROUP_LEADER, 3, from);
-    out.pid(leader);
-    out.pid(to);
+    try {
+      this.frames.begin(OP.GROUP_LEADER, 3, from);
+      out.pid(leader);
+      out.pid(to);
+    } catch (error) {
+      this.frames.abandon();
+      throw error;
+    }
     this.frames.end();
   }
 
@@ -266,12 +271,17 @@ export class SignalWriter {
   spawnReply(ref: Reference, to: Pid, flags: number, result: Pid | Atom, token?: TokenSource): void {
     const { out } = this.frames;
     // The new process has not sent anything yet, so the reply has no signals to wait for.
-    this.frames.begin(token ? OP.SPAWN_REPLY_TT : OP.SPAWN_REPLY, token ? 6 : 5, 0, undefined, true);
-    out.reference(ref);
-    out.pid(to);
-    out.integer(flags);
-    out.term(result);
-    token?.writeTo(out);
+    try {
+      this.frames.begin(token ? OP.SPAWN_REPLY_TT : OP.SPAWN_REPLY, token ? 6 : 5, 0, undefined, true);
+      out.reference(ref);
+      out.pid(to);
+      out.integer(flags);
+      out.term(result);
+      token?.writeTo(out);
+    } catch (error) {
+      this.frames.abandon();
+      throw error;
+    }
     this.frames.end();
   }
 
@@ -302,28 +312,43 @@ export class SignalWriter {
 
   #pair(op: number, from: Pid, to: Pid): void {
     const { out } = this.frames;
-    this.frames.begin(op, 3, from);
-    out.pid(from);
-    out.pid(to);
+    try {
+      this.frames.begin(op, 3, from);
+      out.pid(from);
+      out.pid(to);
+    } catch (error) {
+      this.frames.abandon();
+      throw error;
+    }
     this.frames.end();
   }
 
   #pairWithId(op: number, id: number | bigint, from: Pid, to: Pid): void {
     const { out } = this.frames;
-    this.frames.begin(op, 4, from);
-    out.integer(id);
-    out.pid(from);
-    out.pid(to);
+    try {
+      this.frames.begin(op, 4, from);
+      out.integer(id);
+      out.pid(from);
+      out.pid(to);
+    } catch (error) {
+      this.frames.abandon();
+      throw error;
+    }
     this.frames.end();
   }
 
   #monitoring(op: number, from: Pid, target: Pid | Atom, ref: Reference, afterAll = false): void {
     if (!this.monitors) return;
     const { out } = this.frames;
-    this.frames.begin(op, 4, afterAll ? undefined : from, undefined, afterAll);
-    out.pid(from);
-    out.term(target);
-    out.reference(ref);
+    try {
+      this.frames.begin(op, 4, afterAll ? undefined : from, undefined, afterAll);
+      out.pid(from);
+      out.term(target);
+      out.reference(ref);
+    } catch (error) {
+      this.frames.abandon();
+      throw error;
+    }
     this.frames.end();
   }
 

@@ -17,7 +17,7 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { TermWriter } from "@isthmus/etf";
 import type { IsthmusError } from "@isthmus/wire";
-import { copiesWrites } from "@isthmus/wire/internal";
+import { copiesWrites, nextTurn } from "@isthmus/wire/internal";
 import { free } from "../channel/free.ts";
 import { SignalWriter } from "../channel/signal-writer.ts";
 import { SIZES } from "../channel/sizes.ts";
@@ -115,7 +115,7 @@ export class Outgoing {
       if (connection.closeReason !== undefined) return;
       this.free();
       // Yield to the event loop between steps, so that other connections can write too.
-      if (this.#queuedBytes > 0 || this.signals.frames.pending) setImmediate(proceed);
+      if (this.#queuedBytes > 0 || this.signals.frames.pending) nextTurn(proceed);
       if (connection.blocked) this.#unblock();
     });
   }

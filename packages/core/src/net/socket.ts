@@ -2,7 +2,7 @@ import { createServer, Socket, type SocketConstructorOpts } from "node:net";
 import type { Duplex } from "node:stream";
 import { connectToHost } from "@isthmus/epmd-client/internal";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
-import { isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
+import { detached, isNodeJs, limitAdvice, warnOfLimits } from "@isthmus/wire/internal";
 import { coreError } from "../errors.ts";
 
 /** Address for an outgoing connection. */
@@ -95,9 +95,7 @@ export function listen(
         ),
       );
     server.once("error", onError);
-    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each worker would get connections
-    // that are meant for the others.
-    server.listen({ port: target.port, host: target.host, exclusive: true }, () => {
+    const onListening = (): void => {
       server.removeListener("error", onError);
       warnOfLimits(server, logger);
       const address = server.address();
@@ -105,7 +103,10 @@ export function listen(
         port: typeof address === "object" && address !== null ? address.port : target.port,
         close: () => server.close(),
       });
-    });
+    };
+    // Without `exclusive`, the workers of node:cluster and pm2 share one port, and each worker would get connections
+    // that are meant for the others.
+    detached(() => server.listen({ port: target.port, host: target.host, exclusive: true }, onListening));
   });
 }
 

@@ -14,8 +14,10 @@ import {
   silentLogger,
   stderrLogger,
   systemClock,
+  type Timeout,
   type Timer,
 } from "@isthmus/wire";
+import { millisecondsOf, nextTurn, TURN_MS } from "@isthmus/wire/internal";
 import { ProcessTable, type TableCallOptions } from "../calls/process-table.ts";
 import { learnRelease } from "../calls/release.ts";
 import type { ServerHandlers, ServerOptions } from "../calls/server.ts";
@@ -28,6 +30,7 @@ import type { Process, SpawnOptions } from "../process/process.ts";
 import { randomCreation } from "./assigned-names.ts";
 import { loopLate, nodeDown, nodeUp } from "./diagnostics.ts";
 import { type DialEndpoint, type Dialled, type DialOptions, withEndpoints } from "./dial.ts";
+import { emitGuarded, guarded } from "./listeners.ts";
 import type { DynamicName, NodeOptions } from "./options.ts";
 import { DEFAULT_SETUP_TIMEOUT_MS, Peers } from "./peers.ts";
 import { hasTwin } from "./twin.ts";
@@ -55,7 +58,11 @@ const LATE_MS = 1000;
  * @throws IsthmusError `NODE_NAME_INVALID`, `OPTION_INVALID`, `LISTEN_FAILED`, and the codes of
  *   `@isthmus/epmd-client`
  */
-export async function startNode(options: NodeOptions): Promise<HiddenNode> {
+export async function startNode(
+  // An undefined cookie is refused at run time. The type allows it so that you can pass an environment variable.
+  given: Omit<NodeOptions, "cookie"> & { readonly cookie: NodeOptions["cookie"] | undefined },
+): Promise<HiddenNode> {
+  const options = given as NodeOptions;
   const ticks = tickOptions(options);
   if (((options.flags ?? 0n) & FLAG.PUBLISHED) !== 0n && options.router === undefined)
     throw coreError(
@@ -154,6 +161,8 @@ export class HiddenNode implements AsyncDisposable {
   #listener: Listener | undefined;
   #registration: Registration | undefined;
   #ticker: Timer | undefined;
+  /** When `writable` last let the event loop run. */
+  #yieldedAt = 0;
   #closed = false;
 
   /** Use {@link startNode}. */
@@ -170,7 +179,7 @@ export class HiddenNode implements AsyncDisposable {
       name,
       creation: () => this.#creation,
       flags: options.flags ?? HIDDEN_FULL,
-      allow: options.allow ?? (() => true),
+      allow: (peer) => (options.allow ? guarded(this.#logger, "allow", () => options.allow?.(peer)) : true),
       listens: options.listen !== false,
       dynamicName: typeof options.name === "string" ? undefined : options.name,
       onNamed: (assigned, creation) => this.#named(assigned, creation),
@@ -193,7 +202,7 @@ export class HiddenNode implements AsyncDisposable {
         }
       },
       onWritable: (connection) => {
-        router?.writable(connection);
+        if (router !== undefined) guarded(this.#logger, "writable", () => router.writable(connection));
         this.#wakeSenders(connection);
       },
     });
@@ -354,19 +363,30 @@ export class HiddenNode implements AsyncDisposable {
   /**
    * Resolves when `node` is connected and the data waiting to be sent to it is below `ConnectionLimits.highWaterBytes`.
    * If you send a lot, await this method regularly to get backpressure. It also resolves when the node disconnects, or
-   * if there is no connection and no connection attempt.
+   * if there is no connection and no connection attempt. It lets the event loop run every few milliseconds, so a loop
+   * that awaits nothing else still receives messages.
    */
   async writable(node: string): Promise<void> {
     const name = internWeakly(node);
     if (this.#peers.isConnecting(name))
       await new Promise<void>((resolve) => this.#peers.whenConnected(name, () => resolve()));
+    if (this.#clock.now() - this.#yieldedAt > TURN_MS) await this.#yield();
     const connection = this.#peers.get(name);
-    if (connection?.blocked !== true) return;
-    await new Promise<void>((resolve) => {
-      const waiting = this.#senders.get(connection);
-      if (waiting === undefined) this.#senders.set(connection, [resolve]);
-      else waiting.push(resolve);
-    });
+    while (connection !== undefined && this.#peers.isCongested(connection)) {
+      // A connection learns that it is blocked only when it tries to send, which happens at the end of the turn.
+      if (!connection.blocked) await this.#yield();
+      else
+        await new Promise<void>((resolve) => {
+          const waiting = this.#senders.get(connection);
+          if (waiting === undefined) this.#senders.set(connection, [resolve]);
+          else waiting.push(resolve);
+        });
+    }
+  }
+
+  async #yield(): Promise<void> {
+    await new Promise<void>((resolve) => nextTurn(resolve));
+    this.#yieldedAt = this.#clock.now();
   }
 
   /** The open connection to a node, for programs that route signals. */
@@ -392,7 +412,10 @@ export class HiddenNode implements AsyncDisposable {
     this.#peers.whenConnected(node, run);
   }
 
-  /** Calls `listener` when a node connects or disconnects. @returns a function that removes the listener */
+  /**
+   * Calls `listener` when a node connects or disconnects. If the listener throws, the error is logged.
+   * @returns a function that removes the listener
+   */
   onNodeEvent(listener: (event: NodeEvent) => void): () => void {
     this.#events.on("event", listener);
     return () => this.#events.off("event", listener);
@@ -417,11 +440,12 @@ export class HiddenNode implements AsyncDisposable {
   /**
    * Resolves when all messages have been handed to the operating system, including messages for nodes that we
    * are still connecting to. Await it before `process.exit()`.
-   * @throws IsthmusError `CALL_TIMEOUT` if data is still waiting after `timeoutMs`. If messages were lost since the
+   * @throws IsthmusError `CALL_TIMEOUT` if data is still waiting after `timeoutMs` (5 seconds by default). If messages were lost since the
    *   last call, it throws the error that caused the loss. That is an error from {@link HiddenNode.connect},
    *   `BACKLOG_EXCEEDED`, or the reason why a connection closed with unsent data.
    */
-  async flushed(timeoutMs = 5000): Promise<void> {
+  async flushed(timeout?: Timeout): Promise<void> {
+    const timeoutMs = millisecondsOf(timeout);
     const deadline = this.#clock.now() + timeoutMs;
     const { outbound } = this.processes;
     let failure: IsthmusError | undefined;
@@ -441,12 +465,16 @@ export class HiddenNode implements AsyncDisposable {
   }
 
   /**
-   * Shuts down gracefully by calling {@link HiddenNode.deregister}, {@link HiddenNode.flushed} and
-   * {@link HiddenNode.close}. Lost messages are logged, but do not make it throw.
+   * Shuts down gracefully. The node deregisters from epmd, and its processes leave their `pg` groups. Once the other
+   * nodes have seen that, servers refuse new requests and finish those that they have accepted. The node then sends
+   * what is buffered, and closes. Lost messages are logged, but do not make it throw.
+   * @param timeout the longest time to wait before the node is closed anyway. The default is 5 seconds.
    */
-  async drain(timeoutMs = 5000): Promise<void> {
+  async drain(timeout?: Timeout): Promise<void> {
+    const end = this.#clock.now() + millisecondsOf(timeout);
     await this.deregister();
-    await this.flushed(timeoutMs).catch(() => undefined);
+    await this.processes.drain(end - this.#clock.now());
+    await this.flushed(end - this.#clock.now()).catch(() => undefined);
     await this.close();
   }
 
@@ -493,18 +521,22 @@ export class HiddenNode implements AsyncDisposable {
   #up(connection: Connection): void {
     const { peer, hidden, peerCreation: creation } = connection;
     learnRelease(connection, this.processes.erpc);
-    this.#options.router?.up(connection);
+    guarded(this.#logger, "up", () => this.#options.router?.up(connection));
     if (nodeUp.hasSubscribers) nodeUp.publish({ node: this.name, peer: peer.text, hidden, creation });
-    this.#events.emit("event", { type: "up", node: peer.text, hidden, creation });
+    this.#emit({ type: "up", node: peer.text, hidden, creation });
   }
 
   #down(connection: Connection, reason: IsthmusError): void {
     const { peer, hidden } = connection;
-    this.#options.router?.down(connection, reason);
+    guarded(this.#logger, "down", () => this.#options.router?.down(connection, reason));
     this.processes.connectionLost(peer, reason);
     this.#wakeSenders(connection);
     if (nodeDown.hasSubscribers) nodeDown.publish({ node: this.name, peer: peer.text, hidden, reason });
-    this.#events.emit("event", { type: "down", node: peer.text, hidden, reason });
+    this.#emit({ type: "down", node: peer.text, hidden, reason });
+  }
+
+  #emit(event: NodeEvent): void {
+    emitGuarded(this.#logger, this.#events, "event", event);
   }
 
   #wakeSenders(connection: Connection): void {

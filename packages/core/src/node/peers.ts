@@ -13,6 +13,7 @@ import {
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import { IsthmusError, isIsthmusError, type Logger, Strangers } from "@isthmus/wire";
+import { detached } from "@isthmus/wire/internal";
 import type { Signal } from "../channel/signal.ts";
 import { coreError } from "../errors.ts";
 import { Connection, type ConnectionLimits, type ConnectionSink } from "../net/connection.ts";
@@ -92,6 +93,11 @@ export class Peers implements ConnectionSink {
     this.#options = { ...this.#options, ...options };
   }
 
+  /** Whether senders should wait before they send more on `connection`. */
+  isCongested({ blocked, backlog, closeReason }: Connection): boolean {
+    return closeReason === undefined && (blocked || backlog > this.#options.limits.highWaterBytes);
+  }
+
   /** The open connection to `node`. */
   get(node: Atom): Connection | undefined {
     const state = this.#states.get(node);
@@ -169,7 +175,7 @@ export class Peers implements ConnectionSink {
         isHandshaking: false,
       };
       this.#states.set(node, dialing);
-      void this.#dial(node, dialing);
+      detached(() => void this.#dial(node, dialing));
     }
   }
 

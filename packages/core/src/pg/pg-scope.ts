@@ -13,7 +13,14 @@ import { readMessage } from "./message-reader.ts";
 import { type CompletePgOptions, completeOptions, type PgOptions } from "./options.ts";
 import { checkOwnNode } from "./own-node.ts";
 import { type PgMonitor, type PgMonitorOptions, PgMonitors } from "./pg-monitor.ts";
+import { roundTrip } from "./round-trip.ts";
 import { type ScopeNode, ScopePeers } from "./scope-peers.ts";
+
+/**
+ * How long a process may still get requests after all nodes have seen it leave a group. A caller may have looked up the
+ * members just before. A bridge must first pass the change on to another cluster.
+ */
+const STRAGGLERS_MS = { direct: 100, bridged: 500 };
 
 /** A process of this node that can join a group. */
 export type PgMember = Process | Pid;
@@ -78,6 +85,7 @@ export class PgScope implements Disposable {
       onMessage: (message: unknown, _process, connection?: Connection) => {
         if (message instanceof TermReader) this.#run(this.#receive(message), message.end, connection);
       },
+      onDrain: () => this.#leaveAll(),
       onExit: () => {
         stopListening();
         timer.cancel();
@@ -202,6 +210,26 @@ export class PgScope implements Disposable {
     return this.#peers.sent();
   }
 
+  /**
+   * Resolves when other nodes have handled all changes to our members, or have disconnected.
+   * @param nodes the connected nodes to ask. The default is those that run this scope.
+   * @internal
+   */
+  async seen(nodes?: readonly string[]): Promise<void> {
+    await this.sent();
+    const connected = (nodes ?? this.nodes()).filter((node) => this.#node.connection(internWeakly(node)));
+    await Promise.all(connected.map((node) => roundTrip(this.process, this.#options.scope, node)));
+  }
+
+  /** Resolves when processes that have left their groups can expect no more requests through them. @internal */
+  async forgotten(): Promise<void> {
+    await this.seen();
+    const peers = this.#peers.nodes().map((node) => this.#node.connection(node));
+    if (peers.length === 0) return;
+    const ms = peers.some((peer) => peer?.peerIsBridge) ? STRAGGLERS_MS.bridged : STRAGGLERS_MS.direct;
+    await new Promise<void>((resolve) => this.#options.clock.after(ms, resolve));
+  }
+
   /** Lists a group's members on all nodes, in no particular order. A process that joined twice is listed twice. */
   members(group: Term): Pid[] {
     return this.#groups.members(groupKey(group));
@@ -290,6 +318,15 @@ export class PgScope implements Disposable {
     if (groups.size > 0) return;
     this.process.demonitor(monitor);
     this.#members.delete(id);
+  }
+
+  async #leaveAll(): Promise<void> {
+    if (this.#members.size === 0) return;
+    for (const [id, { monitor }] of this.#members) {
+      this.process.demonitor(monitor);
+      this.#memberEnded(id);
+    }
+    await this.forgotten();
   }
 
   #memberEnded(id: string): void {

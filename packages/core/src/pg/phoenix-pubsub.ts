@@ -55,6 +55,13 @@ interface Subscriber {
 
 const FORWARD = atom("forward_to_local");
 const MAX_POOL_SIZE = 1024;
+const serversByProcess = new WeakMap<Process, PhoenixPubSub>();
+
+/** Finds the PubSub server that runs on `node` under `name`. */
+export function findPhoenixPubSub(node: PgNode, name: Atom): PhoenixPubSub | undefined {
+  const process = node.processes.whereis(poolGroups(nameAtom(name), 1)[0] as Atom);
+  return process && serversByProcess.get(process);
+}
 
 /**
  * Joins the `Phoenix.PubSub` server of the connected nodes. They must run Phoenix.PubSub 2 with the default adapter,
@@ -96,6 +103,7 @@ export class PhoenixPubSub implements Disposable {
     this.#ownsPg = pg === undefined;
     const process = node.processes.spawn({ trapExit: true, onMessage: (message) => this.#message(message) });
     this.#process = process;
+    serversByProcess.set(process, this);
     try {
       // Register the names, because `direct_broadcast` sends to the name rather than to the group.
       for (const group of groups) node.processes.register(group, process);

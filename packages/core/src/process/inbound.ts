@@ -91,7 +91,9 @@ export class Inbound implements LocalSignals {
   demonitor(from: Pid, _to: Pid | Atom, ref: Reference): void {
     const { relations } = this.#registry;
     const watcher = relations.watcher(from.node, ref);
-    if (watcher !== undefined) relations.remove(watcher);
+    if (watcher === undefined) return;
+    relations.remove(watcher);
+    watcher.call?.abandon();
   }
 
   down(to: Pid, ref: Reference, reason: Term, from: Atom): void {

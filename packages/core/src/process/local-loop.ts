@@ -1,3 +1,5 @@
+import { detached, nextTurn } from "@isthmus/wire/internal";
+
 /** The maximum number of signals that are delivered in one turn of the event loop. */
 const BATCH = 1000;
 
@@ -10,7 +12,7 @@ export class LocalLoop {
   #queue: (() => void)[] = [];
   #head = 0;
   #scheduled = false;
-  readonly #drain = (): void => this.#run();
+  readonly #drain = (): void => detached(() => this.#run());
 
   /** @param failed called when a delivery throws, which is a bug */
   constructor(failed: (error: unknown) => void) {
@@ -39,7 +41,7 @@ export class LocalLoop {
         this.#queue = this.#queue.slice(this.#head);
         this.#head = 0;
       }
-      setImmediate(this.#drain);
+      nextTurn(this.#drain);
       return;
     }
     this.#queue = [];

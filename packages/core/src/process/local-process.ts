@@ -1,5 +1,4 @@
 import { type Atom, Pid, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
-import { adoptTerm } from "@isthmus/etf/internal";
 import { referenceKey } from "@isthmus/etf/raw";
 import { type IsthmusError, promiseOf } from "@isthmus/wire";
 import { coreError } from "../errors.ts";
@@ -11,6 +10,7 @@ import {
   resolveAddress,
   resolveProcess,
   toAtom,
+  toPid,
 } from "./address.ts";
 import {
   DOWN,
@@ -59,6 +59,7 @@ export class LocalProcess implements Process {
    */
   readonly relations = new Map<string | number, Relation>();
   readonly links: Links;
+  readonly onDrain: SpawnOptions["onDrain"];
   readonly #host: ProcessHost;
   readonly #onMessage: ((message: Term, process: Process, connection?: Connection) => unknown) | undefined;
   /** The mailbox. A process with an `onMessage` handler has no mailbox. */
@@ -91,7 +92,8 @@ export class LocalProcess implements Process {
           ),
       });
     }
-    this.#groupLeader = options.groupLeader;
+    this.#groupLeader = options.groupLeader && toPid(options.groupLeader);
+    this.onDrain = options.onDrain;
     this.number = host.registry.number();
     this.links = new Links(host.registry.relations, this);
     if (options.name !== undefined) host.registry.register(nameAtom(options.name), this);
@@ -181,14 +183,14 @@ export class LocalProcess implements Process {
   }
 
   link(target: Pid): void {
-    const to = adoptTerm(target);
+    const to = toPid(target);
     this.#checkAlive();
     if (samePid(to, this.pid)) return;
     if (this.links.link(to)) this.#host.outbound.link(this.pid, to);
   }
 
   unlink(target: Pid): void {
-    const from = adoptTerm(target);
+    const from = toPid(target);
     this.#checkAlive();
     const id = this.links.unlink(from);
     if (id === 0) return;
@@ -260,12 +262,12 @@ export class LocalProcess implements Process {
 
   exitOther(to: Pid, reason: Term): void {
     this.#checkAlive();
-    this.#host.outbound.exit2(this.pid, to, reason, this.#trace?.next(this.pid));
+    this.#host.outbound.exit2(this.pid, toPid(to), reason, this.#trace?.next(this.pid));
   }
 
   setGroupLeader(of: Pid, leader: Pid): void {
     this.#checkAlive();
-    this.#host.outbound.groupLeader(this.pid, leader, of);
+    this.#host.outbound.groupLeader(this.pid, toPid(leader), toPid(of));
   }
 
   // Delivery of signals to the process.
@@ -352,6 +354,7 @@ export class LocalProcess implements Process {
   relationLost(relation: Relation, error: IsthmusError): () => void {
     if (relation instanceof Monitor) this.#monitorAliasEnds(relation);
     return () => {
+      if (relation instanceof Watcher) relation.call?.abandon();
       if (!this.alive) return;
       if (relation instanceof Monitor) this.#notifyDown(relation, NOCONNECTION, error);
       else if (relation instanceof Link && relation.unlinking === 0)
@@ -371,7 +374,8 @@ export class LocalProcess implements Process {
     const pid = this.pid;
     const encoded = new ExitReason(reason);
     for (const relation of registry.relations.dropOwner(this)) {
-      if (relation instanceof Watcher) outbound.down(relation.via, relation.pid, relation.ref, encoded, pid);
+      if (relation instanceof Watcher)
+        outbound.down(relation.via, relation.pid, relation.ref, relation.call?.exitReason ?? encoded, pid);
       else if (relation instanceof Monitor)
         outbound.demonitor(pid, relation.address, relation.node, relation.ref);
       else if (relation instanceof Link && relation.unlinking === 0)

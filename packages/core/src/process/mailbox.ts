@@ -117,7 +117,7 @@ export class Mailbox {
       this.#waiters.add(waiter);
       if (timeoutMs !== undefined && timeoutMs !== Number.POSITIVE_INFINITY) {
         const late = (): void => waiter.reject(timedOut(timeoutMs));
-        timer = this.#clock.after(timeoutMs, late, { keepAlive: true });
+        timer = this.#clock.after(timeoutMs, late, { keepAlive: true, afterInput: true });
       }
     });
   }

@@ -1,6 +1,5 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { type Atom, encode, Pid, type Reference, type Term, type TermWriter, type Tuple } from "@isthmus/etf";
-import { adoptTerm } from "@isthmus/etf/internal";
 import type { IsthmusError } from "@isthmus/wire";
 import { TermBody } from "../channel/body.ts";
 import type { BodySource } from "../channel/frame-writer.ts";
@@ -222,8 +221,7 @@ export class Outbound {
   }
 
   /** @throws IsthmusError a code of `@isthmus/etf` */
-  exit2(from: Pid, target: Pid, reason: Term, token?: Tuple): void {
-    const to = adoptTerm(target);
+  exit2(from: Pid, to: Pid, reason: Term, token?: Tuple): void {
     if (to.node === this.#self) {
       this.#loop.push(() => this.#local().exit2(from, to, reason));
       return;

@@ -49,6 +49,11 @@ export interface SpawnOptions {
    * @internal
    */
   readonly encoded?: boolean;
+  /**
+   * Called when the node begins to drain. Servers keep accepting requests until the promise has resolved.
+   * @internal
+   */
+  readonly onDrain?: () => Promise<void>;
   /** The maximum number of messages in the mailbox, 1 or more. @default 10000 */
   readonly mailboxLimit?: number;
   /** @default "drop" */

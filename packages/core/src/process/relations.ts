@@ -2,6 +2,7 @@ import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { pidKey, referenceKey } from "@isthmus/etf/raw";
 import type { ResolvedName } from "./address.ts";
 import type { ProcessContext } from "./context.ts";
+import type { ExitReason } from "./exit-reason.ts";
 import { referenceNumber } from "./identifiers.ts";
 import type { LocalProcess } from "./local-process.ts";
 import type { AliasMode, Down } from "./process.ts";
@@ -74,6 +75,14 @@ export class Monitor {
   }
 }
 
+/** A call that a server has not answered yet. The caller waits for as long as it monitors the server. */
+export interface WatchedCall {
+  /** Replaces the server's exit reason for this caller. */
+  readonly exitReason: ExitReason | undefined;
+  /** Called when the caller has removed its monitor, or its node has disconnected. */
+  abandon(): void;
+}
+
 /** A monitor on a local process, held by another process on any node. */
 export class Watcher {
   readonly owner: Owner;
@@ -82,6 +91,7 @@ export class Watcher {
   /** The pid or registered name by which the local process is monitored. */
   readonly via: Pid | Atom;
   readonly key: Key;
+  call: WatchedCall | undefined = undefined;
 
   constructor(owner: Owner, pid: Pid, ref: Reference, via: Pid | Atom) {
     this.owner = owner;

@@ -18,7 +18,7 @@ import { Outbound, type SpawnRequest } from "./outbound.ts";
 import type { SpawnOptions } from "./process.ts";
 import { checkComplete, firstReferences, isCall, refusalOf } from "./refusals.ts";
 import { Registry } from "./registry.ts";
-import { Link, Monitor, NodeMonitor } from "./relations.ts";
+import { Link, Monitor, NodeMonitor, Watcher } from "./relations.ts";
 
 /**
  * The default limits for terms in messages. `maxDepth` matches the deepest nesting that `@isthmus/etf` can encode. That
@@ -86,6 +86,10 @@ export class Runtime implements ProcessHost {
   readonly loop: LocalLoop;
   readonly defaultGroupLeader: () => Pid;
   running = 0;
+  /** How many requests servers and exposed functions have accepted and not finished. */
+  unfinished = 0;
+  /** Whether servers refuse new requests from other nodes, because this node is about to close. */
+  isDraining = false;
   readonly decoding = new Set<Signal>();
   readonly #inbound: Inbound;
   readonly #limits: ProcessLimits;
@@ -468,7 +472,7 @@ export class Runtime implements ProcessHost {
     const lost = this.registry.relations.dropNode(node);
     // Notify about links first, because a broken link may end its process. Monitors come next, and `nodedown` comes
     // last.
-    const notifications = [Link, Monitor, NodeMonitor]
+    const notifications = [Link, Monitor, Watcher, NodeMonitor]
       .flatMap((kind) => lost.filter((relation) => relation instanceof kind))
       .map((relation) => relation.owner.relationLost(relation, error));
     for (const [number, waiter] of this.#inbound.spawning) {

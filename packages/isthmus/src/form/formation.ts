@@ -12,7 +12,16 @@ import {
   type Topology,
   type TopologyStatus,
 } from "@isthmus/strategies";
-import { boundedLogger, type Clock, type IsthmusError, type Logger, pause, systemClock } from "@isthmus/wire";
+import {
+  boundedLogger,
+  type Clock,
+  type IsthmusError,
+  type Logger,
+  pause,
+  systemClock,
+  type Timeout,
+} from "@isthmus/wire";
+import { millisecondsOf } from "@isthmus/wire/internal";
 import { withoutUndefined } from "../config/schema-types.ts";
 import type { BeamFacts } from "./beam-calls.ts";
 import type { FormConfig, FormFunctions } from "./config.ts";
@@ -170,10 +179,11 @@ export class Formation implements AsyncDisposable {
   }
 
   /**
-   * Starts no new connections, and waits at most `ms` milliseconds for the attempts in progress. Established
+   * Starts no new connections, and waits at most `timeout` for the attempts in progress. Established
    * connections stay open. Call {@link Formation.stop} afterwards.
    */
-  async drain(ms: number): Promise<void> {
+  async drain(timeout: Timeout): Promise<void> {
+    const ms = millisecondsOf(timeout);
     this.#draining = true;
     this.#cluster?.drain();
     const deadline = this.#clock.now() + ms;

@@ -5,6 +5,7 @@
 // of the TTL, counted from when it sent the renewal. A holder that cannot reach the service therefore stops before
 // another contender can take over.
 
+import { guarded } from "@isthmus/core/internal";
 import {
   type Clock,
   type IsthmusError,
@@ -377,7 +378,7 @@ export class KeptLease implements Lease {
       context: { lease },
     });
     this.#logger.warn(this.#fields(reason), "lease lost");
-    for (const listener of this.#listeners) listener(reason);
+    for (const listener of this.#listeners) guarded(this.#logger, "lease lost", () => listener(reason));
     this.#store.abandon();
   }
 

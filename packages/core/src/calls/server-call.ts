@@ -1,0 +1,67 @@
+import { atom, tuple } from "@isthmus/etf";
+import { coreError } from "../errors.ts";
+import { SHUTDOWN } from "../process/atoms.ts";
+import { ExitReason } from "../process/exit-reason.ts";
+import type { Process } from "../process/process.ts";
+import type { WatchedCall } from "../process/relations.ts";
+
+const NOT_STARTED = atom("not_started");
+/** The reasons with which a server refuses a call. They tell the caller that it is safe to try another server. */
+export const OVERLOADED = tuple(NOT_STARTED, atom("overloaded"));
+export const STOPPING = tuple(NOT_STARTED, SHUTDOWN);
+const STOPPED = new ExitReason(STOPPING);
+
+/** The context that is passed to a server's `call` and `cast` handlers. */
+export interface CallContext {
+  /** The server's process. Call `process.exit(reason)` to stop the server. */
+  readonly process: Process;
+  /**
+   * Aborted with `CALL_ABANDONED` when nobody waits for the reply any more, because the caller has exited, disconnected
+   * or timed out, or because the server has stopped.
+   */
+  readonly signal: AbortSignal;
+}
+
+/** A call or a cast that a server has received and not finished. */
+export class ServerRequest implements CallContext, WatchedCall {
+  readonly process: Process;
+  /** Removes the request from its server's queue. It is set only while the request waits there. */
+  dequeue: (() => void) | undefined;
+  #isAbandoned = false;
+  /** Created on first use, because it costs about as much as the rest of a call. */
+  #controller: AbortController | undefined;
+
+  constructor(process: Process) {
+    this.process = process;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#isAbandoned) this.#abort();
+    return this.#controller.signal;
+  }
+
+  get exitReason(): ExitReason | undefined {
+    return this.dequeue === undefined ? undefined : STOPPED;
+  }
+
+  abandon(): void {
+    this.#isAbandoned = true;
+    this.dequeue?.();
+    this.#abort();
+  }
+
+  /** Whether `error` only reports that the handler has obeyed the signal. */
+  isAbort(error: unknown): boolean {
+    const signal = this.#controller?.signal;
+    if (signal?.aborted !== true) return false;
+    return error === signal.reason || (error as Error | undefined)?.name === "AbortError";
+  }
+
+  #abort(): void {
+    if (this.#controller?.signal.aborted !== false) return;
+    this.#controller.abort(
+      coreError("CALL_ABANDONED", "Nobody is waiting for this call's result any more. Stop working on it."),
+    );
+  }
+}
