@@ -28,6 +28,7 @@ export const options = values;
 const PACKAGES = {
   erl: "erlang-base",
   erlc: "erlang-base",
+  elixir: "elixir",
   taskset: "util-linux",
   gcc: "gcc libc6-dev",
   erl_interface: "erlang-dev",

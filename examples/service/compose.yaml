@@ -3,8 +3,8 @@ services:
   shop:
     image: elixir:1.18
     hostname: shop
-    volumes: [./shop.exs:/shop.exs:ro]
-    command: sh -c "mix local.hex --force && elixir --name shop@shop.internal --cookie biscuit /shop.exs"
+    volumes: [../..:/isthmus:ro]
+    command: sh -c "mix local.hex --force && elixir --name shop@shop.internal --cookie biscuit /isthmus/examples/service/shop.exs"
     networks: { default: { aliases: [shop.internal] } }
   web:
     image: node:22

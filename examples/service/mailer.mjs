@@ -1,14 +1,20 @@
-// A worker that serves Elixir: GenServer.cast({Shop.Mailer, :"mailer@127.0.0.1"}, {:placed, order})
-import { fromTerm } from "@isthmus/client";
-import { startNode } from "@isthmus/core";
+// A worker that Elixir calls: Isthmus.Worker.call(Shop.Mailer, {:confirm, order}). Start as many replicas as you like.
+import { atom, connect } from "@isthmus/client";
+import { localEpmd } from "@isthmus/strategies/local-epmd";
 
-const { SHOP_COOKIE = "biscuit", HOST = "127.0.0.1" } = process.env;
-const node = await startNode({ name: `mailer@${HOST}`, cookie: SHOP_COOKIE, listen: { host: HOST } });
-node.serve("Shop.Mailer", {
-  cast(message) {
-    const [event, order] = fromTerm(message);
-    if (event === "placed") console.log(`Dear ${order.customer}, your ${order.item} is on its way.`);
+// A node sees only the workers that have dialed it, so discover all of the shop's nodes as they come and go.
+const nodes = localEpmd({ names: "shop*", host: "127.0.0.1", pollingInterval: 1000 });
+const shop = await connect(nodes, { cookie: process.env.SHOP_COOKIE, timeoutMs: Number.POSITIVE_INFINITY });
+
+await shop.serve(
+  "Shop.Mailer",
+  {
+    confirm({ args: [order] }) {
+      console.log(`Dear ${order.customer}, your ${order.item} is on its way.`);
+      return atom("ok");
+    },
   },
-});
+  { concurrency: 8 },
+);
 console.log("ready");
-process.once("SIGTERM", () => node.drain());
+process.once("SIGTERM", () => shop.drain());

@@ -4,7 +4,11 @@ import { text } from "node:stream/consumers";
 import { connect, isIsthmusError, isTemporary, ok, stringKeys } from "@isthmus/client";
 
 const { SHOP_NODE = "shop@127.0.0.1", SHOP_COOKIE, PORT = "8080", HOST = "127.0.0.1" } = process.env;
-const shop = await connect(SHOP_NODE, { cookie: SHOP_COOKIE, timeoutMs: Number.POSITIVE_INFINITY });
+const shop = await connect(SHOP_NODE, {
+  cookie: SHOP_COOKIE,
+  timeoutMs: Number.POSITIVE_INFINITY,
+  subscriptions: "relay",
+});
 const stock = shop.server("Shop.Stock", { timeoutMs: 2000 });
 const orders = shop.server("Shop.Orders", { timeoutMs: 2000 });
 
@@ -26,9 +30,11 @@ const send = (event, data) => {
   for (const browser of browsers) browser.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`);
 };
 
+// If events may have been missed, tell the browsers to reload the orders.
+const events = shop.subscribe("Shop.PubSub", "orders", { onGap: () => send("reload", {}) });
+await events.ready();
+
 async function follow() {
-  // If events may have been missed, tell the browsers to reload the orders.
-  const events = shop.subscribe("Shop.PubSub", "orders", { onGap: () => send("reload", {}) });
   for await (const [event, order] of events) send(event, order);
 }
 const following = follow();

@@ -37,9 +37,9 @@ process.exit();`,
 });
 
 it.each([
-  ["node:cluster", ["primary.mjs"], [1, 2]],
-  ["pm2", ["node_modules/pm2/bin/pm2-runtime", "start", "worker.mjs", "-i", "2"], [0, 1]],
-])("under %s, Elixir reaches each worker, and each worker has its own client", async (_, args, numbers) => {
+  ["node:cluster", ["primary.mjs"]],
+  ["pm2", ["node_modules/pm2/bin/pm2-runtime", "start", "worker.mjs", "-i", "2"]],
+])("under %s, Elixir reaches each worker, and each worker has its own client", async (_, args) => {
   application.write(
     "primary.mjs",
     `import cluster from "node:cluster";
@@ -52,12 +52,14 @@ process.on("SIGTERM", () => workers.forEach(({ process }) => process.kill()));`,
     PM2_DISABLE_VERSION_CHECK: "true",
     PM2_DISCRETE_MODE: "true",
   });
-  expect(new Set(await printed(primary, /calls Elixir as (\S+)/g, 2)).size).toBe(2);
+  const names = await printed(primary, /(\S+) is ready/g, 2);
+  expect(new Set(names).size).toBe(2);
   await using shop = await application.nodes.connect(SHOP);
-  for (const name of numbers.map((number) => `worker${number}@127.0.0.1`)) {
-    const code = `GenServer.call({MyApp.Worker, :"${name}"}, :name, 60_000)`;
-    expect(await shop.call("Code", "eval_string", [code], { timeoutMs: 60_000 })).toEqual([name, []]);
-  }
+  const code = `:pg.start(:isthmus_workers)
+    for pid <- :pg.get_members(:isthmus_workers, MyApp.Worker), do: GenServer.call(pid, :name, 60_000)`;
+  const answers = async () =>
+    (await shop.call("Code", "eval_string", [code], { timeoutMs: 60_000 }))[0].sort();
+  await expect.poll(answers).toEqual(names.sort());
   await primary.stop();
 });
 

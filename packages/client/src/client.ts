@@ -4,7 +4,8 @@ import { setTimeout } from "node:timers/promises";
 import { type CallOptions, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
 import { Cookie, cookieFiles } from "@isthmus/dist-handshake";
 import type { Atom, Pid, Term } from "@isthmus/etf";
-import { type Logger, parseNodeName, stderrLogger } from "@isthmus/wire";
+import { IsthmusError, type Logger, parseNodeName, stderrLogger, type Timeout } from "@isthmus/wire";
+import { millisecondsOf } from "@isthmus/wire/internal";
 import {
   type ClientBalance,
   ClientConnections,
@@ -16,6 +17,8 @@ import { isNodeSource, NodeFinder, type NodeSource } from "./discovery.ts";
 import { ClientName, elixirName } from "./names.ts";
 import { checkChoice, checkSubscription, withLimits } from "./options.ts";
 import { PubSubs } from "./pubsub.ts";
+import type { PubSubSource } from "./pubsub-source.ts";
+import { Relays } from "./relay.ts";
 import { ok, readReply } from "./reply.ts";
 import { type RequestCounts, Requests } from "./requests.ts";
 import { type OutputOf, type Schema, validate } from "./schema.ts";
@@ -25,6 +28,8 @@ import { type EventSink, type Gap, Subscription, type SubscriptionLimits } from 
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
 import { PROFILES, type ProfileName } from "./values/profile.ts";
 import { toTerm } from "./values/to-term.ts";
+import { type Worker, type WorkerOptions, Workers } from "./worker.ts";
+import { serverHandlers, type WorkerHandlers } from "./worker-handlers.ts";
 
 /** How many generated node names `connect` tries before it gives up. */
 const MAX_NAMES = 10;
@@ -45,6 +50,14 @@ export interface ConnectOptions {
    * @default "first"
    */
   readonly balance?: ClientBalance | undefined;
+  /**
+   * How subscriptions get their events. With `"pg"`, the client joins the PubSub server as another node would. It then
+   * receives the broadcasts of all topics, and holds up the broadcasting processes if it stops reading. With `"relay"`,
+   * processes on one node forward only the subscribed topics, and drop events if the client falls far behind. A relay
+   * does not work through a bridge, and does not get a `direct_broadcast` to the client.
+   * @default "pg"
+   */
+  readonly subscriptions?: "pg" | "relay" | undefined;
   /** The cluster's cookie. @default the contents of `~/.erlang.cookie`, which `iex` also uses */
   readonly cookie?: NodeOptions["cookie"] | undefined;
   /**
@@ -117,9 +130,11 @@ export async function connect<Modules extends object = AnyModules>(
     timeoutMs = 0,
     logger = stderrLogger,
     balance = "first",
+    subscriptions = "pg",
   } = withLimits(options);
   checkChoice("profile", profile, Object.keys(PROFILES));
   if (typeof balance !== "function") checkChoice("balance", balance, ["first", "round-robin"]);
+  checkChoice("subscriptions", subscriptions, ["pg", "relay"]);
   const closing = new AbortController();
   setMaxListeners(0, closing.signal);
   const source = isNodeSource(nodes) ? nodes : undefined;
@@ -130,7 +145,14 @@ export async function connect<Modules extends object = AnyModules>(
       : [nodes].flat();
     const connections = await firstConnection(names, discovered, options, closing.signal, logger);
     connections.keep();
-    return new Client<Modules>(connections, profile, closing, logger, options.showValuesInErrors);
+    return new Client<Modules>(
+      connections,
+      profile,
+      closing,
+      logger,
+      options.showValuesInErrors,
+      subscriptions,
+    );
   } catch (error) {
     closing.abort();
     throw error;
@@ -146,7 +168,7 @@ async function firstConnection(
   logger: Logger,
 ): Promise<ClientConnections> {
   const { host } = parseNodeName(`${names[0]}`);
-  const { signal, tls, timeoutMs, profile: _, balance = "first", ...rest } = options;
+  const { signal, tls, timeoutMs, profile: _, subscriptions: __, balance = "first", ...rest } = options;
   for (let attempt = 0, rejections = 0; ; attempt++) {
     let name = options.name === undefined ? await ClientName.take(host, attempt) : undefined;
     const abandoned = new AbortController();
@@ -200,13 +222,14 @@ async function firstConnection(
   }
 }
 
-/** Calls functions and servers on Elixir nodes, and subscribes to their events. Create one with {@link connect}. */
+/** Calls functions and servers on Elixir nodes, subscribes to their events, and answers their calls. Create one with {@link connect}. */
 export class Client<Modules extends object = AnyModules> implements AsyncDisposable {
   readonly #connections: ClientConnections;
   readonly #requests: Requests;
   readonly #profile: ProfileName;
   readonly #closing: AbortController;
-  readonly #pubSubs: PubSubs;
+  readonly #pubSubs: PubSubSource;
+  readonly #workers: Workers;
   readonly #subscriptions = new Set<Subscription<unknown>>();
   readonly #logger: Logger;
   #gaps = 0;
@@ -218,23 +241,28 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     closing: AbortController,
     logger: Logger = stderrLogger,
     showsValues = false,
+    subscriptions: ConnectOptions["subscriptions"] = "pg",
   ) {
     this.#connections = connections;
     this.#profile = profile;
     this.#closing = closing;
     this.#requests = new Requests(connections, { profile, showsValues });
-    this.#pubSubs = new PubSubs(connections.node, (signal) =>
+    this.#pubSubs = new (subscriptions === "relay" ? Relays : PubSubs)(connections.node, (signal) =>
       connections.request({ signal }, () => undefined),
     );
+    this.#workers = new Workers(connections.node, logger);
     this.#logger = logger;
     connections.prepare = (node, since) => this.#pubSubs.returned(node, since);
-    connections.renamed = () => this.#pubSubs.renamed();
-    connections.forgotten = (node, since) => this.#pubSubs.forgotten(node, since);
+    connections.renamed = () => {
+      this.#pubSubs.renamed?.();
+      this.#workers.renamed();
+    };
+    connections.forgotten = (node, since) => this.#pubSubs.forgotten?.(node, since);
   }
 
   /**
    * Calls `listener` when a node connects (`"connect"`) or disconnects (`"disconnect"`), and when events may have been missed
-   * (`"gap"`).
+   * (`"gap"`). If the listener throws, the error is logged.
    * @returns a function that removes the listener
    */
   on<Name extends keyof ClientEvents>(
@@ -366,19 +394,42 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
   #gap(gap: Gap, sink: EventSink): void {
     this.#gaps++;
     sink.gap(gap);
-    this.#connections.events.emit("gap", gap);
+    this.#connections.emit("gap", gap);
   }
 
   /**
-   * Shuts the client down gracefully. The client stops receiving events, and waits for your loops to read the buffered
-   * events and for requests in flight to finish. Then it closes all connections. Stop your own HTTP server before you
-   * call this.
-   * @param timeoutMs the longest time to wait before the client is closed anyway
+   * Starts a worker that answers Elixir's calls. A request `{:render, "cart"}` calls `handlers.render` with the
+   * arguments `["cart"]`. The worker joins the group `name` in the `pg` scope `isthmus_workers` on all of the client's
+   * nodes, where `Isthmus.Worker.call` finds it. The promise resolves when the connected nodes can see the worker.
+   * @example `await shop.serve("Renderer", { render: ({ args: [page] }) => html(page) }, { concurrency: 8 })`
+   * @param name a name in Elixir syntax: `Renderer`, `:renderer` or `renderer`
+   * @throws IsthmusError `OPTION_INVALID`, `NODE_CLOSED`, or `NAME_TAKEN` if this client already serves the name
    */
-  async drain(timeoutMs = 5000): Promise<void> {
-    const end = performance.now() + timeoutMs;
+  async serve(name: string, handlers: WorkerHandlers, options: WorkerOptions = {}): Promise<Worker> {
+    this.#connections.checkOpen();
+    if (typeof name !== "string")
+      throw new IsthmusError(
+        "OPTION_INVALID",
+        `A worker's name must be a string, but its type is ${typeof name}.`,
+      );
+    return this.#workers.start(
+      elixirName(name),
+      serverHandlers(this.node, handlers, this.#profile, options),
+      options,
+    );
+  }
+
+  /**
+   * Shuts the client down gracefully. The client stops receiving events, and its workers leave their groups and finish
+   * their requests. It waits for your loops to read the buffered events and for your own requests to finish. Then it
+   * closes all connections. Stop your own HTTP server before you call this.
+   * @param timeout the longest time to wait before the client is closed anyway. The default is 5 seconds.
+   */
+  async drain(timeout?: Timeout): Promise<void> {
+    const end = performance.now() + millisecondsOf(timeout);
     const subscriptions = [...this.#subscriptions];
     for (const subscription of subscriptions) subscription.close();
+    await this.node.processes.drain(end - performance.now());
     const isBusy = (): boolean =>
       this.#requests.counts.running > 0 || subscriptions.some((subscription) => !subscription.isRead);
     do await setTimeout(5);
@@ -403,7 +454,8 @@ export class Client<Modules extends object = AnyModules> implements AsyncDisposa
     const checking = this.#requests.counts.running > 0 ? this.#connections.liveness.check() : undefined;
     if (checking !== undefined) await checking;
     this.#closing.abort();
-    await this.node.drain();
+    await this.node.flushed().catch(() => undefined);
+    await this.node.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

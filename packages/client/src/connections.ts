@@ -1,6 +1,7 @@
 import { EventEmitter } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { type CallOptions, DEFAULT_CALL_TIMEOUT_MS, type HiddenNode } from "@isthmus/core";
+import { emitGuarded } from "@isthmus/core/internal";
 import { type Atom, atom } from "@isthmus/etf";
 import { IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { backoffDelays } from "@isthmus/wire/internal";
@@ -244,6 +245,11 @@ export class ClientConnections {
     return run(node, { ...options, timeoutMs: Math.max(1, timeoutMs - (performance.now() - started)) });
   }
 
+  /** Calls the application's listeners. Their errors are logged. */
+  emit<Name extends keyof ClientEvents>(name: Name, event: ClientEvents[Name][0]): void {
+    emitGuarded(this.#logger, this.events, name, event);
+  }
+
   /** @throws IsthmusError `NODE_CLOSED` after the client was closed */
   checkOpen(): void {
     if (this.closing.aborted)
@@ -275,14 +281,14 @@ export class ClientConnections {
     this.#lostSince.delete(node);
     const subscribed = this.prepare(node, since);
     if (subscribed === undefined) {
-      this.events.emit("connect", { node });
+      this.emit("connect", { node });
       return;
     }
     const waited = Promise.race([subscribed, setTimeout(MAX_PREPARING_MS, undefined, { ref: false })]).then(
       () => {
         if (this.#preparing.get(node) !== waited) return;
         this.#preparing.delete(node);
-        this.events.emit("connect", { node });
+        this.emit("connect", { node });
       },
     );
     this.#preparing.set(node, waited);
@@ -295,8 +301,7 @@ export class ClientConnections {
     this.#logger.warn({ node, code: reason.code, reason: reason.message }, "node disconnected");
     if (this.#leaving.includes(node)) this.#names = this.#names.filter(({ text }) => text !== node);
     void this.#reconnect(node, true);
-    // Start reconnecting before the event is emitted, because a listener may throw.
-    this.events.emit("disconnect", { node, reason });
+    this.emit("disconnect", { node, reason });
     this.#forget();
   }
 

@@ -10,9 +10,17 @@
  * ```
  * @module @isthmus/client
  */
-export type { CallOptions } from "@isthmus/core";
+export {
+  type CallOptions,
+  Cookie,
+  type HiddenNode,
+  type NodeResolver,
+  type ServerLimits,
+  staticResolver,
+  type TlsSide,
+} from "@isthmus/core";
 export { Atom, Float, Pid, Port, Reference, type Term } from "@isthmus/etf";
-export { IsthmusError, isIsthmusError } from "@isthmus/wire";
+export { IsthmusError, isIsthmusError, type Logger, type Timeout } from "@isthmus/wire";
 export {
   Client,
   type ClientStatus,
@@ -54,3 +62,5 @@ export {
 export { like } from "./values/memory.ts";
 export type { ProfileName } from "./values/profile.ts";
 export { charlist, toTerm } from "./values/to-term.ts";
+export type { Worker, WorkerOptions } from "./worker.ts";
+export type { WorkerHandlers, WorkerRequest } from "./worker-handlers.ts";

@@ -18,9 +18,17 @@ import {
   startPg,
   startPhoenixPubSub,
 } from "@isthmus/core";
-import { type Atom, atom, equals, type Pid, type Term, Tuple } from "@isthmus/etf";
+import { type Atom, atom, equals, type Pid, type Term } from "@isthmus/etf";
 import { isIsthmusError, registeredName } from "@isthmus/wire";
-import { clientError } from "./errors.ts";
+import {
+  isStarting,
+  longer,
+  missing,
+  POLL_MS,
+  type PubSubSource,
+  STARTING_MS,
+  unlessAborted,
+} from "./pubsub-source.ts";
 import type { EventSink, EventSource } from "./subscription.ts";
 
 /**
@@ -28,23 +36,14 @@ import type { EventSink, EventSource } from "./subscription.ts";
  * for each partition of its pool. Joining too many groups does no harm.
  */
 const POOL_SIZE = 64;
-/** A node accepts connections before its PubSub server has started, so a missing server is reported only after this time. */
-const STARTING_MS = 3000;
-/**
- * How long to wait for the PubSub server of a node that reports that it is still starting, for example because `mix` is
- * compiling the application.
- */
-const COMPILING_MS = 60_000;
-const POLL_MS = 20;
-const MAX_POLL_MS = 1000;
-const POLL_GROWTH = 1.2;
 /**
  * How often we try to contact a `pg` scope that has restarted. We have to poll, because the scope does not announce
  * itself to hidden nodes.
  */
 const DISCOVER_MS = 100;
+/** How long we wait for a node that is not a BEAM to announce its PubSub server. */
+const ANNOUNCING_MS = 500;
 
-const STARTING = atom("starting");
 const EPOCH = new Date(0);
 
 interface Topic {
@@ -69,13 +68,15 @@ interface Server {
    */
   readonly away: Map<string, Date>;
   readonly watcher: Process;
+  /** For each node, resolves once the node knows that we have joined. All subscriptions share this check. */
+  readonly joined: Map<string, Promise<void>>;
 }
 
 /**
  * The `Phoenix.PubSub` servers that our node has joined. Our node leaves a server when the last subscription to that
  * server ends.
  */
-export class PubSubs {
+export class PubSubs implements PubSubSource {
   readonly #node: HiddenNode;
   readonly #connected: (signal: AbortSignal) => Promise<unknown>;
   /** The servers, keyed by their registered names. */
@@ -101,7 +102,6 @@ export class PubSubs {
     this.#listen(server, entry);
     const stopped = new AbortController();
     setMaxListeners(0, stopped.signal);
-    void this.#check(server, sink, stopped.signal);
     return {
       stop: () => {
         entry.stop();
@@ -118,7 +118,10 @@ export class PubSubs {
         const { signal } = stopped;
         signal.throwIfAborted();
         await this.#connected(signal);
-        await Promise.all(this.#node.nodes().map(({ node }) => this.#joined(node, server, signal)));
+        await unlessAborted(
+          signal,
+          Promise.all(this.#node.nodes().map(({ node }) => this.#joined(node, server))),
+        );
       },
     };
   }
@@ -159,6 +162,7 @@ export class PubSubs {
   /** Tells the subscriptions that they may have missed events from a node that will not reconnect. */
   forgotten(node: string, since: Date): void {
     for (const server of this.#servers.values()) {
+      server.joined.delete(node);
       if (!server.away.has(node)) server.away.set(node, since);
       reportGap(server, node);
     }
@@ -177,10 +181,12 @@ export class PubSubs {
       left: new AbortController(),
       away: new Map<string, Date>(),
       watcher: this.#node.spawn({ onMessage: () => undefined }),
+      joined: new Map<string, Promise<void>>(),
     };
     setMaxListeners(0, server.left.signal);
     this.#servers.set(registeredName(name), server);
     for (const { node } of this.#node.nodes()) this.#watch(server, node);
+    void this.#check(server);
     return server;
   }
 
@@ -205,22 +211,23 @@ export class PubSubs {
   /**
    * Waits until a node is sending us its events again, and then reports the period in which we missed events (the gap).
    * If the node disconnects first, nothing is reported yet.
-   * @param isStarting whether to also wait for the node's PubSub server, so that `onGap` does not run before the node's
+   * @param awaitsServer whether to also wait for the node's PubSub server, so that `onGap` does not run before the node's
    *   application is up
    */
   async #rejoin(
     server: Server,
     node: string,
     since: Date,
-    isStarting: boolean,
+    awaitsServer: boolean,
     connection = this.#node.connection(atom(node)),
   ): Promise<void> {
     const { away, left } = server;
+    server.joined.delete(node);
     if (!away.has(node)) away.set(node, since);
-    for (let pause = POLL_MS; away.has(node); pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
+    for (let pause = POLL_MS; away.has(node); pause = longer(pause)) {
       if (!this.#isCurrent(server, node, connection)) return;
       const members = await this.#members(node, server, left.signal).catch(() => undefined);
-      if (members?.hasUs === true && (members.hasServer || !isStarting)) reportGap(server, node);
+      if (members?.hasUs === true && (members.hasServer || !awaitsServer)) reportGap(server, node);
       else await setTimeout(pause, undefined, { ref: false });
     }
   }
@@ -239,46 +246,45 @@ export class PubSubs {
     if (node !== undefined && other === undefined) reportGap(server, node);
   }
 
-  /** Fails a subscription if none of the connected nodes has a PubSub server with the requested name. */
-  async #check(server: Server, sink: EventSink, signal: AbortSignal): Promise<void> {
+  /** Fails the subscriptions if none of the connected nodes has a PubSub server with the requested name. */
+  async #check(server: Server): Promise<void> {
+    const { signal } = server.left;
     const start = performance.now();
-    for (let pause = POLL_MS; !signal.aborted; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
+    for (let pause = POLL_MS; !signal.aborted; pause = longer(pause)) {
       const nodes = this.#node.nodes().map(({ node }) => node);
       const answers = await Promise.allSettled(nodes.map((node) => this.#members(node, server, signal)));
       if (answers.some((answer) => answer.status === "fulfilled" && answer.value.hasServer)) return;
       const isMissing = nodes.length > 0 && answers.every(({ status }) => status === "fulfilled");
       if (isMissing && performance.now() - start > STARTING_MS) {
-        const starting = await Promise.all(nodes.map((node) => this.#isStarting(node, start, signal)));
-        if (!starting.includes(true)) sink.fail(missing(nodes.join(", "), server.name));
+        const starting = await Promise.all(nodes.map((node) => isStarting(this.#node, node, start, signal)));
+        if (!starting.includes(true))
+          for (const { sink } of [...server.topics]) sink.fail(missing(nodes.join(", "), server.name));
       }
       await setTimeout(pause, undefined, { signal, ref: false }).catch(() => undefined);
     }
   }
 
   /** Resolves once `node` knows that we have joined the PubSub server. */
-  async #joined(node: string, server: Server, signal: AbortSignal): Promise<void> {
+  #joined(node: string, server: Server): Promise<void> {
+    let joined = server.joined.get(node);
+    if (joined === undefined) {
+      joined = this.#pollJoined(node, server);
+      server.joined.set(node, joined);
+      joined.catch(() => server.joined.delete(node));
+    }
+    return joined;
+  }
+
+  async #pollJoined(node: string, server: Server): Promise<void> {
+    const { signal } = server.left;
     const start = performance.now();
-    for (let pause = POLL_MS; ; pause = Math.min(pause * POLL_GROWTH, MAX_POLL_MS)) {
+    for (let pause = POLL_MS; ; pause = longer(pause)) {
       const { hasServer, hasUs } = await this.#members(node, server, signal);
-      if (!(hasServer || (await this.#isStarting(node, start, signal)))) throw missing(node, server.name);
+      if (!(hasServer || (await isStarting(this.#node, node, start, signal))))
+        throw missing(node, server.name);
       if (hasServer && hasUs) return;
       await setTimeout(pause, undefined, { signal });
     }
-  }
-
-  /**
-   * Whether a node is still starting its applications and has no PubSub server yet.
-   * @param start when we began to wait
-   */
-  async #isStarting(node: string, start: number, signal: AbortSignal): Promise<boolean> {
-    if (performance.now() - start > COMPILING_MS) return false;
-    const { erpc } = this.#node.processes;
-    const ask = (module: string, name: string, args: Term[]) =>
-      erpc.call(node, module, name, args, { signal }).catch(() => undefined);
-    const status = await ask("init", "get_status", []);
-    if (!(status instanceof Tuple) || status.elements[0] !== STARTING) return false;
-    const groups = await ask("pg", "which_local_groups", [atom(PHOENIX_PUBSUB_SCOPE)]);
-    return !Array.isArray(groups) || groups.length === 0;
   }
 
   /** Asks a node whether it has the PubSub server, and whether we are a member of every group in its pool. */
@@ -289,7 +295,7 @@ export class PubSubs {
     // only need to check that we are in the last group.
     const knowsPool = this.#scope?.members(first).some(isOfNode) === true;
     const [members, ofLast] = await Promise.all(
-      [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, signal)),
+      [first, pubSub.groups.at(-1) as Atom].map((group) => this.#membersOn(node, group, first, signal)),
     );
     const hasServer = members?.some(isOfNode) === true;
     // Compare the whole pid, because the node may still list our process from a subscription that has ended.
@@ -297,7 +303,7 @@ export class PubSubs {
     return { hasServer, hasUs: hasJoined && (knowsPool || !hasServer) };
   }
 
-  async #membersOn(node: string, group: Term, signal: AbortSignal): Promise<readonly Pid[]> {
+  async #membersOn(node: string, group: Term, first: Term, signal: AbortSignal): Promise<readonly Pid[]> {
     const ask = () =>
       this.#node.processes.erpc.call(node, "pg", "get_members", [atom(PHOENIX_PUBSUB_SCOPE), group], {
         signal,
@@ -309,7 +315,11 @@ export class PubSubs {
       // The peer may be another Node.js node, for example in a test. Such a node has no `pg:get_members`, so use the
       // members that our own `pg` scope knows. We repeat the call although it will fail, because its reply proves that
       // the peer has received our joins.
-      await setTimeout(POLL_MS, undefined, { signal });
+      // Such a node may spread the announcement of its own members over several turns, so give that some time.
+      const hasAnnounced = (): boolean => this.#scope?.membersByNode(first).has(node) === true;
+      const end = performance.now() + ANNOUNCING_MS;
+      do await setTimeout(POLL_MS, undefined, { signal });
+      while (!hasAnnounced() && performance.now() < end);
       const known = this.#scope?.members(group) ?? [];
       await ask().catch(() => undefined);
       return this.#scope?.nodes().includes(node) === true ? known : [];
@@ -324,11 +334,4 @@ function reportGap({ name, topics, away }: Server, node: string): void {
   const to = new Date();
   for (const { topic, sink, since: start } of topics)
     sink.gap({ node, pubSub: name, topic, from: new Date(Math.max(+start, +since)), to });
-}
-
-function missing(node: string, name: string): Error {
-  return clientError(
-    "PUBSUB_MISSING",
-    `${node} has no PubSub server ${name}. Check the name, and make sure that the server has been started.`,
-  );
 }

@@ -3,6 +3,7 @@ import { contextWith, elixirText } from "@isthmus/core/internal";
 import { Atom, type Term, Tuple } from "@isthmus/etf";
 import { adoptTerm } from "@isthmus/etf/internal";
 import { promiseOf } from "@isthmus/wire";
+import { nextTurn } from "@isthmus/wire/internal";
 import { clientError } from "./errors.ts";
 import { fromReceived, type TextOptions } from "./values/from-term.ts";
 import { errorsAreStrings, originOf, shownReplies } from "./values/memory.ts";
@@ -107,6 +108,6 @@ export async function readReply(
     return isString ? value : ok(value);
   }
   if (value === "error" && errorsAreStrings.push(isString) === 1)
-    setImmediate(() => errorsAreStrings.splice(0));
+    nextTurn(() => void errorsAreStrings.splice(0));
   return value;
 }

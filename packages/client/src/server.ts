@@ -58,6 +58,7 @@ export class Server<Messages extends object = AnyFunctions> {
   /**
    * Calls the server, like `GenServer.call`. A name with arguments is sent as a tuple: `call("get", 42)`
    * sends `{:get, 42}`, and `call("list")` sends `:list`. Any other value is sent as it is.
+   * Every argument is sent as data. Options such as `timeoutMs` belong in `Client.server`.
    * @throws IsthmusError `NO_PROCESS`, `CALL_EXIT`, `CALL_TIMEOUT`, `VALUE_INVALID`, `SCHEMA_MISMATCH`, or
    *   a connection error. If aborted, it throws the signal's reason. `NO_CONNECTION` means that the
    *   connection was lost, so the request may have been executed.
@@ -110,9 +111,14 @@ export class Server<Messages extends object = AnyFunctions> {
     connections.checkOpen();
     const watch = (to: Pid | { name: Atom; node: Atom }): Promise<Term> => {
       const watcher = this.#node.spawn({ onMessage: () => undefined });
+      try {
+        watcher.monitor(to, { onDown: ({ reason }) => watcher.exit(reason) });
+      } catch (error) {
+        watcher.exit();
+        throw error;
+      }
       const abort = (): void => watcher.exit();
       signal?.addEventListener("abort", abort, { once: true });
-      watcher.monitor(to, { onDown: ({ reason }) => watcher.exit(reason) });
       return watcher.exited.finally(() => signal?.removeEventListener("abort", abort));
     };
     const address = this.#address;

@@ -54,7 +54,8 @@ it.each(["typescript-5", "typescript"])(
     const cwd = fileURLToPath(project);
     await run(process.execPath, [tsc, "--init"], { cwd });
     writeFileSync(new URL("guide.ts", project), guide);
-    writeFileSync(new URL("call.ts", project), blocks("../README.md", "js").join("\n"));
+    for (const [at, program] of blocks("../README.md", "js").entries())
+      writeFileSync(new URL(`readme${at}.ts`, project), program);
     const { stdout } = await run(process.execPath, [tsc, "-p", ".", "--noEmit"], { cwd }).catch(
       (error) => error,
     );
@@ -72,21 +73,28 @@ it("the guide's example runs, and its spans name the calls", async () => {
   const file = new URL(`guide-${process.pid}.ts`, import.meta.url);
   const printed = vi.spyOn(console, "log").mockImplementation(() => undefined);
   vi.stubEnv("ERL_EPMD_PORT", String(nodes.epmd.port));
-  writeFileSync(file, `${guide}\nexport { node };\n`);
-  try {
-    const { node } = await import(/* @vite-ignore */ file.href);
-    // spans.real.test.ts runs the module
-    for (const block of blocks("../docs/guide.md", "elixir").filter((one) => !one.startsWith("defmodule"))) {
-      const [, source, answer] = /^(.*) # (.*)/.exec(block) as RegExpExecArray;
+  await shop.call("Judge", "eval", [
+    `Code.require_file("${fileURLToPath(new URL("deploy/elixir/isthmus_worker.ex", root))}"); :pg.start(:isthmus_workers)`,
+  ]);
+  // The Elixir examples run just before the guide stops its worker.
+  const pause = "await globalThis.runElixirExamples();\nawait worker.drain();";
+  writeFileSync(file, guide.replace("await worker.drain();", pause));
+  const examples = blocks("../docs/guide.md", "elixir").filter((one) => !one.startsWith("defmodule")); // see spans.real.test.ts
+  const runElixirExamples = vi.fn(async () => {
+    for (const [, source, answer] of examples.join("").matchAll(/^(.*) # (.*)/gm))
       expect(await shop.call("Judge", "eval", [`${source} == ${answer}`])).toBe(true);
-    }
-    await node.close();
+  });
+  vi.stubGlobal("runElixirExamples", runElixirExamples);
+  try {
+    await import(/* @vite-ignore */ file.href);
+    expect(runElixirExamples).toHaveBeenCalledOnce();
     const status = [{ name: "shop1@127.0.0.1", isConnected: true }];
     expect(printed.mock.calls).toEqual([["VALUE_INVALID"], [1], ["Gruß"], [status], ["Gruß"], [3], [42]]);
     expect(exporter.getFinishedSpans().map(({ name }) => name)).toContain("MyApp.Orders count");
   } finally {
     rmSync(file);
     vi.unstubAllEnvs();
+    vi.unstubAllGlobals();
     printed.mockRestore();
   }
   const expected = order

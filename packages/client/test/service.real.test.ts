@@ -74,7 +74,7 @@ describeNetwork("in containers", () => {
       LC_ALL: "C.UTF-8",
     };
     const startShop = () => {
-      const args = elixir.replace("/shop.exs", `${folder}shop.exs`).split(" ").slice(1);
+      const args = elixir.replace("/isthmus/examples/service/", folder).split(" ").slice(1);
       return shopHost!.start("shop", "elixir", ["-r", pubSub, ...args], environment);
     };
     const [command, file] = services.web.command.split(" ");

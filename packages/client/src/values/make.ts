@@ -1,6 +1,6 @@
 /** Constructors for the Elixir values that plain JavaScript cannot express. */
 import { isDate, isMap } from "node:util/types";
-import { type Atom, Float, atom as internAtom, type Term, TermMap, Tuple } from "@isthmus/etf";
+import { type Atom, Float, atom as internAtom, kindOf, type Term, TermMap, Tuple } from "@isthmus/etf";
 import { originOf, remember } from "./memory.ts";
 import { newAtom } from "./new-atoms.ts";
 import { definedEntries, invalid, isPlainObject } from "./objects.ts";
@@ -108,13 +108,23 @@ export function struct(name: string, value: object | string, { precision }: Time
 /**
  * Marks an object to be sent with string keys, such as `%{"name" => "ada"}`, like the params in Phoenix. Use it for
  * untrusted data such as a request body, because keys otherwise become atoms, which a BEAM never frees. Properties that are
- * `undefined` are left out.
+ * `undefined` are left out. An instance of a class, such as a validated request body, is sent as a map of its own fields.
  */
 export function stringKeys(data: unknown): unknown {
   if (Array.isArray(data)) return originOf(data) instanceof Tuple ? data : data.map(stringKeys);
   if (typeof data !== "object" || data === null) return data;
-  const entries = isPlainObject(data)
-    ? definedEntries(data)
-    : isMap(data) && originOf(data) === undefined && [...data];
+  const entries =
+    isPlainObject(data) || holdsFields(data)
+      ? definedEntries(data)
+      : isMap(data) && originOf(data) === undefined && [...data];
   return entries ? new Map(entries.map(([key, part]) => [key, stringKeys(part)])) : data;
+}
+
+/**
+ * Whether an instance of a class is described by its own fields. That is not so for terms, for built-in classes such as
+ * `Date`, or for classes that define their own conversion to JSON.
+ */
+function holdsFields(value: object): boolean {
+  const isOrdinary = Object.prototype.toString.call(value) === "[object Object]";
+  return isOrdinary && kindOf(value) === undefined && !("toJSON" in value || Symbol.iterator in value);
 }

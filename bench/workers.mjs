@@ -1,0 +1,32 @@
+// Compares three ways for Elixir to call a function in Node.js: a worker of @isthmus/client, JSON lines over a port, and
+// JSON over HTTP on loopback. Each call sends a small map and gets 1 KB of HTML. It needs Elixir on OTP 27 or newer, for `:json`.
+//
+//   node bench/workers.mjs [--rounds 3] [--ms 1000]
+import { fileURLToPath } from "node:url";
+import { need, print, start, turns } from "./measure.mjs";
+import { spread, table } from "./table.mjs";
+
+need("elixir");
+const file = (name) => fileURLToPath(new URL(name, import.meta.url));
+const erl = "-start_epmd false +sbwt none -kernel inet_dist_use_interface {127,0,0,1}";
+const elixir = await start(0, "= ", "elixir", [
+  ...["--name", "caller@127.0.0.1", "--cookie", "cookie", "--erl", erl],
+  ...[
+    "-r",
+    file("../deploy/elixir/isthmus_worker.ex"),
+    file("workers.exs"),
+    process.execPath,
+    file("peers/renderer.mjs"),
+  ],
+]);
+
+const WAYS = { worker: "Isthmus worker", port: "JSON port", http: "HTTP" };
+const rows = [];
+for (const callers of [1, 64]) {
+  const [worker, ...others] = await turns(Object.keys(WAYS), async (way, ms) =>
+    Number(await elixir.ask(`${way} ${callers} ${ms}`)),
+  );
+  const ratios = others.map((rates) => worker.map((rate, round) => rate / rates[round]));
+  rows.push([`${callers} at a time`, ...[worker, ...others, ...ratios].map(spread)]);
+}
+print(table(["calls per second", ...Object.values(WAYS), "worker / port", "worker / HTTP"], rows));

@@ -1,0 +1,89 @@
+// Sends the values of a handler's iterator to an Elixir `Stream`.
+//
+// A stream is one GenServer call, `{'$stream', Alias, Window, Request}`, which stays open until the last value. So it
+// is queued, aborted and drained like any other call. Each value is sent to `Alias` as `{Alias, Value}`. We may send
+// `Window` values at first, and the reader allows more with the message `{'$more', Alias, Count}`.
+
+import type { CallContext, HiddenNode } from "@isthmus/core";
+import { atom, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
+import { referenceKey } from "@isthmus/etf/raw";
+
+const STREAM = atom("$stream");
+const MORE = atom("$more");
+
+/** A request whose caller wants a stream. */
+export interface StreamRequest {
+  readonly alias: Reference;
+  readonly window: number;
+  readonly request: Term;
+}
+
+/** Returns undefined for an ordinary call. */
+export function streamRequest(message: Term): StreamRequest | undefined {
+  if (!(message instanceof Tuple) || message.elements[0] !== STREAM) return undefined;
+  const [, alias, window, request] = message.elements;
+  const isValid = alias instanceof Reference && typeof window === "number" && request !== undefined;
+  return isValid ? { alias, window, request } : undefined;
+}
+
+/** Whether a handler's result is a generator or another asynchronous iterable, such as a readable stream. */
+export function isStream(value: unknown): value is AsyncIterable<unknown> | Generator {
+  if (typeof value !== "object" || value === null) return false;
+  return (
+    Symbol.asyncIterator in value || (value as Record<symbol, unknown>)[Symbol.toStringTag] === "Generator"
+  );
+}
+
+/** The streams that one worker is sending. */
+export class WorkerStreams {
+  readonly #node: HiddenNode;
+  /** For each stream, a function that lets it send more values. */
+  readonly #open = new Map<string, (count: number) => void>();
+
+  constructor(node: HiddenNode) {
+    this.#node = node;
+  }
+
+  /** Handles `{'$more', Alias, Count}`, and ignores any other message. */
+  allow(message: Term): void {
+    const [tag, alias, count] = message instanceof Tuple ? message.elements : [];
+    if (tag === MORE && alias instanceof Reference && typeof count === "number")
+      this.#open.get(referenceKey(alias))?.(count);
+  }
+
+  /** Sends all values, as fast as the reader takes them. If the reader goes away, the iterator is closed. */
+  async send(
+    values: AsyncIterable<unknown> | Iterable<unknown>,
+    convert: (value: unknown) => Term,
+    { alias, window }: StreamRequest,
+    { process, signal }: CallContext,
+  ): Promise<void> {
+    const key = referenceKey(alias);
+    let allowed = window;
+    let wake = (): void => undefined;
+    this.#open.set(key, (count) => {
+      allowed += count;
+      wake();
+    });
+    signal.addEventListener("abort", () => {
+      wake();
+      // A readable stream that is waiting for data would not notice the end of our loop.
+      (values as { destroy?(error: unknown): void }).destroy?.(signal.reason);
+    });
+    try {
+      for await (const value of values) {
+        signal.throwIfAborted();
+        process.send(alias, tuple(alias, convert(value)));
+        allowed--;
+        await this.#node.writable(alias.node.text);
+        while (allowed <= 0 && !signal.aborted)
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        signal.throwIfAborted();
+      }
+    } finally {
+      this.#open.delete(key);
+    }
+  }
+}
