@@ -16,12 +16,16 @@ import { readiness } from "./admin/readiness.ts";
 import type { Admin } from "./admin/server.ts";
 import type { DaemonStatus } from "./admin/status.ts";
 import { type BridgeConfig, loadConfig } from "./config/config.ts";
+import { HeapRoom } from "./config/heap-room.ts";
 import type { LoadOptions } from "./config/load.ts";
 import { logWarnings } from "./config/problem.ts";
 import { withoutUndefined } from "./config/schema-types.ts";
 import { Reloads } from "./reloads.ts";
 import { type Active, type Standby, startStandby } from "./standby.ts";
 import { version } from "./version.ts";
+
+/** The heap that a bridge needs for each route. A reload cannot be stopped once it has begun to apply the routes. */
+const RUNNING_ROUTE_BYTES = 5000;
 
 /** A bridge and its configuration. With `high_availability` the bridge runs only while it holds the lease. */
 export interface Daemon {
@@ -224,6 +228,7 @@ class RunningDaemon implements Daemon {
     // Parsing a large file blocks the event loop, and so does applying it. Yield between the two steps to let the
     // bridge forward messages.
     await setImmediate();
+    new HeapRoom(config.file).require(config.routes.length * RUNNING_ROUTE_BYTES);
     try {
       await this.#serve(config.admin);
       await this.#bridge?.reload(bridgeOptions(config));

@@ -38,9 +38,12 @@ const FOR_MESSAGES = ["fromNodes", "operations", "funs", "records", "maxBytes", 
 const FOR_ALLOW = ["funs", "records", "maxBytes", "rate", "nodes", "balance"] as const;
 
 /** Finds the errors that keep a bridge from starting with these options. */
-export function findErrors(options: AnyCheckedOptions): OptionProblem[] {
+export function findErrors(options: AnyCheckedOptions, onStep?: () => void): OptionProblem[] {
   const problems: OptionProblem[] = [];
-  new Checker(options, (path, message) => void problems.push({ path, message, severity: "error" })).run();
+  new Checker(options, (path, message) => {
+    onStep?.();
+    problems.push({ path, message, severity: "error" });
+  }).run();
   return problems;
 }
 

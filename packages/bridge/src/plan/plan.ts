@@ -29,8 +29,11 @@ export interface Plan {
   readonly rules: Rules;
 }
 
-/** Compiles the options into a plan. The options must have passed `findErrors`. */
-export function compilePlan(given: AnyBridgeOptions): Plan {
+/**
+ * Compiles the options into a plan. The options must have passed `findErrors`.
+ * @param onStep called for each route and rule. It can end the work by throwing.
+ */
+export function compilePlan(given: AnyBridgeOptions, onStep?: () => void): Plan {
   const { routes, policy = [], mirrors = [], groups = [], pairs = [] } = given;
   // Copy the entries, so that mutating the options later cannot change what a running bridge allows.
   const options = withImplied({ ...given, ...copyOf({ routes, policy, mirrors, groups, pairs }) });
@@ -45,8 +48,8 @@ export function compilePlan(given: AnyBridgeOptions): Plan {
     limits: { ...DEFAULT_BRIDGE_LIMITS, ...options.limits },
     silentAfterMs: options.silentAfterMs ?? DEFAULT_SILENT_AFTER_MS,
     pool: options.pool && { name: options.pool.name ?? DEFAULT_POOL_NAME },
-    exports: compileExports(Object.keys(options.clusters), options.routes, options.policy, bridges),
-    rules: new Rules(options, bridges),
+    exports: compileExports(Object.keys(options.clusters), options.routes, options.policy, bridges, onStep),
+    rules: new Rules(options, bridges, onStep),
   };
 }
 

@@ -77,13 +77,14 @@ export function compileExports(
   routes: readonly AnyRouteOptions[],
   rules: readonly PolicyRule[],
   bridges: RemoteBridges,
+  onStep?: () => void,
 ): Map<string, PlannedExports> {
   const routesOf = groupBy(routes.entries(), ([, route]) => [route.from]);
   const rulesOf = groupBy(rules.entries(), ([, { rpc, action, from = clusters }]) =>
     rpc === undefined || action !== "allow" ? [] : [...new Set(from)],
   );
   return new Map(
-    clusters.map((id) => [id, exportsTo(id, routesOf.get(id) ?? [], rulesOf.get(id) ?? [], bridges)]),
+    clusters.map((id) => [id, exportsTo(id, routesOf.get(id) ?? [], rulesOf.get(id) ?? [], bridges, onStep)]),
   );
 }
 
@@ -92,10 +93,12 @@ function exportsTo(
   routes: readonly (readonly [index: number, route: AnyRouteOptions])[],
   rules: readonly (readonly [index: number, rule: PolicyRule])[],
   bridges: RemoteBridges,
+  onStep?: () => void,
 ): PlannedExports {
   const names = new Map<string, NameExport & { targets: NameTarget[] }>();
   const functions = new Map<string, FunctionExport & { targets: Target[] }>();
   for (const [i, route] of routes) {
+    onStep?.();
     const target = targetOf(`routes[${i}]`, route, bridges);
     if (route.function === undefined) {
       const label = route.as ?? route.name;
@@ -113,7 +116,10 @@ function exportsTo(
   }
   for (const { targets } of [...names.values(), ...functions.values()])
     targets.sort((a, b) => a.priority - b.priority);
-  const ofRules = rules.flatMap(([i, rule]) => ruleExports(from, rule, i, bridges));
+  const ofRules = rules.flatMap(([i, rule]) => {
+    onStep?.();
+    return ruleExports(from, rule, i, bridges);
+  });
   const all = [...ofRules, ...functions.values()];
   const functionIndex = new PatternIndex(all, ({ pattern }) => [withoutArity(pattern)]);
   return { names: [...names.values()], functions: all, functionIndex };

@@ -42,14 +42,17 @@ export class Rules {
   readonly #trust = new Map<string, CompiledRule>();
   readonly #hasReplies = new Map<string, boolean>();
 
-  constructor(entries: Entries, bridges: RemoteBridges) {
+  constructor(entries: Entries, bridges: RemoteBridges, onStep?: () => void) {
     const { policy = [], routes, groups = [], mirrors = [], pairs = [] } = entries;
     const all: Uncompiled[] = [
       ...policy.map((rule, i) => ({ id: ruleId(rule, i), rule: atOtherSite(rule, bridges) })),
       ...routeRules(entries, bridges),
       ...groupRules(entries),
     ];
-    this.ordered = all.map(({ id, rule, isBridgeOnly }, i) => new CompiledRule(id, rule, i, isBridgeOnly));
+    this.ordered = all.map(({ id, rule, isBridgeOnly }, i) => {
+      onStep?.();
+      return new CompiledRule(id, rule, i, isBridgeOnly);
+    });
     this.written = this.ordered.slice(0, policy.length);
     this.#index = new RuleIndex(this.ordered);
     const forNodes = this.ordered.filter((rule) => (rule.fromNodes ?? rule.toNodes) !== undefined);

@@ -19,11 +19,18 @@ export function checkOptions(options: AnyCheckedOptions): OptionProblem[] {
   return problems;
 }
 
-/** Like {@link checkOptions}, but yields to the event loop, so that a running bridge keeps forwarding while a reload is checked. */
-export async function checkOptionsAsync(options: AnyCheckedOptions): Promise<OptionProblem[]> {
+/**
+ * Like {@link checkOptions}, but yields to the event loop, so that a running bridge keeps forwarding while a reload is checked.
+ * @param onStep called for each small piece of work. It can end the check by throwing.
+ */
+export async function checkOptionsAsync(
+  options: AnyCheckedOptions,
+  onStep?: () => void,
+): Promise<OptionProblem[]> {
   const problems: OptionProblem[] = [];
   let sliceStart = performance.now();
-  for (const _ of checkInSteps(options, problems)) {
+  for (const _ of checkInSteps(options, problems, onStep)) {
+    onStep?.();
     if (performance.now() - sliceStart < SLICE_MS) continue;
     await setImmediate();
     sliceStart = performance.now();
@@ -31,13 +38,19 @@ export async function checkOptionsAsync(options: AnyCheckedOptions): Promise<Opt
   return problems;
 }
 
-function* checkInSteps(options: AnyCheckedOptions, problems: OptionProblem[]): Generator<void> {
-  for (const error of findErrors(options)) problems.push(error);
+function* checkInSteps(
+  options: AnyCheckedOptions,
+  problems: OptionProblem[],
+  onStep?: () => void,
+): Generator<void> {
+  for (const error of findErrors(options, onStep)) problems.push(error);
   if (problems.length > 0) return;
   yield;
-  const warn: Warn = (path, message, name) =>
-    void problems.push({ path, message, severity: "warning", name });
-  const plan = compilePlan(options);
+  const warn: Warn = (path, message, name) => {
+    onStep?.();
+    problems.push({ path, message, severity: "warning", name });
+  };
+  const plan = compilePlan(options, onStep);
   yield;
   warnAboutSetup(options, warn);
   yield* warnAboutRoutes(plan, warn);

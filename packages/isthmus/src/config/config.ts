@@ -211,7 +211,7 @@ function readList<Item extends object, Options>(
 
 async function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): Promise<void> {
   const given = reader.yaml.value;
-  for (const { path, message, name } of await checkOptionsAsync(options)) {
+  for (const { path, message, name } of await checkOptionsAsync(options, reader.yaml.room.step)) {
     const { place, value } = placeOf(path, given);
     const isNested = typeof value === "object" && typeof place.at(-1) === "string";
     if (name !== undefined) reader.warn(place, message, name);

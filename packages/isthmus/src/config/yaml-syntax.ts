@@ -3,6 +3,7 @@
 import { setImmediate } from "node:timers/promises";
 import { invisibleCharacter } from "@isthmus/wire/internal";
 import { Composer, type CST, type ErrorCode, Lexer, type LineCounter, Parser, type YAMLError } from "yaml";
+import type { HeapRoom } from "./heap-room.ts";
 
 /** How deeply maps and lists may be nested. */
 export const MAX_DEPTH = 100;
@@ -18,6 +19,8 @@ const LARGE_FILE_TOKENS = 100_000;
  * messages during a reload.
  */
 const TOKENS_PER_TURN = 2000;
+/** A prime number, so that the looks do not always fall on the same item of entries that are alike. */
+const ITEMS_PER_LOOK = 251;
 
 /** A problem that makes the whole file unreadable. */
 export class YamlSyntaxError extends Error {
@@ -57,7 +60,7 @@ export const KEY_WITH_VALUE = /^([\w-]+:)(?=[^\s/])/;
  * Returns the contents of the text's only document, and records the line starts in `lines`.
  * @throws YamlSyntaxError for the first error only, because it usually causes the later errors
  */
-export async function parseYaml(text: string, lines: LineCounter): Promise<unknown> {
+export async function parseYaml(text: string, lines: LineCounter, room: HeapRoom): Promise<unknown> {
   const parser = new Parser(lines.addNewLine);
   lines.addNewLine(0);
   const tokens: CST.Token[] = [];
@@ -67,13 +70,16 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
     // stop at the first error, because a file that is not YAML at all can have millions of errors
     if (tokens.at(-1)?.type === "error") break;
     if (parser.stack.length > MAX_DEPTH + 2) throw new YamlSyntaxError(parser.offset - 1, TOO_DEEP);
+    room.step();
     if (++count % TOKENS_PER_TURN === 0) await setImmediate();
     if (count === LARGE_FILE_TOKENS) await refuseTooManyTokens(text);
   }
   tokens.push(...parser.end());
   refuseLookalikes(text);
-  // the library's check for duplicate keys takes quadratic time, so yaml-tree.ts checks for duplicates instead
-  const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);
+  if (count > LARGE_FILE_TOKENS) followComposer(tokens, room);
+  const [document, second] = newComposer().compose(tokens, true, text.length);
+  // The library turns an exception into one more syntax error.
+  room.require();
   const [error] = document!.errors;
   if (error !== undefined) throw new YamlSyntaxError(error.pos[0], describe(error, text));
   if (second !== undefined)
@@ -83,6 +89,46 @@ export async function parseYaml(text: string, lines: LineCounter): Promise<unkno
     );
   await setImmediate();
   return document!.contents;
+}
+
+/** Returns a composer that keeps only its first error. It would keep a stack trace for each of a million stray commas. */
+function newComposer(): Composer {
+  // The library's check for duplicate keys takes quadratic time, so yaml-tree.ts checks for duplicates instead.
+  const composer = new Composer({ uniqueKeys: false });
+  let errors = 0;
+  const record = composer["onError"] as (...error: unknown[]) => void;
+  composer["onError"] = (source: unknown, code: string, message: string, isWarning?: boolean): void => {
+    if (!isWarning && errors++ === 0) record(source, code, message);
+  };
+  return composer;
+}
+
+/**
+ * The library composes a document in one call, with no way to watch it. But it reads the items of each collection in
+ * order, so a getter on some of them can look at the heap, and free the items that have been read.
+ */
+function followComposer(tokens: readonly CST.Token[], room: HeapRoom): void {
+  let count = 0;
+  const follow = (token: CST.Token | null | undefined): void => {
+    if (token?.type === "document") follow(token.value);
+    if (!token || !("items" in token)) return;
+    const items: CST.CollectionItem[] = token.items;
+    let freed = 0;
+    items.forEach((item, i) => {
+      follow(item.key);
+      follow(item.value);
+      if (++count % ITEMS_PER_LOOK !== 0) return;
+      const { start } = item;
+      const get = (): typeof start => {
+        items.fill({ start: [] }, freed, i);
+        freed = i;
+        room.require();
+        return start;
+      };
+      Object.defineProperty(item, "start", { get });
+    });
+  };
+  tokens.forEach(follow);
 }
 
 async function refuseTooManyTokens(text: string): Promise<void> {

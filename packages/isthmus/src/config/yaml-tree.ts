@@ -2,6 +2,7 @@
 // shares the subtree of its anchor, so building takes linear time. The library's own conversion forgets positions, and searches the
 // whole document for each alias.
 import { isAlias, isMap, isNode, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
+import type { HeapRoom } from "./heap-room.ts";
 import { KEY_WITH_VALUE, MAX_DEPTH, TOO_DEEP, UNKNOWN_ALIAS, YamlSyntaxError } from "./yaml-syntax.ts";
 
 /** The most values that a file may have once its aliases are expanded. */
@@ -39,10 +40,16 @@ export class TreeBuilder {
   readonly spans: Span[] = [];
   readonly duplicates: { readonly at: number; readonly key: string }[] = [];
   readonly #anchors = new Map<string, Tree>();
+  readonly #room: HeapRoom;
   #merged = 0;
+
+  constructor(room: HeapRoom) {
+    this.#room = room;
+  }
 
   /** @throws YamlSyntaxError */
   build(node: unknown, near = 0, isKey = false): Tree {
+    this.#room.step();
     if (!isNode(node)) return { at: near, size: 1, depth: 0, hasForeignTag: false };
     const [at, end] = node.range ?? [near, near];
     if (isAlias(node)) {
@@ -56,6 +63,8 @@ export class TreeBuilder {
     if (scalar !== undefined && !isKey) this.spans.push(scalar);
     const items = isSeq(node) ? node.items.map((item) => this.build(item, at)) : undefined;
     const entries = isMap(node) ? this.#entries(node, at) : undefined;
+    // Free the part of the document that has been converted.
+    if (isSeq(node) || isMap(node)) node.items = [];
     let size = 1 + Math.floor((scalar?.written.length ?? 0) / CHARACTERS_PER_VALUE);
     let depth = 0;
     for (const child of items ?? Array.from(entries?.values() ?? [], ({ value }) => value)) {

@@ -5,6 +5,7 @@ import { parseNodeName } from "@isthmus/wire";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parse as parseWithLibrary } from "yaml";
 import { loadConfig, parseConfig } from "../../src/config/config.ts";
+import { HeapRoom } from "../../src/config/heap-room.ts";
 import { wholeSchema } from "../../src/config/schema.ts";
 import { YamlSource } from "../../src/config/yaml-source.ts";
 import { ownCluster, refusalOf } from "./support.ts";
@@ -29,7 +30,12 @@ describe("anchors and merge keys", () => {
     "%YAML 1.1\n---\na: &a { x: yes }\nb: { <<: *a }",
     "&k a: 1\nb: *k\nc:\nd: [~, 1.5, true, !!str 5]",
   ])("give the values that the YAML library gives: %j", async (text) => {
-    const source = await YamlSource.parse(text, { schema: wholeSchema, env: {}, withoutSecrets: false });
+    const source = await YamlSource.parse(text, {
+      schema: wholeSchema,
+      env: {},
+      withoutSecrets: false,
+      room: new HeapRoom("f"),
+    });
     expect(source.value).toEqual(parseWithLibrary(text, { merge: true }));
   });
 
