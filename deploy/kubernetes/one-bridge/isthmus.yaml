@@ -20,5 +20,6 @@ routes:
   - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
 admin:
   listen: { host: 0.0.0.0 }
+  accept_warnings: open_admin_port # the kubelet's probes need it, and the network policy guards the port
   hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
 watch_config: true

@@ -23,7 +23,7 @@ function clustersOf(text: string): string {
   const entries = [...new Set(["shop", "billing", ...named])].map((name) =>
     name === far
       ? `  ${name}: { site: south, joins: shop }\n`
-      : `  ${name}: { node: ${name}_bridge@10.0.0.5, cookie: secret }\n`,
+      : `  ${name}: { node: ${name}_bridge@10.0.0.5, cookie: cookie-of-the-${name} }\n`,
   );
   const trunk = `trunk: { site: north, listen: { port: 4400 }, sites: { south: { secret: ${SECRET} } } }\n`;
   return `clusters:\n${entries.join("")}${far === undefined ? "" : trunk}`;
@@ -101,6 +101,19 @@ it.each(examples)("the configuration is valid, also for editors: $place", async 
   else expect(Object.keys((await parseFormConfig(text, reading)).topologies)).not.toEqual([]);
   isValid[kind](parse(text));
   expect(isValid[kind].errors ?? []).toEqual([]);
+});
+
+it("every example of a bridge passes check --strict", async () => {
+  const found = [];
+  for (const { place, text } of examples.filter(({ kind }) => kind === "run")) {
+    const { warnings } = await parseConfig(text, reading);
+    // The test's certificates are short-lived, and its secrets are all the same.
+    const own = warnings.filter(
+      ({ name }) => !["certificate_dates", "shared_cookie", "shared_secret"].includes(name!),
+    );
+    found.push(...own.map(({ key, message, name }) => `${place}: ${key} ${message} (${name})`));
+  }
+  expect(found).toEqual([]);
 });
 
 it.each(["two-clusters/isthmus.yaml", "trunk/north.yaml", "trunk/south.yaml", "groups/isthmus.yaml"])(

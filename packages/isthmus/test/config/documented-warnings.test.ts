@@ -50,7 +50,5 @@ it("no configuration that we show causes a warning", async () => {
       else found.push(...config.warnings.map(({ key, message }) => `${path}: ${key} ${message}`));
     }
   expect(count).toBeGreaterThan(5);
-  // Kubernetes probes need the admin server on all addresses, and a network policy guards its port
-  const isMeant = (one: string): boolean => /^deploy\/kubernetes\S+ admin\.listen\.host /.test(one);
-  expect(found.filter((one) => !isMeant(one))).toEqual([]);
+  expect(found).toEqual([]);
 });
