@@ -91,7 +91,12 @@ export const BRIDGE_LOG = {
   "signal denied": {
     meaning:
       "The bridge denied a signal. The `rule` field names the rule that denied it. If there is no such field, see `reason`, or check that a route exports the receiver's name.",
-    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`. If `reason` names a limit, raise that limit or send less.",
+    cure: "To allow the signal, add a route or a rule. You can test the change with `isthmus check --explain`.",
+  },
+  "signal dropped": {
+    meaning:
+      "A signal exceeded one of the bridge's limits, which `reason` names. A caller gets `system_limit`.",
+    cure: "Raise that limit or send less. The metric `isthmus_limit_usage` shows how close each cluster is to its limits.",
   },
   "signal would be allowed": {
     meaning: "A rule with `mode: log` matches the signal and would allow it. The signal was still denied.",

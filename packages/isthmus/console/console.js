@@ -197,7 +197,7 @@ function clusterCard({ id, node, nodes, more, limits, overLimit }) {
     bar.value = percent;
     card.append(h("label", "budget", `${limit} ${percent} %`, bar));
   }
-  for (const [code, count] of overLimit) card.append(h("p", "", `${code}: ${count} signals denied`));
+  for (const [code, count] of overLimit) card.append(h("p", "", `${code}: ${count} signals dropped`));
   return card;
 }
 

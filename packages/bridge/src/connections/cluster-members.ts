@@ -118,11 +118,14 @@ export class ClusterMembers implements Strategy {
     const connection = node.connection(peer);
     const isConnected = (): boolean => !signal.aborted && node.connection(peer) === connection;
     if (!this.#canAsk(peer)) return;
-    let change: Promise<void> | undefined;
+    // This is aborted when the node reports a change. Racing one promise again and again would leak its reactions.
+    let change: AbortController | undefined;
     while (isConnected()) {
-      change ??= this.#changed(peer).then(() => {
-        change = undefined;
-      });
+      if (change?.signal.aborted !== false) {
+        const next = new AbortController();
+        void this.#changed(peer).then(() => next.abort());
+        change = next;
+      }
       const asked = node.processes.erpc.call(peer, "erlang", "nodes", [], { timeoutMs: ASK_MS });
       const answer: Term = await asked.catch(() => []);
       if (!isConnected()) break;
@@ -131,7 +134,7 @@ export class ClusterMembers implements Strategy {
         Array.isArray(answer) ? (answer as readonly Term[]).filter((one) => one instanceof Atom) : [],
       );
       this.refresh();
-      if (change !== undefined) await Promise.race([change, pause(clock, ASK_MS)]);
+      await pause(clock, ASK_MS, change.signal);
     }
     if (node.connection(peer) === undefined) this.#answers.delete(peer);
   }

@@ -2,7 +2,6 @@
 // dial.
 import { isDeepStrictEqual } from "node:util";
 import { type ConnectionLimits, type HiddenNode, type NodeOptions, startNode } from "@isthmus/core";
-import type { FragmentRoom } from "@isthmus/core/channel";
 import { FLAG, HIDDEN_FULL } from "@isthmus/dist-handshake";
 import { epmdResolver, staticResolver } from "@isthmus/epmd-client";
 import { type Atom, atom, tuple } from "@isthmus/etf";
@@ -17,7 +16,6 @@ import {
 } from "@isthmus/strategies";
 import { type Clock, IsthmusError, isIsthmusError, type Logger } from "@isthmus/wire";
 import { MAX_BACKLOG_BYTES, type OwnClusterOptions, STALL_MS } from "../plan/options.ts";
-import { readLimit } from "../router/message-limit.ts";
 import { OWN_TERMS } from "../router/own-terms.ts";
 import type { Router } from "../router/router.ts";
 import { ClusterMembers } from "./cluster-members.ts";
@@ -50,22 +48,16 @@ const REDIAL = { firstMs: 100, maxMs: 500 };
 /** When discovery stops listing a node, we ping the node and wait this long for an answer. */
 const ANSWER_MS = 10_000;
 
-/** The limits of a bridge's connections. A message that is too large is refused, and the connection stays up. */
-export function connectionLimits(maxMessageBytes: number, room?: FragmentRoom): Partial<ConnectionLimits> {
-  const limit = readLimit(maxMessageBytes);
-  return {
-    fragments: { maxFragmentBytes: limit, ...(room === undefined ? {} : { room }) },
-    maxFrameBytes: limit,
-    oversized: "skip",
-    maxBacklogBytes: MAX_BACKLOG_BYTES,
-  };
-}
+/** A message that is too large is refused, and the connection stays up. The router's `MessageLimit` sets the size. */
+export const CONNECTION_LIMITS: Partial<ConnectionLimits> = {
+  oversized: "skip",
+  maxBacklogBytes: MAX_BACKLOG_BYTES,
+};
 
 /** The options that all our nodes in a cluster share: the bridge's own node and the mirrors. */
 export function nodeOptions(
   cluster: OwnClusterOptions,
   router: Router,
-  maxMessageBytes: number,
 ): Omit<NodeOptions, "name" | "router" | "creation"> {
   const { port } = cluster.epmd || {};
   const { resolver = epmdResolver(port === undefined ? {} : { port }) } = cluster;
@@ -75,8 +67,9 @@ export function nodeOptions(
     ...COMMON_OPTIONS,
     allow: (peer) => (router.isOpen ? !router.isOwnName(peer) : undefined),
     limits: {
-      ...connectionLimits(maxMessageBytes, router.fragments),
-      backlogs: router.backlogs,
+      ...CONNECTION_LIMITS,
+      fragments: { room: router.limits.message.fragments },
+      backlogs: router.limits.backlogs,
       stallMs: STALL_MS,
     },
     ...(cluster.epmd === undefined ? {} : { epmd: cluster.epmd }),
@@ -125,10 +118,10 @@ export interface MembershipOptions {
  * @throws IsthmusError if `startNode` or `startEpmdServer` fails
  */
 export async function startMembership(options: MembershipOptions): Promise<Membership> {
-  const { cluster, router, maxMessageBytes, givesWay, logger, clock } = options;
+  const { cluster, router, givesWay, logger, clock } = options;
   const server = await useEmbeddedEpmd(cluster, logger);
   try {
-    const own = nodeOptions(cluster, router, maxMessageBytes);
+    const own = nodeOptions(cluster, router);
     const allow = (peer: string): boolean | undefined =>
       router.isOpen ? !router.isOwnName(peer) || givesWay(peer) : undefined;
     const node = await startNode({
@@ -225,12 +218,12 @@ export class Membership implements Member {
 
   /** @throws IsthmusError `STRATEGY_OPTIONS_INVALID`, `STRATEGY_UNKNOWN` */
   async configure(
-    { cluster, maxMessageBytes }: NodeConfiguration,
+    { cluster }: NodeConfiguration,
     hosts: readonly string[],
     hasVisible: boolean,
   ): Promise<void> {
     const { router, logger, clock } = this.#options;
-    const own = nodeOptions(cluster, router, maxMessageBytes);
+    const own = nodeOptions(cluster, router);
     for (const node of [this.node, ...router.mirrors.values()]) node.configure(own);
     if (this.#discovery === undefined) {
       this.#discovery = await startCluster({ hooks: this.#hooks(), backoff: REDIAL, logger, clock });

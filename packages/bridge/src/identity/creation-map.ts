@@ -1,4 +1,4 @@
-import type { Atom } from "@isthmus/etf";
+import { Atom } from "@isthmus/etf";
 import { IDENTIFIER, type RawIdentifier } from "@isthmus/etf/raw";
 import { bridgeError } from "../errors.ts";
 import { NODE_SHARE } from "../plan/options.ts";
@@ -180,6 +180,14 @@ export class CreationMap<Cluster extends { creationOf(node: Atom): number }> {
     added.mentionedBy = by;
     for (const one of by ?? []) this.#mentions.set(one, this.#mentionsOf(one) + 1);
     return added;
+  }
+
+  /** The fraction of the limit that is in use, or of the share of one cluster's or node's mentions if that is more. */
+  get usage(): number {
+    let used = this.size;
+    for (const [one, count] of this.#mentions)
+      if (one !== undefined) used = Math.max(used, 2 * count * (one instanceof Atom ? NODE_SHARE : 1));
+    return used / this.limit;
   }
 
   #mentionsOf(one: Cluster | Atom | undefined): number {

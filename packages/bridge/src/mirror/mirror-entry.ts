@@ -345,7 +345,7 @@ export class MirrorEntry {
     name: string,
     ...[router, creation, replaced]: Parameters<MirrorContext["startMirrorNode"]>
   ): Promise<HiddenNode> {
-    const { from, to, visible, limits, logger, clock } = this.#context;
+    const { from, to, visible, logger, clock } = this.#context;
     const cluster = this.#context.cluster()!;
     // Never use the name of one of the cluster's own nodes, even while that node is down. The mirror would receive that
     // node's messages and keep the node from reconnecting.
@@ -363,7 +363,7 @@ export class MirrorEntry {
     }
     // The name becomes a permanent atom on every node that the mirror connects to.
     from.foreignNames.charge(to, internWeakly(name), internWeakly(name));
-    const own = nodeOptions(cluster, from, limits().maxMessageBytes);
+    const own = nodeOptions(cluster, from);
     const flags = visible ? BRIDGE_FLAGS | FLAG.PUBLISHED : BRIDGE_FLAGS;
     const options = { ...own, flags, name, creation, router, logger, clock };
     // If the mirror uses its node's own name, an existing connection under that name may lead to a real node. In that

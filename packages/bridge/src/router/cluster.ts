@@ -1,22 +1,22 @@
 import type { Connection, HiddenNode, Process } from "@isthmus/core";
-import { FragmentRoom } from "@isthmus/core/channel";
 import { type Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Endpoint } from "@isthmus/strategies";
 import { pause } from "@isthmus/wire";
 import type { CreationMap } from "../identity/creation-map.ts";
 import { type ClusterNames, Translator } from "../identity/translator.ts";
-import { type BridgeLimits, MAX_BACKLOG_BYTES } from "../plan/options.ts";
+import type { BridgeLimits } from "../plan/options.ts";
 import type { DirectionPolicy, Policy } from "../policy/policy.ts";
+import type { AuditLog } from "../traffic/audit.ts";
 import type { UnnamedTraffic } from "../traffic/traffic.ts";
 import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
 import { atMost, SETTLE_MS } from "./flow/at-most.ts";
 import { SignalQueues } from "./flow/signal-queue.ts";
-import { WaitingBudget } from "./flow/waiting-budget.ts";
 import { Interceptors } from "./interceptors.ts";
 import { startIoSink } from "./io-sink.ts";
-import { readLimit } from "./message-limit.ts";
+import { ClusterLimits } from "./limits/cluster-limits.ts";
+import { stateOf } from "./state-of.ts";
 import type { HealthContext } from "./targets/health-context.ts";
 import { NodeHealth } from "./targets/node-health.ts";
 
@@ -24,6 +24,7 @@ const REDIAL_MS = 100;
 
 /** The part of the routers' shared state that a {@link BridgedCluster} needs. */
 interface Common extends HealthContext {
+  readonly audit: AuditLog;
   readonly policy: Policy;
   readonly traffic: { direction(from: string, to: string): UnnamedTraffic };
   readonly limits: BridgeLimits;
@@ -51,19 +52,11 @@ export class BridgedCluster implements ClusterNames {
   readonly connected = new ConnectedNodes(() => this.node);
   readonly interceptors = new Interceptors();
   readonly health: NodeHealth;
-  /** The number of links, monitors and spawn requests from this cluster's processes to other clusters. */
-  readonly load = { relations: 0 };
-  /**
-   * Counts this cluster's signals by outcome. `undeliverable` means that the receiver or its node was missing.
-   * `overLimit` is keyed by error code.
-   */
-  readonly counters = { forwarded: 0, undeliverable: 0, overLimit: new Map<string, number>() };
-  /** Limits the memory used by partly received messages from this cluster's nodes. */
-  readonly fragments: FragmentRoom;
-  /** Limits the total size of the send queues to this cluster's nodes. */
-  readonly backlogs = new FragmentRoom(4 * MAX_BACKLOG_BYTES);
-  /** Limits the memory used by this cluster's signals while they wait for a connection. */
-  readonly waitingBudget: WaitingBudget;
+  readonly limits: ClusterLimits;
+  /** How many of this cluster's monitors of names have a DOWN on its way. While there is none, no reply has to wait for one. */
+  firingNames = 0;
+  /** Counts this cluster's signals by outcome. `undeliverable` means that the receiver or its node was missing. */
+  readonly counters = { forwarded: 0, undeliverable: 0 };
   /** Set while we wait for another site to announce its nodes. Signals from that site wait for this promise. */
   settling: Promise<unknown> | undefined;
   readonly #common: Common;
@@ -77,8 +70,8 @@ export class BridgedCluster implements ClusterNames {
     this.map = map;
     this.#common = common;
     this.health = new NodeHealth(this, common);
-    this.fragments = new FragmentRoom(readLimit(common.limits.maxMessageBytes) * 2);
-    this.waitingBudget = new WaitingBudget(common);
+    this.limits = new ClusterLimits(this, common.audit, common.clock);
+    this.limits.configure(common.limits);
   }
 
   /** The bridge's own node in this cluster. */
@@ -99,12 +92,18 @@ export class BridgedCluster implements ClusterNames {
 
   /** Resolves when the peer has processed everything written to this connection, or when the connection closes. */
   async confirmed(connection: Connection): Promise<void> {
-    await this.#common.states.get(connection)?.barriers.reached(connection);
+    await stateOf(connection).barriers.reached(connection);
   }
 
   /** The open connections of one of our nodes in this cluster. */
   connectionsOf(own: HiddenNode): Connection[] {
     return own.nodes().flatMap(({ node }) => own.connection(internWeakly(node)) ?? []);
+  }
+
+  /** The open connections of the bridge's node and of its mirrors in this cluster. */
+  connections(): Connection[] {
+    if (this.#node === undefined) return [];
+    return [this.#node, ...this.mirrors.values()].flatMap((own) => this.connectionsOf(own));
   }
 
   /**
@@ -182,7 +181,10 @@ export class BridgedCluster implements ClusterNames {
         token,
         policy,
         traffic,
-        queues: new SignalQueues(this),
+        queues: new SignalQueues({
+          fragments: this.limits.message.fragments,
+          waitingBudget: this.limits.waiting,
+        }),
       };
       this.#directions.set(to, direction);
     }
@@ -192,8 +194,7 @@ export class BridgedCluster implements ClusterNames {
   /** Applies the current policy and limits. */
   protected reconfigure(): void {
     const { policy, limits } = this.#common;
-    this.map.limit = limits.maxIdentities;
-    this.fragments.maxBytes = readLimit(limits.maxMessageBytes) * 2;
+    this.limits.configure(limits);
     for (const remote of this.map.entries) remote.sealed = !this.trusts(remote.cluster);
     this.map.version++;
     for (const one of this.#directions.values()) one.policy = policy.direction(this.id, one.to.id);

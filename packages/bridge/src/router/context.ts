@@ -2,18 +2,16 @@ import type { Connection } from "@isthmus/core";
 import type { Signal, TokenSource } from "@isthmus/core/channel";
 import type { TermTarget } from "@isthmus/etf/raw";
 import type { Clock } from "@isthmus/wire";
-import { bridgeError } from "../errors.ts";
-import { type BridgeLimits, NODE_SHARE, OWN_SHARE } from "../plan/options.ts";
+import type { BridgeLimits } from "../plan/options.ts";
 import type { Policy } from "../policy/policy.ts";
 import type { Outcome } from "../tracing/span.ts";
 import type { AuditLog } from "../traffic/audit.ts";
 import type { TrafficMeter } from "../traffic/meter.ts";
 import type { BridgedCluster, Direction } from "./cluster.ts";
-import type { ConnectionState } from "./connection-state.ts";
 import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
-import type { MissingProcesses } from "./relations/missing-processes.ts";
-import type { ClusterMonitor } from "./relations/records.ts";
+import type { ClusterMonitor } from "./relations/relation.ts";
+import { stateOf } from "./state-of.ts";
 
 /** The interface through which routers report calls to tracing. */
 export interface CallObserver {
@@ -40,43 +38,10 @@ export interface RouterContext {
   readonly calls: CallObserver;
   policy: Policy;
   readonly cluster: (id: string) => BridgedCluster;
-  readonly states: Map<Connection, ConnectionState>;
-  readonly missing: MissingProcesses;
+  readonly states?: unknown;
+  readonly missing?: unknown;
   limits: BridgeLimits;
   readonly clock: Clock;
-}
-
-/** Counts a link, monitor or request made by a process on `source`. Pass -1 when it ends. */
-export function countRelation(
-  { states }: RouterContext,
-  cluster: BridgedCluster,
-  source: Connection,
-  change: 1 | -1,
-): void {
-  cluster.load.relations += change;
-  const state = states.get(source);
-  if (state !== undefined) state.relations += change;
-}
-
-/**
- * Checks that the node of `source` may have one more link, monitor or request to another cluster.
- * @throws IsthmusError `RELATION_LIMIT`
- */
-export function checkRelationLimit(
-  { states, limits }: RouterContext,
-  cluster: BridgedCluster,
-  source: Connection,
-): void {
-  const { maxRelations: limit } = limits;
-  const size = states.get(source)?.size ?? 0;
-  // The bridge of another site may use the whole limit, because it applies the per-node limit to its own nodes.
-  const share = cluster.isRemote ? limit : limit / NODE_SHARE;
-  if (size + 1 <= limit / OWN_SHARE || (size < share && cluster.load.relations < limit)) return;
-  throw bridgeError(
-    "RELATION_LIMIT",
-    `${source.peer.text} of ${cluster.id} already has ${size} links and monitors to other clusters. Look for a process that keeps adding links or monitors without removing them, or raise max_relations.`,
-    { context: { cluster: cluster.id, node: source.peer.text, limit } },
-  );
 }
 
 /**
@@ -84,15 +49,14 @@ export function checkRelationLimit(
  * @returns the encodings that `target` can decode
  */
 export function chargeNames(
-  { states }: RouterContext,
   { from, translator }: Direction,
   source: Connection,
   target: Connection | undefined,
 ): TermTarget {
   // A connection from another site carries the signals of many nodes.
   translator.sender = from.isRemote ? undefined : source.peer;
-  const state = target && states.get(target);
-  if (state === undefined) return ANY_TARGET;
+  if (target === undefined) return ANY_TARGET;
+  const state = stateOf(target);
   state.budget.chargeTo(from, source.peer);
   return state.decodes;
 }

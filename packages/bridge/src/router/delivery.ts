@@ -8,7 +8,7 @@ import type { Traffic } from "../traffic/traffic.ts";
 import type { BridgedCluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
 import type { Confirmation, SignalQueue } from "./flow/signal-queue.ts";
-import type { ClusterLink } from "./relations/records.ts";
+import { Relation } from "./relations/relation.ts";
 import { required } from "./required.ts";
 import type { Destination } from "./targets/destination.ts";
 
@@ -47,6 +47,8 @@ export class Delivery {
   target: Connection | undefined;
   /** Set if the signal must wait until the sender's earlier signals on another connection have been read. */
   confirmation: Confirmation | undefined;
+  /** Set if the signal is a reply that must wait for a DOWN (see `earlierDowns`). */
+  downs: Promise<unknown> | undefined;
   /** The copied body. */
   body!: CopiedTerm;
   /** The unfinished copy of a large body. */
@@ -70,11 +72,8 @@ export class Delivery {
   since: number | undefined;
   /** The signal's position in the order in which its cluster's signals were queued, or 0 if it was never queued. */
   queued = 0;
-  /**
-   * Set if this is a queued link request whose sender has exited or disconnected in the meantime. It is called once
-   * the link is recorded.
-   */
-  onLinked: ((link: ClusterLink) => void) | undefined;
+  /** The link or monitor that the signal asks for. */
+  relation: Relation | undefined;
 
   constructor(cluster: BridgedCluster) {
     this.cluster = cluster;
@@ -90,6 +89,7 @@ export class Delivery {
     this.route = undefined;
     this.isRpc = false;
     this.target = undefined;
+    this.downs = undefined;
     this.partial = undefined;
     this.hasFailed = false;
     this.operation = -1;
@@ -104,6 +104,13 @@ export class Delivery {
     const kept = Object.assign(new Delivery(this.cluster), this);
     kept.signal = this.signal.detach();
     return kept;
+  }
+
+  /** Creates the record for the monitor with this reference, or else for the link, that the signal asks for. */
+  newRelation(ref: Reference | undefined): Relation {
+    const { direction, source, signal } = this;
+    const near = { direction, source, watcher: signal.from as Pid, address: signal.to as Pid | Atom, ref };
+    return new Relation(ref === undefined ? "one-way link" : "monitor", near);
   }
 
   /** The direction from the sender's cluster to the receiver's cluster. */

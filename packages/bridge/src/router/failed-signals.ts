@@ -1,35 +1,38 @@
 import { SIGNAL } from "@isthmus/core/channel";
 import { type Atom, Pid, Reference } from "@isthmus/etf";
+import { referenceNumbers } from "@isthmus/etf/raw";
 import { isIsthmusError } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
 import type { Outcome } from "../tracing/span.ts";
 import type { BridgedCluster } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
-import type { Delivery } from "./delivery.ts";
+import { belongsTo, type Delivery } from "./delivery.ts";
+import { markForAllMirrors } from "./flow/egress.ts";
 import { notify } from "./flow/notices.ts";
-import { exceedsLimit } from "./message-limit.ts";
+import { explanationOf, type Refusal, refusalOf } from "./limits/limit.ts";
 import { NOCONNECTION, NOPROC, REFUSED, type Reason, SYSTEM_LIMIT } from "./reasons.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
-import type { Gaps } from "./relations/gaps.ts";
+import { breakRelation } from "./relations/endings.ts";
+import { reportGap } from "./relations/gaps.ts";
 import type { ClusterMonitors } from "./relations/monitors.ts";
+import type { Relation } from "./relations/relation.ts";
 import { referenceIn } from "./required.ts";
+import { stateOf } from "./state-of.ts";
 
 /**
- * Handles one cluster's undelivered signals. It logs denials, and answers the signals so that no sender is left
+ * Handles one cluster's undelivered signals. It logs denials and drops, and answers the signals so that no sender is left
  * waiting.
  */
 export class FailedSignals {
   readonly #cluster: BridgedCluster;
   readonly #context: RouterContext;
   readonly #monitors: ClusterMonitors;
-  readonly #gaps: Gaps;
 
-  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors, gaps: Gaps) {
+  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors) {
     this.#cluster = cluster;
     this.#context = context;
     this.#monitors = monitors;
-    this.#gaps = gaps;
   }
 
   /**
@@ -59,8 +62,7 @@ export class FailedSignals {
     const answered = mayBeReply ? callerMonitor(signal, OPERATION.REPLY) : undefined;
     const ref = answered ?? callerMonitor(signal, OPERATION.CALL);
     if (answered) this.#monitors.failAnswered(source, answered, reason === NOPROC ? REFUSED : reason);
-    else if (ref !== undefined)
-      this.#monitors.fail(source, signal, ref, reason, (write) => this.#inOrder(delivery, reason, write));
+    else if (ref !== undefined) this.failCall(delivery, ref, reason);
   }
 
   /**
@@ -82,7 +84,7 @@ export class FailedSignals {
   }
 
   /**
-   * Denies a signal that caused an error, for example because its body is malformed or a limit was reached. Any error
+   * Denies or drops a signal that caused an error, for example because its body is malformed or a limit was reached. Any error
    * other than an `IsthmusError` is unexpected, and closes the sender's connection.
    */
   denyAfter(error: unknown, delivery: Delivery): void {
@@ -91,10 +93,12 @@ export class FailedSignals {
       delivery.source.fail(error);
       return;
     }
-    // Remove the decoder's advice, because it names options that the bridge does not have.
-    this.log(delivery, error.message.replace(/ Raise max[A-Z][^.]*\./, ""), error.code);
-    if (error.code.endsWith("_LIMIT")) this.#overLimit(delivery, error.code);
-    else this.answer(delivery, NOPROC);
+    const refusal = refusalOf(error);
+    if (refusal !== undefined) this.overLimit(delivery, refusal);
+    else {
+      this.log(delivery, explanationOf(error), error.code);
+      this.answer(delivery, NOPROC);
+    }
   }
 
   /** Drops a signal because the bridge cannot connect to the receiver's node. */
@@ -102,27 +106,30 @@ export class FailedSignals {
     this.#drop(delivery, NOCONNECTION);
   }
 
-  /**
-   * Denies a signal that is too large to forward. Either its body, trace label or spawn options exceeded a limit, or other
-   * incoming messages had used up the available memory.
-   */
-  denyOversized(delivery: Delivery): void {
-    const { refusal } = delivery.signal;
-    if (refusal !== undefined) {
-      this.denyAfter(refusal, delivery);
-      return;
-    }
-    const isTooLarge = exceedsLimit(delivery.signal, this.#context.limits);
-    // The last argument is a metric label, so its wording must not change.
-    if (isTooLarge) this.log(delivery, "larger than max_message_bytes", "longer than max_message_bytes");
-    else this.log(delivery, "too many large messages are arriving at once", "too many long messages at once");
-    this.#overLimit(delivery, isTooLarge ? "MESSAGE_LIMIT" : "FRAGMENT_LIMIT");
+  /** Drops a signal that one of the bridge's limits has refused. */
+  overLimit(delivery: Delivery, refusal: Refusal): void {
+    this.#cluster.limits.report(refusal, delivery.describe(), delivery.traffic?.name);
+    this.#drop(delivery, SYSTEM_LIMIT);
   }
 
-  #overLimit(delivery: Delivery, code: string): void {
-    const { overLimit } = this.#cluster.counters;
-    overLimit.set(code, (overLimit.get(code) ?? 0) + 1);
-    this.#drop(delivery, SYSTEM_LIMIT);
+  /** Drops a signal if it is too large, or was not read in full. @returns whether it was dropped */
+  dropIfOversized(delivery: Delivery): boolean {
+    const refusal = this.#cluster.limits.message.check(delivery.signal);
+    if (refusal !== undefined) this.overLimit(delivery, refusal);
+    return refusal !== undefined;
+  }
+
+  /** Sends DOWN for a caller's monitor, because its request was not delivered or may no longer go where the monitor went. */
+  failCall(delivery: Delivery, ref: Reference, reason: Reason): void {
+    const { source, signal } = delivery;
+    const { held, queued } = stateOf(source).relations;
+    const key = referenceNumbers(ref);
+    const [monitor, request] = [held.get(key), queued.get(key)];
+    if (monitor !== undefined) breakRelation(this.#context, monitor, reason);
+    // Monitors of our own node's processes are not recorded.
+    else if (belongsTo(source, signal.from) && belongsTo(source, ref))
+      this.#refuse(delivery, ref, reason, request);
+    request?.apply("remove");
   }
 
   /** Drops a signal that no rule has denied, and makes sure that the processes involved can notice the loss. */
@@ -130,7 +137,7 @@ export class FailedSignals {
     const { kind } = delivery.signal;
     delivery.hasFailed = true;
     if (!delivery.isRpc && (kind === SIGNAL.SEND || kind === SIGNAL.EXIT2))
-      this.#gaps.report(delivery, reason);
+      reportGap(this.#context, delivery, reason);
     this.answer(delivery, reason);
   }
 
@@ -147,18 +154,32 @@ export class FailedSignals {
     }
     const ref = kind === SIGNAL.MONITOR && !(to instanceof Reference) ? referenceIn(signal) : undefined;
     if (ref === undefined && !(kind === SIGNAL.LINK && to instanceof Pid)) return;
-    if (ref !== undefined && reason === NOPROC) this.#context.missing.add(source, ref);
-    this.#inOrder(delivery, reason, () => {
-      if (ref === undefined) source.signals.exit(to as Pid, from, reason);
-      else source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0);
-    });
+    if (ref !== undefined && reason === NOPROC) stateOf(source).missing.add(ref);
+    this.#refuse(delivery, ref, reason, delivery.relation);
   }
 
   /**
-   * Writes the bridge's answer to an undelivered signal. The answer must not overtake signals that the intended
-   * receiver has already sent to the sender.
+   * Ends a monitor, or else a link, that was never forwarded. The signal for that must not overtake signals that the
+   * intended receiver has already sent to the sender.
+   * @param request its record, if it has waited in a queue
    */
-  #inOrder({ source, resolved, node, to }: Delivery, reason: Reason, write: () => void): void {
+  #refuse(
+    delivery: Delivery,
+    ref: Reference | undefined,
+    reason: Reason,
+    request: Relation | undefined,
+  ): void {
+    const { source, signal, resolved, node, to } = delivery;
+    if (source.closeReason !== undefined) return;
+    const [watcher, address] = [
+      request?.watcher ?? (signal.from as Pid),
+      request?.address ?? (signal.to as Pid | Atom),
+    ];
+    const write = (): void => {
+      if (ref === undefined) source.signals.exit(address as Pid, watcher, reason);
+      else source.signals.down(address, watcher, ref, reason, address instanceof Pid ? address : 0);
+      if (reason !== NOPROC && !(address instanceof Pid)) markForAllMirrors(this.#cluster, source);
+    };
     const direction = resolved?.to.direction(resolved.from);
     // The receiver's node may be gone while its last signals are still waiting here.
     const other =
@@ -166,7 +187,13 @@ export class FailedSignals {
     // A `noproc` answer need not wait, because a process that does not exist has sent nothing. If the queue is full, no
     // answer waits, because queued answers could pile up without limit.
     const waits = other !== undefined && reason !== NOPROC && !(to instanceof Reference);
-    if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) write();
-    else notify(this.#context, { direction, source: other, sender: to, target: source }, write);
+    if (direction === undefined || !waits || direction.queues.isFull(other, source.peer, 0)) {
+      write();
+      return;
+    }
+    const relation = request ?? delivery.newRelation(ref);
+    relation.apply("end");
+    const hop = { direction, source: other, sender: to, target: source };
+    notify(this.#context, hop, write, 0, () => void relation.apply("written"));
   }
 }

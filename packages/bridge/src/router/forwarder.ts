@@ -4,23 +4,22 @@ import type { Connection, HiddenNode } from "@isthmus/core";
 import { SIGNAL } from "@isthmus/core/channel";
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { FOUND } from "@isthmus/etf/raw";
-import { bridgeError } from "../errors.ts";
 import { classify } from "../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
-import { type ConnectionState, relationKey } from "./connection-state.ts";
 import type { RouterContext } from "./context.ts";
 import { belongsTo, type Delivery, OPERATIONS_OF } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
 import { copyBody } from "./flow/copy-body.ts";
 import { confirmEarlier, egressOf, type Hop, markWritten } from "./flow/egress.ts";
 import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
-import { isOversized } from "./message-limit.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
+import { callerMonitor } from "./relations/caller-monitor.ts";
 import { trustedToken } from "./relations/exit-reason.ts";
 import type { ClusterLinks } from "./relations/links.ts";
-import type { ClusterMonitors } from "./relations/monitors.ts";
-import { referenceIn, required } from "./required.ts";
+import { type ClusterMonitors, earlierDowns } from "./relations/monitors.ts";
+import { required } from "./required.ts";
+import { stateOf } from "./state-of.ts";
 import type { ForwardedRpc } from "./targets/forwarded-rpc.ts";
 
 /** The other parts of the same router. */
@@ -50,11 +49,10 @@ export class Forwarder {
 
   /** Forwards a signal that has just arrived. The caller may reuse `delivery` as soon as this returns. */
   forward(delivery: Delivery): void {
-    const { source, signal, queue } = delivery;
-    if (isOversized(signal, this.#context.limits)) {
-      this.#parts.failed.denyOversized(delivery);
-      return;
-    }
+    const { source, signal, direction, queue } = delivery;
+    if (this.#parts.failed.dropIfOversized(delivery)) return;
+    if (direction.to.firingNames > 0 && signal.kind === SIGNAL.SEND)
+      delivery.downs = earlierDowns(source, signal);
     const progress = queue?.delays(source, signal.from) === true ? false : this.advance(delivery);
     if (progress !== true && !this.dropIfFull(delivery, progress)) this.#enqueue(delivery.keep(), progress);
   }
@@ -67,19 +65,13 @@ export class Forwarder {
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
     const { source, signal, cluster, queue, receiverNode } = delivery;
-    const { waitingBudget } = cluster;
+    const { waiting } = cluster.limits;
     const isStalled = queue?.isStalled === true || stalls(progress);
     const isFull =
-      isStalled && (queue?.isDropping === true || !waitingBudget.accepts(source, signal.size + TASK_BYTES));
+      isStalled && (queue?.isDropping === true || !waiting.accepts(source, signal.size + TASK_BYTES));
     queue?.setDropping(isFull);
     if (!isFull) return false;
-    const limit = this.#context.limits.maxWaitingBytes;
-    const error = bridgeError(
-      "WAITING_LIMIT",
-      `Too much data is waiting for ${receiverNode.text}, so a signal from ${source.peer.text} was dropped. Check why ${receiverNode.text} does not connect or answer.`,
-      { context: { node: source.peer.text, waiting: waitingBudget.bytes, limit } },
-    );
-    this.#parts.failed.denyAfter(error, delivery);
+    this.#parts.failed.overLimit(delivery, waiting.refusal(source, receiverNode));
     return true;
   }
 
@@ -100,33 +92,41 @@ export class Forwarder {
     return true;
   }
 
-  /** Records the time and the sequence number of a signal that is being queued. */
+  /** Records that a signal is being queued. A monitor or link is recorded too, so that a demonitor or unlink can cancel it. */
   startWaiting(delivery: Delivery): void {
+    const { source, signal, isRpc } = delivery;
     delivery.since = this.#context.clock.now();
     delivery.queued = ++this.#lastQueued;
+    const { kind, from, to } = signal;
+    const ofRexCall = isRpc && kind === SIGNAL.SEND ? callerMonitor(signal, OPERATION.CALL) : undefined;
+    const ref = kind === SIGNAL.MONITOR ? signal.ref : ofRexCall;
+    const isRelation = ref !== undefined || (kind === SIGNAL.LINK && to instanceof Pid);
+    if (!isRelation || !belongsTo(source, from) || delivery.resolved === undefined) return;
+    delivery.relation = delivery.newRelation(ref);
+    delivery.relation.apply("queue");
+  }
+
+  /** Returns the step of the task for a waiting signal whose receiver is known. */
+  stepOf(delivery: Delivery): () => Progress {
+    const { relation, direction, route, node } = delivery;
+    if (relation !== undefined) {
+      relation.queuedFor = node;
+      relation.bind(direction, route);
+    }
+    return () => {
+      if (relation?.isWaiting === false) return true;
+      const progress = this.#parts.failed.dropIfOversized(delivery) || this.advance(delivery);
+      // A request that is still waiting after its last step was denied, or has met an existing link.
+      if (progress === true && relation?.isWaiting === true) relation.apply("remove");
+      return progress;
+    };
   }
 
   #enqueue(delivery: Delivery, progress: Progress): void {
-    const { source, signal, route, receiverNode } = delivery;
+    const { source, signal, direction, receiverNode } = delivery;
     this.startWaiting(delivery);
-    // Record a queued monitor or link, so that a later demonitor or unlink can cancel it.
-    const waiting = this.#context.states.get(source)?.waiting;
-    const key = relationKey(delivery);
-    if (key !== undefined) waiting?.set(key, delivery);
-    // Bind the caller to this destination, so that its later signals go to the same node as its monitor.
-    const bound = signal.kind === SIGNAL.MONITOR ? route : undefined;
-    bound?.hold(signal.from as Pid, referenceIn(signal));
-    const step = (): Progress => {
-      const isRemoved = key !== undefined && waiting?.get(key) !== delivery;
-      // Release the binding first, because `advance` may record the monitor, which binds the caller again.
-      bound?.release(signal.from as Pid, referenceIn(signal));
-      const result = isRemoved || this.advance(delivery);
-      if (result !== true) bound?.hold(signal.from as Pid, referenceIn(signal));
-      else if (key !== undefined && waiting?.get(key) === delivery) waiting.delete(key);
-      return result;
-    };
-    const task = { source, sender: signal.from, bytes: signal.size, step };
-    delivery.direction.queues.append(receiverNode, task, progress);
+    const task = { source, sender: signal.from, bytes: signal.size, step: this.stepOf(delivery) };
+    direction.queues.append(receiverNode, task, progress);
   }
 
   /**
@@ -134,7 +134,9 @@ export class Forwarder {
    * fails.
    */
   #connect(delivery: Delivery): Progress {
-    const { source, signal, direction, receiverNode: node } = delivery;
+    const { source, signal, direction, receiverNode: node, downs } = delivery;
+    delivery.downs = undefined;
+    if (downs !== undefined) return { reason: "node", until: downs };
     const settling = direction.from.settling ?? direction.translator.settling(source, signal.from);
     if (settling !== undefined) return { reason: "connection", until: settling };
     const egress = egressOf(direction, source, signal.from);
@@ -146,8 +148,8 @@ export class Forwarder {
       if (failedAt === undefined || delivery.queued === 0 || delivery.queued > failedAt)
         return { reason: "connection", until: this.#dial(delivery, egress) };
       // If the mirror cannot connect, the bridge's own node sends the message. Unlike links and monitors, messages can
-      // use any connection.
-      if (signal.kind === SIGNAL.SEND) target = direction.to.node.connection(node);
+      // use any connection. A request to `rex` cannot, because the bridge adds a monitor to it.
+      if (signal.kind === SIGNAL.SEND && !delivery.isRpc) target = direction.to.node.connection(node);
     }
     if (target === undefined) this.#parts.failed.unreachable(delivery);
     else if (target !== delivery.target) {
@@ -171,10 +173,7 @@ export class Forwarder {
   #learnSystem({ signal, direction, isRpc, to }: Delivery, target: Connection): Progress {
     const isRexCall = isRpc && signal.kind === SIGNAL.SEND;
     if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
-    const { system, flowControl } = required(
-      this.#context.states.get(target),
-      "the state of an open connection",
-    );
+    const { system, flowControl } = stateOf(target);
     const until = system.learn(to instanceof Pid ? to : undefined);
     return until === undefined || { reason: flowControl.isDraining ? "backlog" : "node", until };
   }
@@ -194,7 +193,7 @@ export class Forwarder {
       : isMessage
         ? classify(body.out, to instanceof Reference)
         : required(OPERATIONS_OF[signal.kind], "the signal's operation");
-    delivery.systemName = to instanceof Pid ? this.#context.states.get(target)?.system.nameOf(to) : undefined;
+    delivery.systemName = to instanceof Pid ? stateOf(target).system.nameOf(to) : undefined;
     const decisions =
       to instanceof Atom && !isLog
         ? policy.name(to, source.peer, node, delivery.mirrored !== undefined)
@@ -219,7 +218,7 @@ export class Forwarder {
   #isAbandoned(delivery: Delivery): boolean {
     const { source, signal, to, isRpc } = delivery;
     if (isRpc || signal.kind !== SIGNAL.SEND || to instanceof Reference) return false;
-    if (!this.#context.missing.includes(source, signal)) return false;
+    if (!stateOf(source).missing.includes(signal)) return false;
     delivery.operation = OPERATION.CALL;
     this.#context.calls.failed(delivery, "noproc");
     return true;
@@ -229,14 +228,13 @@ export class Forwarder {
   #forward(delivery: Delivery, target: Connection): void {
     const { frames } = target.signals;
     const before = frames.bytes;
-    const state = this.#context.states.get(target);
     if (!this.#canSend(delivery, target)) return;
     if (delivery.isRpc) this.#parts.rpc.forward(delivery, target);
-    else this.#send(delivery, target, state);
-    if (delivery.direction.to.mirrors.size > 0) markWritten(this.#context, hopOf(delivery, target));
+    else this.#send(delivery, target);
+    if (delivery.direction.to.mirrors.size > 0) markWritten(hopOf(delivery, target));
     delivery.cluster.counters.forwarded++;
     this.#context.traffic.forwarded(delivery);
-    state?.flowControl.count(delivery, frames.bytes - before);
+    stateOf(target).flowControl.count(delivery, frames.bytes - before);
   }
 
   /**
@@ -268,17 +266,17 @@ export class Forwarder {
     );
   }
 
-  #send(delivery: Delivery, target: Connection, state: ConnectionState | undefined): void {
+  #send(delivery: Delivery, target: Connection): void {
     const { source, signal, direction, body, mirrored } = delivery;
     const { from, kind } = signal;
     const { translator } = direction;
     const { signals } = target;
     if (mirrored?.names !== undefined && delivery.to instanceof Atom)
       delivery.to = mirrored.names.of(delivery.to);
-    if (delivery.route !== undefined) delivery.to = delivery.route.use(source);
+    if (delivery.route !== undefined) delivery.to = delivery.route.address;
     const { to } = delivery;
     const sender = from instanceof Pid ? translator.pid(from) : undefined;
-    if (to instanceof Atom) state?.budget.charge(delivery.cluster, source.peer, to);
+    if (to instanceof Atom) stateOf(target).budget.charge(delivery.cluster, source.peer, to);
     if (this.#isPriority(delivery, target))
       signals.sendPriority(sender!, to as Reference, body, kind === SIGNAL.EXIT2);
     else if (kind === SIGNAL.SEND) {
@@ -289,7 +287,7 @@ export class Forwarder {
     } else if (kind === SIGNAL.MONITOR) this.#parts.monitors.monitor(delivery, target, signal.ref);
     else if (kind === SIGNAL.LINK) this.#parts.links.link(delivery, target);
     else if (kind === SIGNAL.EXIT2)
-      signals.exit2(sender!, to as Pid, body, trustedToken(this.#context, hopOf(delivery, target), signal));
+      signals.exit2(sender!, to as Pid, body, trustedToken(hopOf(delivery, target), signal));
     else {
       const leader = translator.pid(required(signal.groupLeader, "the group leader"));
       signals.groupLeader(leader, to as Pid, translator.unknownSender(source));

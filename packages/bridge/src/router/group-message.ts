@@ -10,8 +10,9 @@ import { Delivery } from "./delivery.ts";
 import { egressOf } from "./flow/egress.ts";
 import { waitForBacklog } from "./flow/notices.ts";
 import type { Progress } from "./flow/signal-queue.ts";
+import { THRESHOLDS } from "./flow/thresholds.ts";
 import type { Forwarder } from "./forwarder.ts";
-import { isOversized } from "./message-limit.ts";
+import { stateOf } from "./state-of.ts";
 
 /** The fixed cost of one copy, expressed in bytes. It is added to the message size. */
 const COPY_BYTES = 1024;
@@ -19,11 +20,6 @@ const COPY_BYTES = 1024;
 const STEP_BYTES = 64 * 1024;
 /** The part of a node's send queue that group messages leave free for other senders. */
 const RESERVED_BYTES = MAX_BACKLOG_BYTES * 0.75;
-/**
- * The sender is paused once it has this many bytes queued. The threshold is low because each group message turns into
- * many copies.
- */
-const BACKPRESSURE_BYTES = 1024 * 1024;
 
 /** A message for the members of a group in another cluster. */
 export interface GroupMessage {
@@ -45,7 +41,7 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
   for (const [node, members] of message.members) {
     const delivery = new Delivery(direction.from).start(source, signal, undefined);
     Object.assign(delivery, { direction, node, decided, to: members[0] });
-    if (isOversized(signal, context.limits)) {
+    if (direction.from.limits.message.check(signal) !== undefined) {
       forwarder.forward(delivery);
       continue;
     }
@@ -60,7 +56,7 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
       source,
       sender: signal.from,
       bytes: signal.size,
-      backpressureBytes: BACKPRESSURE_BYTES,
+      backpressureBytes: THRESHOLDS.groupQueuedBytes,
       step,
     };
     direction.queues.append(node, task, progress);
@@ -92,7 +88,7 @@ function sendToMembers(
   let next = 0;
   return () => {
     const target = egressOf(direction, source, from).connection(node);
-    const flowControl = target && context.states.get(target)?.flowControl;
+    const flowControl = target && stateOf(target).flowControl;
     for (let cost = 0; next < members.length && cost < STEP_BYTES; cost += COPY_BYTES + size) {
       if (flowControl?.delays(size + RESERVED_BYTES) === true) return waitForBacklog(context);
       delivery.to = members[next] as Pid;

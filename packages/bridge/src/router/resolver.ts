@@ -90,7 +90,7 @@ export class Resolver {
     const exported = this.#routes.find(name);
     if (exported !== undefined) {
       if (!(from instanceof Pid)) return "done";
-      const route = exported.pick(source, signal);
+      const route = exported.pick(source, signal, (ref) => failed.failCall(delivery, ref, NOCONNECTION));
       // Deny names like `orders@billing1@host`. The other site would deliver to `orders`, bypassing our rules for
       // `orders`.
       if (route.cluster.isRemote && /@.*@/s.test(route.name.text)) {

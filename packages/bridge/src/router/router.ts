@@ -33,7 +33,7 @@
 // (`relations/gaps.ts`).
 //
 // When one node disconnects, the other is still connected to the bridge and would not notice. So the bridge records
-// links and monitors on both connections, and spawn requests on the connection that runs them (`connection-state.ts`).
+// links and monitors on both connections (`relations/relation.ts`), and spawn requests on the connection that runs them.
 // Signals such as DOWN, EXIT and UNLINK are matched to their record by reference or pids, and skip the four steps
 // (`flow/notices.ts`).
 //
@@ -54,16 +54,17 @@ import type { RouterContext } from "./context.ts";
 import { Delivery, OPERATIONS_OF } from "./delivery.ts";
 import { FailedSignals } from "./failed-signals.ts";
 import { BARRIER } from "./flow/barriers.ts";
-import type { Sender } from "./flow/signal-queue.ts";
 import { Forwarder } from "./forwarder.ts";
 import { forwardToGroup, type GroupMessage } from "./group-message.ts";
-import { NameBudget } from "./name-budget.ts";
+import type { NameBudget } from "./limits/name-budget.ts";
+import { NameLookups } from "./name-lookups.ts";
 import { NOCONNECTION } from "./reasons.ts";
-import { Gaps } from "./relations/gaps.ts";
+import { breakRelation, loseRelations } from "./relations/endings.ts";
 import { ClusterLinks } from "./relations/links.ts";
 import { ClusterMonitors } from "./relations/monitors.ts";
 import { referenceIn } from "./required.ts";
-import { Resolver } from "./resolver.ts";
+import { type Resolved, Resolver } from "./resolver.ts";
+import { stateOf } from "./state-of.ts";
 import { ForwardedRpc } from "./targets/forwarded-rpc.ts";
 import type { RouteNameStatus } from "./targets/route-status.ts";
 import { Routes } from "./targets/routes.ts";
@@ -75,8 +76,7 @@ export class Router extends BridgedCluster implements SignalRouter {
    * could be for any cluster.
    */
   isOpen = false;
-  /** Limits how many atoms the names of groups and mirrors from other clusters may create on this cluster's nodes. */
-  readonly foreignNames = new NameBudget();
+  readonly foreignNames: NameBudget = this.limits.foreignNames;
   /** If this cluster is at another site, the nodes that we have announced to that site. */
   readonly announced = new AnnouncedNodes();
   readonly routes: Routes;
@@ -89,17 +89,18 @@ export class Router extends BridgedCluster implements SignalRouter {
   readonly #forwarder: Forwarder;
   readonly #resolver: Resolver;
   readonly #failed: FailedSignals;
+  readonly #lookups: NameLookups;
   readonly #delivery = new Delivery(this);
 
   constructor(id: string, self: Atom, map: CreationMap<ClusterNames>, context: RouterContext) {
     super(id, self, map, context);
     this.#context = context;
     const monitors = new ClusterMonitors(context);
-    const links = new ClusterLinks(context, monitors);
-    const failed = new FailedSignals(this, context, monitors, new Gaps(context, monitors, links));
+    const links = new ClusterLinks(context);
+    const failed = new FailedSignals(this, context, monitors);
     const answer = (delivery: Delivery): void => this.#handleAtOwnNode(delivery);
-    const routes = new Routes(this, context, monitors);
-    const rpc = new ForwardedRpc({ cluster: this, context, routes, monitors, links, failed, answer });
+    const routes = new Routes(this, context);
+    const rpc = new ForwardedRpc({ cluster: this, context, routes, monitors, failed, answer });
     this.#monitors = monitors;
     this.#links = links;
     this.#failed = failed;
@@ -107,11 +108,13 @@ export class Router extends BridgedCluster implements SignalRouter {
     this.routes = routes;
     this.#resolver = new Resolver(this, routes, rpc, failed);
     this.#forwarder = new Forwarder({ context, failed, monitors, links, rpc });
+    const resolve = (delivery: Delivery): boolean => this.#resolve(delivery) === "found";
+    this.#lookups = new NameLookups({ routes, failed, forwarder: this.#forwarder, resolve });
   }
 
   /** The total size of the signals that are waiting for their receiver's node to connect. */
   get pendingBytes(): number {
-    return this.waitingBudget.bytes;
+    return this.limits.waiting.bytes;
   }
 
   /** Replaces the routes and applies the current policy and limits. Links, monitors and connections are kept. */
@@ -138,13 +141,21 @@ export class Router extends BridgedCluster implements SignalRouter {
     try {
       if (OPERATIONS_OF[signal.kind] === undefined) return this.#routeRecorded(source, signal);
       if (this.isRemote) this.announced.resolve(delivery);
-      const resolved = this.#resolver.resolve(delivery);
+      const { to } = signal;
+      const mayBeExported = to instanceof Atom && to !== BARRIER && delivery.mirrored === undefined;
+      if (mayBeExported && this.#lookups.holds(delivery, to)) return true;
+      const resolved = this.#resolve(delivery);
       if (resolved === "ours") return this.#routeToOwnNode(delivery);
-      if (resolved === "found" && this.witness?.(delivery) !== false) this.#forwarder.forward(delivery);
+      if (resolved === "found") this.#forwarder.forward(delivery);
     } catch (error) {
       this.#failed.denyAfter(error, delivery);
     }
     return true;
+  }
+
+  #resolve(delivery: Delivery): Resolved {
+    const resolved = this.#resolver.resolve(delivery);
+    return resolved === "found" && this.witness?.(delivery) === false ? "done" : resolved;
   }
 
   /**
@@ -170,7 +181,7 @@ export class Router extends BridgedCluster implements SignalRouter {
   #handleAtOwnNode(delivery: Delivery): void {
     const { source, signal, mirrored } = delivery;
     const node = (mirrored && this.mirrors.get(mirrored.name)) ?? this.node;
-    if (signal.missingBytes > 0) this.#failed.denyOversized(delivery);
+    if (signal.missingBytes > 0) this.#failed.dropIfOversized(delivery);
     else node.processes.signal(source, signal);
   }
 
@@ -186,16 +197,17 @@ export class Router extends BridgedCluster implements SignalRouter {
           this.#monitors.demonitor(source, referenceIn(signal)) || !(to instanceof Atom || this.#isOurs(to))
         );
       case SIGNAL.DOWN: {
-        const monitor = this.#monitors.take(source, signal);
-        if (monitor?.link !== undefined) this.#links.down(monitor.link, signal);
-        else if (monitor !== undefined) this.#monitors.down(monitor, signal);
-        else if (from === BARRIER) this.#context.states.get(source)?.barriers.down();
-        else if (this.#context.states.get(source)?.nameEnded(source, referenceIn(signal)) !== true)
-          return this.#endsOwnMonitor(source, signal) || !this.#isOurs(to);
+        if (this.#monitors.down(source, signal)) return true;
+        const state = stateOf(source);
+        if (from === BARRIER) state.barriers.down();
+        else if (!state.nameEnded(source, referenceIn(signal)))
+          return state.ownMonitors.handle(signal) || !this.#isOurs(to);
         return true;
       }
       case SIGNAL.SPAWN_REPLY:
-        return this.#rpc.reply(source, signal) || this.#endsOwnMonitor(source, signal) || !this.#isOurs(to);
+        return (
+          this.#rpc.reply(source, signal) || stateOf(source).ownMonitors.handle(signal) || !this.#isOurs(to)
+        );
       case SIGNAL.UNLINK:
         if (this.#isOurs(to)) return false;
         this.#links.unlink(source, signal);
@@ -208,10 +220,6 @@ export class Router extends BridgedCluster implements SignalRouter {
       default:
         return !this.#isOurs(to);
     }
-  }
-
-  #endsOwnMonitor(source: Connection, signal: Signal): boolean {
-    return this.#context.states.get(source)?.ownMonitors.handle(signal) === true;
   }
 
   #isOurs(to: Signal["to"]): boolean {
@@ -227,10 +235,10 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   up(connection: Connection): void {
     this.connected.version++;
-    const { states, clock } = this.#context;
     const budget = this.connected.budget(connection);
-    const state = new ConnectionState(connection, budget, clock, this.isRemote);
-    states.set(connection, state);
+    const state = new ConnectionState(connection, budget, this.#context.clock, this.isRemote);
+    connection.routerState = state;
+    this.limits.message.applyTo(connection);
     // There can be many mirrors, so each of them asks only when it needs the answer.
     if (connection.localName === this.self.text) void state.system.learn();
     this.health.up(connection);
@@ -238,15 +246,12 @@ export class Router extends BridgedCluster implements SignalRouter {
 
   down(connection: Connection): void {
     this.connected.version++;
-    const { states } = this.#context;
-    const state = states.get(connection);
-    if (state === undefined) return;
-    states.delete(connection);
+    const state = stateOf(connection);
     state.barriers.lost();
     state.ownMonitors.lost();
-    this.#links.lost(connection, state);
-    this.#monitors.lost(connection, state);
-    this.#rpc.lost(connection, state);
+    loseRelations(this.#context, connection);
+    this.#links.lost(connection);
+    this.#rpc.lost(connection);
     state.flowControl.writable();
     this.health.down(connection);
   }
@@ -258,25 +263,20 @@ export class Router extends BridgedCluster implements SignalRouter {
    */
   mirrorLost({ peer }: Connection, { cluster, node }: MirroredNode, word: number): void {
     const own = this.node.connection(peer);
-    const state = own && this.#context.states.get(own);
-    // If a monitor watches a name at another site, we do not know which node has the name. Assume that it is the
-    // mirrored node.
-    const isMirrored = (connection: Connection, process: Sender): boolean =>
-      connection.peer === node &&
-      (!cluster.isRemote || !(process instanceof Pid) || process.creation === word);
-    for (const exit of state?.queuedExits ?? []) exit.isAfterLoss ||= isMirrored(exit.source, exit.sender);
-    for (const monitor of state?.watching.values() ?? [])
-      if (isMirrored(monitor.target, monitor.to)) this.#monitors.end(monitor, NOCONNECTION);
-    for (const link of state?.links.values() ?? [])
-      if (
-        [link.first, link.second].some(
-          (end) => end.cluster === cluster && isMirrored(end.connection, end.own),
-        )
-      )
-        this.#links.break(link, NOCONNECTION);
+    if (own === undefined) return;
+    for (const relation of stateOf(own).relations.all()) {
+      const [, there] = relation.ends(own);
+      if (there.cluster !== cluster || there.connection?.peer !== node) continue;
+      // If a monitor watches a name at another site, we do not know which node has the name. Assume that it is the
+      // mirrored node.
+      if (cluster.isRemote && there.own instanceof Pid && there.own.creation !== word) continue;
+      if (relation.exit?.from === there.connection) relation.exit.loss ??= NOCONNECTION;
+      else if (!relation.isMonitor || relation.source === own)
+        breakRelation(this.#context, relation, NOCONNECTION);
+    }
   }
 
   writable(connection: Connection): void {
-    this.#context.states.get(connection)?.flowControl.writable();
+    stateOf(connection).flowControl.writable();
   }
 }

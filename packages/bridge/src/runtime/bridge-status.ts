@@ -12,13 +12,13 @@ import { type AdvisedDenial, advise } from "../policy/advise.ts";
 import type { RuleCount } from "../policy/policy.ts";
 import type { PoolStatus } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
+import type { LimitUsage } from "../router/limits/cluster-limits.ts";
 import type { Router } from "../router/router.ts";
 import type { RouteNameStatus, TargetStatus } from "../router/targets/route-status.ts";
 import type { Sites } from "../sites/sites.ts";
 import type { Tracer, TracingStatus } from "../tracing/tracer.ts";
 import type { DenialCount } from "../traffic/denials.ts";
 import { DURATION_BOUNDS, type TrafficStatus } from "../traffic/traffic.ts";
-import { type LimitUsage, limitUsage } from "./limit-usage.ts";
 import type { StateFile } from "./state-file.ts";
 
 /** A node that is connected to the bridge. */
@@ -48,7 +48,7 @@ export interface ClusterStatus {
   readonly undeliverable: number;
   /** How much of each limit is in use, from 0 to 1. */
   readonly limits: LimitUsage;
-  /** The number of signals that were denied because of a limit, by error code. */
+  /** The number of signals that were dropped at a limit, by error code. */
   readonly overLimit: Readonly<Record<string, number>>;
   /** The state of each discovery topology, with the nodes that it found. */
   readonly topologies: readonly TopologyStatus[];
@@ -82,9 +82,11 @@ export interface BridgeStatus {
   readonly rules: readonly RuleCount[];
   /** The number of denied signals. */
   readonly denied: number;
+  /** The number of signals that were dropped at a limit. Releases before 0.4.0 count them in `denied`. */
+  readonly dropped?: number;
   /** The number of signals that were forwarded only because the policy or a rule is in `log` mode. */
   readonly wouldBeDenied: number;
-  /** Denied signals by cluster, exported name and reason. */
+  /** Denied and dropped signals by cluster, exported name and reason. */
   readonly deniedBy: readonly DenialCount[];
   /** The recent distinct denials since the policy was loaded, newest first. */
   readonly denials: readonly AdvisedDenial[];
@@ -121,10 +123,10 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
   const { audit, policy, traffic } = context;
   const clusters = Object.keys(options.clusters).flatMap((id) => {
     const member = members.get(id);
-    return member === undefined ? [] : [clusterStatus(id, member, routers.get(id)!, context)];
+    return member === undefined ? [] : [clusterStatus(id, member, routers.get(id)!)];
   });
   let relations = 0;
-  for (const { load } of routers.values()) relations += load.relations;
+  for (const { limits } of routers.values()) relations += limits.relations.total;
   const denials = audit.denials.recent();
   return {
     clusters,
@@ -138,6 +140,7 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
     policyMode: options.policyMode ?? "enforce",
     rules: policy.counts(),
     denied: audit.total,
+    dropped: audit.dropped,
     wouldBeDenied: audit.noted,
     deniedBy: audit.denials.counts(),
     denials: denials.map((one) => {
@@ -152,14 +155,9 @@ export function bridgeStatus(parts: BridgeParts): BridgeStatus {
   };
 }
 
-function clusterStatus(
-  id: string,
-  member: Member,
-  router: Router,
-  { limits, clock }: RouterContext,
-): ClusterStatus {
+function clusterStatus(id: string, member: Member, router: Router): ClusterStatus {
   const { node } = member;
-  const { map, counters } = router;
+  const { map, counters, limits } = router;
   return {
     id,
     node: node.name,
@@ -179,8 +177,8 @@ function clusterStatus(
     identities: map.size,
     forwarded: counters.forwarded,
     undeliverable: counters.undeliverable,
-    limits: limitUsage(router, limits, clock.now()),
-    overLimit: Object.fromEntries(counters.overLimit),
+    limits: limits.usage(),
+    overLimit: Object.fromEntries(limits.dropped),
     topologies: member.topologies(),
   };
 }

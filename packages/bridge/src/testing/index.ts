@@ -84,11 +84,13 @@ export class TestClusters implements AsyncDisposable {
   }
 
   /**
-   * The denied signals in the log, each with `cluster`, `to`, `node`, `operation`, `target`, `rule` and `reason`.
+   * The signals in the log that were denied or dropped at a limit, each with `cluster`, `to`, `node`, `operation`, `target`, `rule` and `reason`.
    * Repeated denials are logged only once in 30 seconds, but `bridge.status()` counts all of them.
    */
   get denied(): readonly LogRecord["fields"][] {
-    return this.log.filter(({ message }) => message === "signal denied").map(({ fields }) => fields);
+    return this.log
+      .filter(({ message }) => message === "signal denied" || message === "signal dropped")
+      .map(({ fields }) => fields);
   }
 
   /** Finds a node by its short or full name, such as `shop1` or `shop1@shop`. */

@@ -15,7 +15,8 @@ import type { BridgedCluster } from "../router/cluster.ts";
 import type { CallObserver, RouterContext } from "../router/context.ts";
 import type { Delivery } from "../router/delivery.ts";
 import { callerMonitor } from "../router/relations/caller-monitor.ts";
-import type { ClusterMonitor } from "../router/relations/records.ts";
+import type { ClusterMonitor } from "../router/relations/relation.ts";
+import { stateOf } from "../router/state-of.ts";
 import {
   factsOf,
   functionOf,
@@ -101,7 +102,7 @@ export class Calls implements CallObserver {
     if (!isGroupMessage && mayBeRequest(delivery)) return this.#request(delivery, target);
     // Drop the token from the answer to an untracked call. The caller sent no token, so it must not get a token back.
     if (!hasToken || (to instanceof Reference && delivery.trace && isGenAnswer(signal))) return undefined;
-    return copyToken(this.#context(), delivery, target);
+    return copyToken(delivery, target);
   }
 
   failed(delivery: Delivery, outcome: Outcome, mfa = delivery.mfa): void {
@@ -149,7 +150,7 @@ export class Calls implements CallObserver {
     const ref = requestReference(delivery);
     const found = readLabel(signal);
     const isNotice = found?.spanId === SAMPLED_HERE.spanId;
-    const copy = isNotice ? undefined : copyToken(context, delivery, target);
+    const copy = isNotice ? undefined : copyToken(delivery, target);
     if (ref === undefined || !this.#canTrack(delivery.cluster, ref)) return copy;
     const label = isOn ? this.#counted(delivery, found) : undefined;
     const isSampled = hasToken ? isOn && this.#isSampled(delivery, label) : isDrawn;
@@ -213,7 +214,7 @@ export class Calls implements CallObserver {
   #answer(call: OpenCall, delivery: Delivery, target: Connection): TokenSource {
     const { cluster, signal } = delivery;
     // If the answer carries the caller's token, prefer that copy, because its serial has advanced.
-    const copy = call.hasCrossed ? copyToken(this.#context(), delivery, target) : undefined;
+    const copy = call.hasCrossed ? copyToken(delivery, target) : undefined;
     const answerer = signal.from instanceof Pid ? { cluster, pid: signal.from } : undefined;
     this.#end(call, "ok", sizeOf(signal), answerer);
     return copy !== undefined && call.token?.isContinuedBy(copy) ? copy : call.token;
@@ -226,13 +227,13 @@ export class Calls implements CallObserver {
 
   #add(delivery: Delivery, known: Pick<OpenCall, "ref" | "span" | "token" | "hasCrossed">): void {
     const { cluster, source, signal } = delivery;
-    const { states, clock } = this.#context();
+    const { clock } = this.#context();
     const isSpawn = signal.kind === SIGNAL.SPAWN_REQUEST;
     const call: OpenCall = { ...known, cluster, caller: signal.from as Pid, isSpawn, timer: undefined };
     const key = referenceNumbers(call.ref);
     this.#open.set(cluster, (this.#open.get(cluster) ?? new Map()).set(key, call));
     this.#count(call, 1);
-    if (isSpawn || states.get(source)?.watching.has(key)) return;
+    if (isSpawn || stateOf(source).relations.held.has(key)) return;
     if (this.#missing && referenceNumbers(this.#missing) === key) this.#end(call, "noproc");
     else call.timer = clock.after(UNMONITORED_MS, () => this.#end(call, "unanswered"));
   }

@@ -6,7 +6,7 @@ import type { Connection } from "@isthmus/core";
 import { type BodySource, SIGNAL, type Signal, TermBody } from "@isthmus/core/channel";
 import { atom, type Pid, TermReader, tuple } from "@isthmus/etf";
 import { TAG } from "../policy/canonical-term.ts";
-import { chargeNames, type RouterContext } from "../router/context.ts";
+import { chargeNames } from "../router/context.ts";
 import { ANY_TARGET, CopiedTerm } from "../router/copied-term.ts";
 import type { Delivery } from "../router/delivery.ts";
 import { unlessMalformed } from "./call-signals.ts";
@@ -78,14 +78,10 @@ export function labelToken(
 }
 
 /** Translates a signal's token for the receiver. Returns undefined unless a rule allows tokens to cross. */
-export function copyToken(
-  context: RouterContext,
-  delivery: Delivery,
-  target: Connection,
-): CopiedTerm | undefined {
+export function copyToken(delivery: Delivery, target: Connection): CopiedTerm | undefined {
   const { source, signal, direction, trace } = delivery;
   if (!trace || signal.tokenEnd === 0 || !(signal.smallLabel || target.signals.traceLabels)) return undefined;
-  const decodes = chargeNames(context, direction, source, target);
+  const decodes = chargeNames(direction, source, target);
   // A signal with spawn options needs a separate copier for its token, because the options already use the shared
   // copier.
   const copy = signal.optionsEnd > 0 ? new CopiedTerm(direction.translator) : direction.token;

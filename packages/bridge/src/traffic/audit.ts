@@ -18,6 +18,8 @@ const MAX_KINDS = 1000;
 
 const OUTCOMES = {
   denied: { level: "warn", message: "signal denied" },
+  /** Used for an allowed signal that exceeds one of the bridge's limits. */
+  dropped: { level: "warn", message: "signal dropped" },
   /** Used with `policy_mode: log`, or for a `deny` rule with `mode: log`. */
   noted: { level: "warn", message: "signal would be denied" },
   /** Used for a rule with `audit: true`. */
@@ -38,6 +40,8 @@ interface Window {
 export class AuditLog {
   /** Number of denied signals. */
   total = 0;
+  /** Number of signals that were dropped at a limit. */
+  dropped = 0;
   /** Number of signals that crossed only because of `policy_mode: log`, or of a rule with `mode: log`. */
   noted = 0;
   /** True with `policy_mode: log`, in which denials are logged but not enforced. */
@@ -126,6 +130,13 @@ export class AuditLog {
     return verdict;
   }
 
+  /** Logs a signal that was dropped at a limit. `isthmus_denied_total` counts it too, with `why` as its reason. */
+  drop(record: AuditRecord, name: string | undefined, why: string): void {
+    this.dropped++;
+    this.denials.count(record, why, name);
+    this.#log("dropped", record);
+  }
+
   /** Writes the counts that are still pending. */
   close(): void {
     this.#endWindows(Number.POSITIVE_INFINITY);
@@ -167,7 +178,7 @@ export class AuditLog {
 
   #write({ outcome, record, repeated }: Window): void {
     const { level, message } = OUTCOMES[outcome];
-    const total = outcome === "noted" ? this.noted : this.total;
+    const total = outcome === "noted" || outcome === "dropped" ? this[outcome] : this.total;
     // The operator has asked for a record of the allowed signals, so none of its lines may be omitted.
     const logger = outcome === "allowed" ? this.#unlimited : this.logger;
     logger[level]({ ...record, ...(repeated > 0 && { repeated }), total }, message);

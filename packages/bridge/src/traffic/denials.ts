@@ -35,13 +35,16 @@ export class Denials {
    * Counts a denial and adds it to the list of recent denials.
    * @param why the metrics label for the reason
    */
-  add(record: AuditRecord, why: string, name = "(other)"): void {
-    const { cluster } = record;
+  add(record: AuditRecord, why: string, name?: string): void {
+    this.count(record, why, name);
+    this.remember(record);
+  }
+
+  count({ cluster }: AuditRecord, why: string, name = "(other)"): void {
     const label = JSON.stringify([cluster, name, why]);
     const total = this.#counts.get(label) ?? { cluster, name, reason: why, count: 0 };
     this.#counts.set(label, total);
     total.count++;
-    this.remember(record);
   }
 
   remember(record: AuditRecord & Pick<Denial, "forwarded">): void {

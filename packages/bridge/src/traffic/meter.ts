@@ -13,7 +13,7 @@ import type { Clock } from "@isthmus/wire";
 import { OPERATION } from "../policy/operation.ts";
 import type { Delivery } from "../router/delivery.ts";
 import { callerMonitor } from "../router/relations/caller-monitor.ts";
-import type { ClusterMonitor } from "../router/relations/records.ts";
+import type { ClusterMonitor } from "../router/relations/relation.ts";
 import { outcomeOfDown, requestReference, sizeOf } from "../tracing/call-signals.ts";
 import { readBody, Taps } from "./tap.ts";
 import { type NodeTraffic, Traffic, type TrafficStatus, UNNAMED, type UnnamedTraffic } from "./traffic.ts";

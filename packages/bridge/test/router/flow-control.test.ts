@@ -52,7 +52,7 @@ function sender() {
   const resume = (): void => {
     state.isPaused = false;
   };
-  return { state, source: { pause, resume } as unknown as Connection };
+  return { state, source: { pause, resume, routerState: { receivers: 0 } } as unknown as Connection };
 }
 
 type Sender = ReturnType<typeof sender>;

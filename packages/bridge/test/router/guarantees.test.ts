@@ -72,13 +72,25 @@ describe.each([1024, 65_536])("with max_message_bytes at %i, which is less than 
     },
   );
 
-  it("a larger exit reason is refused", async () => {
+  it("a larger exit reason or result is dropped at the limit", async () => {
     await using two = await startTwoClusters({ limits: { maxMessageBytes: limit } });
     const { near, far, farHere } = await pair(two);
     const fired = down(near, farHere);
     await two.settled();
     far.exit(tuple(atom("shutdown"), Buffer.alloc(limit + 500)));
-    expect((await fired).reason).toBe(atom("refused"));
+    expect((await fired).reason).toBe(SYSTEM_LIMIT);
+    const { denied, dropped, clusters } = two.clusters.bridge.status();
+    expect([denied, dropped, clusters[1]!.overLimit]).toEqual([0, 1, { MESSAGE_LIMIT: 1 }]);
+    expect(two.clusters.log.at(-1)).toMatchObject({ message: "signal dropped" });
+  });
+
+  it("a reload raises the limit of the connections that are open", async () => {
+    await using two = await startTwoClusters({ limits: { maxMessageBytes: limit } });
+    const request = Buffer.alloc(500_000);
+    expect(await failure(two.shop1.call(ORDERS, request))).toBe(SYSTEM_LIMIT);
+    const { bridge } = two.clusters;
+    await bridge.reload({ routes: bridge.status().routes, limits: { maxMessageBytes: 1_000_000 } });
+    await expect(two.shop1.call(ORDERS, request)).resolves.toBeDefined();
   });
 });
 

@@ -322,7 +322,7 @@ it("a link counts once, and only for the node that has made it", async () => {
   const { near, nearThere } = await pair(two);
   for (let i = 0; i < 3; i++) near.link((await pair(two)).farHere);
   await two.settled();
-  expect(two.clusters.bridge.status().clusters[0]!.limits.relations).toBe(3 / 16);
+  expect(two.clusters.bridge.status().clusters[0]!.limits.relations).toBe(3 / 4);
   const watcher = two.billing1.spawn();
   for (let i = 0; i < 4; i++) watcher.monitor(nearThere);
   await expect.poll(() => two.relations).toBe(3 + 4);

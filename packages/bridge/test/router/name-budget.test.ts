@@ -1,15 +1,19 @@
 import { atom } from "@isthmus/etf";
 import { expect, it } from "vitest";
-import { MAX_NAMES, NameBudget } from "../../src/router/name-budget.ts";
+import { MAX_NAMES, NameBudget } from "../../src/router/limits/name-budget.ts";
 
 /** Counts how many new atoms one connection may send. */
 function atomsFrom(isRemote: boolean): number {
   const budget = new NameBudget();
+  const cluster = { id: "shop", isRemote, connected: new Set([atom("shop1@shop")]) };
   for (let i = 0; ; i++)
     try {
-      budget.charge({ id: "shop", isRemote }, atom("shop1@shop"), atom(`counted_${i}`));
+      budget.charge(cluster, atom("shop1@shop"), atom(`counted_${i}`));
     } catch (error) {
       expect(error).toMatchObject({ code: "NAME_LIMIT" });
+      expect(budget.usage()).toEqual([1, 0]);
+      cluster.connected.clear();
+      expect(budget.usage()).toEqual([i / MAX_NAMES[0], 0]);
       return i;
     }
 }

@@ -81,11 +81,12 @@ it("a name that matches a pattern is found by its first call", async () => {
   await using two = await startTwoClusters({ routes: [route] });
   two.orders.exit();
   here(two, "billing2");
-  expect(await failure(two.shop1.call(ORDERS, 1))).toBe(atom("noproc"));
-  await expect.poll(() => two.shop1.call(ORDERS, 1).catch(() => 0)).toBe(atom("billing2"));
+  expect(await two.shop1.call(ORDERS, 1)).toBe(atom("billing2"));
   expect(names(two)).toEqual([]);
-  // After a reload, the name is no longer tracked.
   const { bridge } = two.clusters;
+  await bridge.reload({ routes: [route] });
+  expect(await two.shop1.call(ORDERS, 1)).toBe(atom("billing2"));
+  // Without its route, the name is no longer tracked.
   await bridge.reload({ routes: [] });
   expect(bridge.router("billing").health.names.size).toBe(0);
 });

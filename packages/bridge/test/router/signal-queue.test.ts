@@ -3,16 +3,23 @@ import { atom, Pid } from "@isthmus/etf";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
 import { SignalQueues } from "../../src/router/flow/signal-queue.ts";
-import { WaitingBudget } from "../../src/router/flow/waiting-budget.ts";
+import { WaitingBudget } from "../../src/router/limits/waiting-budget.ts";
 
 const [SHOP, BILLING] = [atom("shop1@h"), atom("billing1@h")];
 
 function start(peerIsBridge: boolean) {
+  const waitingBudget = new WaitingBudget();
+  waitingBudget.configure(DEFAULT_BRIDGE_LIMITS);
   const queues = new SignalQueues({
     fragments: new FragmentRoom(1_000_000),
-    waitingBudget: new WaitingBudget({ limits: DEFAULT_BRIDGE_LIMITS }),
+    waitingBudget,
   });
-  const [previous, current] = [7, 8].map((peerCreation) => ({ peer: SHOP, peerCreation, peerIsBridge }));
+  const [previous, current] = [7, 8].map((peerCreation) => ({
+    peer: SHOP,
+    peerCreation,
+    peerIsBridge,
+    routerState: { queuedBytes: 0 },
+  }));
   const sent: string[] = [];
   const task = (name: string, source, id: number) => ({
     source,

@@ -1,13 +1,14 @@
 import type { Connection } from "@isthmus/core";
 import { expect, it } from "vitest";
 import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
-import { WaitingBudget } from "../../src/router/flow/waiting-budget.ts";
+import { WaitingBudget } from "../../src/router/limits/waiting-budget.ts";
 
 const LIMIT = 2_000_000;
 const node = () => ({}) as Connection;
 
 function start() {
-  const room = new WaitingBudget({ limits: { ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT } });
+  const room = new WaitingBudget();
+  room.configure({ ...DEFAULT_BRIDGE_LIMITS, maxWaitingBytes: LIMIT });
   const taken: (() => void)[] = [];
   /** @returns false if the message may not be queued */
   const send = (source: Connection, bytes: number): boolean =>
@@ -20,6 +21,7 @@ it("leaves space for other nodes, however much one node sends", () => {
   const [first, second, third] = [node(), node(), node()];
   while (send(first, 1000));
   expect(room.bytes).toBeGreaterThan(LIMIT / 2);
+  expect(room.usage).toBeGreaterThan(0.99);
   while (send(second, 1000));
   expect(send(third, 1000)).toBe(true);
   expect(room.bytes).toBeLessThan(LIMIT);

@@ -186,10 +186,10 @@ interface Sequence {
  * term format's documentation.
  */
 export class Fragments {
-  readonly #limits: FragmentLimits;
+  #limits: FragmentLimits;
   /** The shared memory budget. Undefined if there is none, or after the connection has closed. */
   #room: FragmentRoom | undefined;
-  readonly #maxMessageBytes: number | undefined;
+  #maxMessageBytes: number | undefined;
   /** The incomplete messages, keyed by {@link keyOf}. */
   #open = new Map<string, Sequence>();
   #held = 0;
@@ -226,6 +226,12 @@ export class Fragments {
       else return false;
       return true;
     };
+  }
+
+  /** Changes the size above which a message is skipped, and with it `maxFragmentBytes`. */
+  limitMessages(maxBytes: number): void {
+    this.#limits = { ...this.#limits, maxFragmentBytes: maxBytes };
+    this.#maxMessageBytes = maxBytes;
   }
 
   /** The memory that this connection's incomplete messages use, in bytes. */

@@ -131,6 +131,11 @@ export class FrameReader {
     return signal;
   }
 
+  /** See {@link Fragments.limitMessages}. */
+  limitMessages(maxBytes: number): void {
+    this.#fragments.limitMessages(maxBytes);
+  }
+
   /** The memory that incomplete fragmented messages use, in bytes. */
   get held(): number {
     return this.#fragments.held;

@@ -100,6 +100,8 @@ export class Connection {
   readonly flags: bigint;
   /** Which terms the peer can decode. `targetOf` in `@isthmus/core/channel` caches its result here. */
   target: TermTarget | undefined;
+  /** Whatever the node's `SignalRouter` keeps for this connection. */
+  routerState: unknown;
   /** Whether the peer is a hidden node. */
   readonly hidden: boolean;
   /** Whether the peer is a bridge. Unlike other nodes, a bridge uses many different creations in its pids. */
@@ -179,6 +181,11 @@ export class Connection {
    */
   receive(bytes: Buffer): boolean {
     return this.closeReason !== undefined || this.#incoming.receiveShared(bytes);
+  }
+
+  /** Changes `maxFrameBytes` and `maxFragmentBytes` of a connection that skips oversized messages. */
+  limitMessages(maxBytes: number): void {
+    this.#incoming.limitMessages(maxBytes);
   }
 
   /** The number of bytes waiting to be sent. */

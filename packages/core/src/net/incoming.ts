@@ -59,6 +59,11 @@ export class Incoming {
     return this.#pauses === 0 && this.#parts.connection.closeReason === undefined;
   }
 
+  limitMessages(maxBytes: number): void {
+    this.#splitter.maxFrameBytes = maxBytes;
+    this.#reader.limitMessages(maxBytes);
+  }
+
   /** Starts reading. `rest` holds the bytes that arrived after the last handshake message. */
   start(rest: Buffer): void {
     const { stream } = this.#parts;

@@ -102,6 +102,7 @@ function describeTraffic(bridge: BridgeStatus): string[] {
       lines.push(`  route       ${one.from} -> ${one.to} ${one.name}: ${placesOf(one)}`);
   lines.push(`  open        ${relations} (links, monitors and requests)`);
   const trial = policyMode === "log" ? `, ${wouldBeDenied} more forwarded by policy_mode: log` : "";
+  if (bridge.dropped) lines.push(`  dropped     ${bridge.dropped} (over a limit)`);
   lines.push(`  denied      ${denied}${trial}`);
   for (const { rule, mode, allowed, denied: count } of rules)
     lines.push(

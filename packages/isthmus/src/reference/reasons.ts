@@ -26,7 +26,12 @@ export const REASONS = {
   },
   system_limit: {
     meaning: "The signal exceeds one of the bridge's limits.",
-    cure: "Look for `signal denied` in the bridge's log. Its `reason` or `rule` says which limit was reached.",
+    cure: "Look for `signal dropped` in the bridge's log, whose `reason` says which limit was reached. A rule's `rate` or `max_bytes` is logged as `signal denied`.",
+  },
+  refused: {
+    meaning:
+      "The call has run, but the policy denied its reply or the process's exit reason, for example because it contains a fun.",
+    cure: "Look for `signal denied` with the operation `reply` in the bridge's log. Its `reason` says which rule would allow it.",
   },
   "Invalid challenge reply": {
     meaning: "The two nodes have different cookies. Isthmus reports this as `HANDSHAKE_COOKIE_REJECTED`.",

@@ -4,6 +4,7 @@ import { SIZES } from "@isthmus/core/internal";
 import type { Direction } from "../cluster.ts";
 import { chargeNames, type RouterContext } from "../context.ts";
 import { CopiedTerm } from "../copied-term.ts";
+import { stateOf } from "../state-of.ts";
 import { waitForBacklog } from "./notices.ts";
 import type { Progress } from "./signal-queue.ts";
 
@@ -30,14 +31,14 @@ export function copyBody(context: RouterContext, copying: Copying, target: Conne
   const body = copying.partial ?? direction.body;
   // Call this even if the body is empty. A spawn request also has a group leader's pid, which counts against the
   // sender's budget when it is translated.
-  const decodes = chargeNames(context, direction, source, target);
+  const decodes = chargeNames(direction, source, target);
   let isDone = true;
   copying.body = body;
   translator.unsettled = undefined;
   if (size > SIZES.largeTermBytes) {
     if (copying.partial === undefined) body.clear();
-    const flowControl = context.states.get(target)?.flowControl;
-    if (flowControl?.delays(Math.max(size, body.out.length)) === true) return waitForBacklog(context);
+    const flowControl = stateOf(target).flowControl;
+    if (flowControl.delays(Math.max(size, body.out.length))) return waitForBacklog(context);
     isDone = runSlice((units) => body.advance(signal, decodes, units));
   } else if (size > 0) body.copy(signal, signal.bodyStart, signal.bodyEnd, decodes);
   const until = translator.unsettled;

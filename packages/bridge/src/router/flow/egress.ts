@@ -3,8 +3,9 @@
 import type { Connection, HiddenNode } from "@isthmus/core";
 import { Pid } from "@isthmus/etf";
 import type { RemoteNode } from "../../identity/creation-map.ts";
-import type { Direction } from "../cluster.ts";
+import type { BridgedCluster, Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
+import { stateOf } from "../state-of.ts";
 import { atMost } from "./at-most.ts";
 import type { FlowControl } from "./flow-control.ts";
 import type { Confirmation, Sender } from "./signal-queue.ts";
@@ -51,16 +52,15 @@ export interface Hop {
  * signals to wait for.
  * @returns undefined if there is nothing to wait for
  */
-export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Confirmation | undefined {
+export function confirmEarlier({ clock }: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;
   const own = direction.to.node.connection(target.peer);
   let asked: { readonly answer: Promise<void>; readonly flowControl: FlowControl }[] | undefined;
   for (const mirror of mirrorsOf(hop)) {
     const connection = mirror.connection(target.peer);
-    const unconfirmed = connection && states.get(connection)?.unconfirmed;
     const other = connection === target ? own : connection;
-    const state = other && states.get(other);
-    if (unconfirmed === undefined || other === undefined || state === undefined) continue;
+    if (connection === undefined || other === undefined) continue;
+    const [{ unconfirmed }, state] = [stateOf(connection), stateOf(other)];
     const senders = other === own ? unconfirmed.onBridge : unconfirmed.onMirror;
     const answer = senders.confirm(sender, other, state.barriers);
     if (answer !== undefined) asked = [...(asked ?? []), { answer, flowControl: state.flowControl }];
@@ -82,12 +82,24 @@ export function confirmEarlier({ states, clock }: RouterContext, hop: Hop): Conf
 }
 
 /** Records that the signal has been written. */
-export function markWritten({ states }: RouterContext, hop: Hop): void {
+export function markWritten(hop: Hop): void {
   const { sender, target } = hop;
   for (const mirror of mirrorsOf(hop)) {
     const connection = mirror.connection(target.peer);
-    const unconfirmed = connection && states.get(connection)?.unconfirmed;
-    (connection === target ? unconfirmed?.onMirror : unconfirmed?.onBridge)?.add(sender);
+    if (connection !== undefined)
+      stateOf(connection).unconfirmed[connection === target ? "onMirror" : "onBridge"].add(sender);
+  }
+}
+
+/**
+ * Keeps the signals of every mirror from overtaking what was just written to a node. After the DOWN for an exported
+ * name, the caller's next answer may come from any node.
+ */
+export function markForAllMirrors({ self, mirrors }: BridgedCluster, { localName, peer }: Connection): void {
+  if (localName !== self.text) return;
+  for (const mirror of mirrors.values()) {
+    const connection = mirror.connection(peer);
+    if (connection !== undefined) stateOf(connection).unconfirmed.onBridge.add(undefined);
   }
 }
 

@@ -3,13 +3,10 @@ import type { Clock, Timer } from "@isthmus/wire";
 import { MAX_BACKLOG_BYTES } from "../../plan/options.ts";
 import { OPERATION } from "../../policy/operation.ts";
 import type { Delivery } from "../delivery.ts";
-import { required } from "../required.ts";
+import { stateOf } from "../state-of.ts";
 import type { Barriers } from "./barriers.ts";
+import { THRESHOLDS } from "./thresholds.ts";
 
-/** After this much traffic, a barrier is sent to measure the queueing delay. */
-const BARRIER_BYTES = 64 * 1024;
-/** A connection that has recently sent fewer bytes than this does not count as flooding. */
-const FLOOD_BYTES = 64 * 1024;
 /** The fixed cost of handling one signal, expressed in bytes. It is added to the signal's size. */
 const SIGNAL_BYTES = 100;
 /** How much longer than the usual round trip a barrier may take before the node counts as slow. */
@@ -26,23 +23,16 @@ const PAUSE_MS = 50;
  * event loop has written anything, and the node would seem to have stopped reading.
  */
 const TIMERS = 5;
-/** Node.js reads this much from a connection at a time, or more if that is needed to complete a message. */
-const CHUNK_BYTES = 64 * 1024;
 /**
- * A node is making progress if it reads `readBytes` within `window` periods of `PAUSE_MS`. After `maxIdle` periods
+ * A node is making progress if it reads the threshold `readBytes` within `window` periods of `PAUSE_MS`. After `maxIdle` periods
  * without progress, senders are no longer paused for that node.
  */
-const NODE = { readBytes: 1024 * 1024, window: 1, maxIdle: 2 };
+const NODE = { readBytes: "nodeReadBytes", window: 1, maxIdle: 2 } as const;
 /**
  * The same thresholds for a trunk to another site. They are more lenient, because a trunk is slower and may have to
  * reconnect.
  */
-const SITE = { readBytes: 512 * 1024, window: 10, maxIdle: 10 };
-
-/** For each sending connection, the number of nodes that it has recently sent to. */
-const receivers = new WeakMap<Connection, number>();
-const countReceiver = (source: Connection, change: 1 | -1): void =>
-  void receivers.set(source, (receivers.get(source) ?? 0) + change);
+const SITE = { readBytes: "siteReadBytes", window: 10, maxIdle: 10 } as const;
 
 /**
  * Applies backpressure to the connections that send to one node.
@@ -59,7 +49,7 @@ export class FlowControl {
   readonly #connection: Connection;
   readonly #barriers: Barriers;
   readonly #clock: Clock;
-  readonly #minimum: typeof NODE;
+  readonly #minimum: typeof NODE | typeof SITE;
   /** The cost of recent signals for each sending connection. `#bytes` is the total. */
   readonly #bySource = new Map<Connection, number>();
   #bytes = 0;
@@ -104,12 +94,12 @@ export class FlowControl {
     const { source } = delivery;
     const cost = Math.max(0, size) + SIGNAL_BYTES;
     const before = this.#bySource.get(source);
-    if (before === undefined) countReceiver(source, 1);
+    if (before === undefined) stateOf(source).receivers++;
     const own = (before ?? 0) + cost;
     this.#bySource.set(source, own);
     this.#bytes += cost;
     this.#unmeasured += cost;
-    if (this.#unmeasured > BARRIER_BYTES) this.#measure();
+    if (this.#unmeasured > THRESHOLDS.barrierBytes) this.#measure();
     if ((this.#isLate || this.#connection.blocked) && !this.#paused.has(source))
       this.#pause(delivery, size, own);
   }
@@ -120,7 +110,7 @@ export class FlowControl {
    */
   delays(size: number): boolean {
     const { backlog } = this.#connection;
-    return backlog > NODE.readBytes && backlog + size > MAX_BACKLOG_BYTES && this.#isReading();
+    return backlog > THRESHOLDS.nodeReadBytes && backlog + size > MAX_BACKLOG_BYTES && this.#isReading();
   }
 
   /** Whether data is waiting for the node, and the node is reading it. */
@@ -136,7 +126,7 @@ export class FlowControl {
     this.#paused.clear();
     for (const source of sources) source.resume();
     if (this.#connection.closeReason === undefined) return;
-    for (const source of this.#bySource.keys()) countReceiver(source, -1);
+    for (const source of this.#bySource.keys()) stateOf(source).receivers--;
     this.#bySource.clear();
   }
 
@@ -149,14 +139,14 @@ export class FlowControl {
     const senders = this.#bySource.size;
     // A sender is flooding if it sends at least half as much as the average sender. The threshold is below the average
     // so that, when several senders are about equally heavy, all of them count as flooding.
-    const isFlood = own > FLOOD_BYTES && own * senders * 2 >= this.#bytes;
+    const isFlood = own > THRESHOLDS.floodBytes && own * senders * 2 >= this.#bytes;
     const isBehind = blocked || (senders > 1 && !isRemote);
     // The sender is probably a server if it has more receivers than the receiving node has senders. A server must not
     // be paused just because one of its clients is slow.
-    const isServer = required(receivers.get(source), "the sender's receiver count") > senders;
+    const isServer = stateOf(source).receivers > senders;
     const waits = isFlood && isBehind && !isServer && this.#isReading();
     if (!isOwn && !waits) return;
-    this.#paused.set(source, isOwn ? Number.POSITIVE_INFINITY : Math.max(size, CHUNK_BYTES));
+    this.#paused.set(source, isOwn ? Number.POSITIVE_INFINITY : Math.max(size, THRESHOLDS.chunkBytes));
     source.pause(!isRemote); // a site's connection carries the signals of many nodes
   }
 
@@ -171,7 +161,7 @@ export class FlowControl {
       this.#timer = undefined;
       const taken = this.#connection.sent - sent;
       this.#taken += taken;
-      this.#idle = this.#taken >= readBytes ? 0 : this.#idle + 1;
+      this.#idle = this.#taken >= THRESHOLDS[readBytes] ? 0 : this.#idle + 1;
       if (this.#idle % window === 0) this.#taken = 0;
       this.#forget();
       this.#resume(this.#idle < maxIdle ? taken / 2 : Number.MAX_VALUE);
@@ -210,7 +200,7 @@ export class FlowControl {
         this.#bySource.set(source, Math.floor(bytes / 2));
       else {
         this.#bySource.delete(source);
-        countReceiver(source, -1);
+        stateOf(source).receivers--;
       }
     }
   }

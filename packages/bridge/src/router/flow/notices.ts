@@ -5,6 +5,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Direction } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
+import { stateOf } from "../state-of.ts";
 import { confirmEarlier, type Hop, markWritten } from "./egress.ts";
 import type { Confirmation, Progress, Task } from "./signal-queue.ts";
 
@@ -21,6 +22,7 @@ export function isClear({ queues, to }: Direction): boolean {
 /**
  * Calls `write` after all of the sender's earlier signals to the same node, unless the receiver's connection has closed
  * in the meantime.
+ * @param onDone called in both cases
  * @returns whether this completed immediately
  */
 export function notify(
@@ -28,19 +30,28 @@ export function notify(
   hop: Hop,
   write: (() => void) | (() => Progress),
   bytes = 0,
+  onDone?: () => void,
 ): boolean {
   const { direction, source, sender, target } = hop;
   let confirmation: Confirmation | undefined;
   let hasAsked = false;
-  const step = (): Progress => {
-    if (target.closeReason !== undefined) return true;
+  const tryToWrite = (): Progress => {
     const settling = direction.from.settling ?? direction.translator.settling(source, sender);
     if (settling !== undefined) return { reason: "connection", until: settling };
     const hasMirrors = direction.to.mirrors.size > 0;
     if (hasMirrors && !hasAsked) confirmation = confirmEarlier(context, hop);
     hasAsked = true;
     const progress = confirmation?.() ?? write() ?? true;
-    if (progress === true && hasMirrors) markWritten(context, hop);
+    if (progress === true && hasMirrors) markWritten(hop);
+    return progress;
+  };
+  const step = (): Progress => {
+    let progress: Progress = true;
+    try {
+      if (target.closeReason === undefined) progress = tryToWrite();
+    } finally {
+      if (progress === true) onDone?.();
+    }
     return progress;
   };
   return direction.queues.post(target.peer, { source, sender, bytes, step });
@@ -81,8 +92,7 @@ export function endAll<T>(
       sender: undefined,
       bytes: 0,
       step: () => {
-        if (target.blocked)
-          return waitForBacklog(context, context.states.get(target)?.flowControl.isDraining === true);
+        if (target.blocked) return waitForBacklog(context, stateOf(target).flowControl.isDraining);
         const next = start + RELATIONS_PER_STEP;
         for (const relation of left.slice(start, next)) end(relation);
         if (next < left.length) direction.queues.post(target.peer, slice(next));

@@ -4,6 +4,8 @@
 //
 //   a connection     the receiver's node is being dialed, or a mirror is starting
 //   a confirmation   the sender's earlier signals took another connection to the same node (`unconfirmed.ts`)
+//   a lookup         the bridge is asking which nodes have a name (`../name-lookups.ts`)
+//   a DOWN           a reply must not overtake a DOWN that waits in another queue (`../relations/monitors.ts`)
 //   backlog space    the receiver's node is reading, but has a large backlog
 //   the event loop   a large message is copied in slices, and so is a message to the members of a group
 //
@@ -20,18 +22,18 @@
 //
 // Memory is bounded in two ways. While a queue makes progress, a sender with too much data in it is paused
 // (backpressure). While a queue is stalled, senders are not paused, because the pause could last for seconds and block
-// their other traffic. Instead, new signals are dropped once too much data is waiting (`waiting-budget.ts`).
+// their other traffic. Instead, new signals are dropped once too much data is waiting (`../limits/waiting-budget.ts`).
 
 import type { Connection } from "@isthmus/core";
 import { addJob, type FragmentRoom, SenderQueues, type Signal } from "@isthmus/core/channel";
 import { SIZES } from "@isthmus/core/internal";
 import { type Atom, Pid } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
+import type { WaitingBudget } from "../limits/waiting-budget.ts";
+import { stateOf } from "../state-of.ts";
 import { BARRIER } from "./barriers.ts";
-import type { WaitingBudget } from "./waiting-budget.ts";
+import { THRESHOLDS } from "./thresholds.ts";
 
-/** A connection is paused while it has more than this many bytes in queues that are making progress. */
-const BACKPRESSURE_BYTES = 32 * 1024 * 1024;
 /** The memory that a task needs besides its signal. */
 export const TASK_BYTES = 500;
 
@@ -86,8 +88,6 @@ interface Entry {
   busyBytes: number;
   readonly release: () => void;
 }
-
-const queuedBytes = new WeakMap<Connection, number>();
 
 /** Returns a `Wait` until the receiver has confirmed the sender's earlier signals, and undefined after that. */
 export type Confirmation = () => Wait | undefined;
@@ -171,18 +171,22 @@ export class SignalQueue {
    * Counts a task's memory against the limits.
    * @returns a function that releases the memory again
    */
-  #count({ source, bytes, backpressureBytes = BACKPRESSURE_BYTES }: Task, isStalled: boolean): () => void {
+  #count(
+    { source, bytes, backpressureBytes = THRESHOLDS.queuedBytes }: Task,
+    isStalled: boolean,
+  ): () => void {
     const size = bytes + TASK_BYTES;
     if (isStalled) return this.#limits.waitingBudget.take(source, size);
-    const before = queuedBytes.get(source) ?? 0;
-    queuedBytes.set(source, before + size);
+    const state = stateOf(source);
+    const before = state.queuedBytes;
+    state.queuedBytes += size;
     if (before > backpressureBytes && !this.#paused.has(source)) {
       this.#paused.add(source);
       source.pause();
     }
     this.#counted.set(source, (this.#counted.get(source) ?? 0) + 1);
     return () => {
-      queuedBytes.set(source, (queuedBytes.get(source) ?? 0) - size);
+      state.queuedBytes -= size;
       const left = (this.#counted.get(source) ?? 0) - 1;
       if (left > 0) this.#counted.set(source, left);
       else if (this.#counted.delete(source) && this.#paused.delete(source)) source.resume();

@@ -1,5 +1,5 @@
 import type { Signal } from "@isthmus/core/channel";
-import { atom, ImproperList, Pid, Reference, type Term, TermMap, TermReader, Tuple } from "@isthmus/etf";
+import { atom, ImproperList, Pid, Reference, type Term, TermMap, TermReader } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
 import { TAG } from "../../policy/canonical-term.ts";
 import { OPERATION } from "../../policy/operation.ts";
@@ -8,6 +8,8 @@ import { OWN_TERMS } from "../own-terms.ts";
 const IO_REQUEST = atom("io_request");
 const LOG = atom("log");
 const GROUP_LEADER = atom("gl");
+/** The first bytes of the terms that can be large: tuples, lists, maps, funs and binaries. */
+const CONTAINERS = new Set<number | undefined>([TAG.TUPLE, 105, TAG.STRING, TAG.LIST, 116, TAG.FUN, 109]);
 /**
  * This reader is reused because it can be on the hot path. For a while after a node's monitor has ended with `noproc`,
  * every request from that node is parsed here (see `missing-processes.ts`).
@@ -20,15 +22,28 @@ const headReader = new TermReader({ maxElements: 16, maxDepth: 4 });
  */
 export function callerMonitor(signal: Signal, operation: number): Reference | undefined {
   if (operation === OPERATION.REPLY && signal.to instanceof Reference) return signal.to;
+  // Each term's first byte is checked before the term is read. Reading a large term would throw, which is slow.
   return readTuple(signal, headReader, (reader, size) => {
-    if (operation === OPERATION.REPLY) return size === 2 ? referenceOf(reader.term()) : undefined;
+    if (operation === OPERATION.REPLY) return size === 2 ? readTag(reader) : undefined;
     // {'$gen_call', {Pid, Tag}, Request}, {io_request, Pid, Reference, Request}
-    if (size < 3) return undefined;
-    const label = reader.term();
-    const from = reader.term();
-    if (label === IO_REQUEST) return referenceOf(reader.term());
-    return from instanceof Tuple ? referenceOf(from.elements[1]) : undefined;
+    if (size < 3 || CONTAINERS.has(nextByte(reader))) return undefined;
+    if (reader.term() !== IO_REQUEST && (nextByte(reader) !== TAG.TUPLE || reader.tupleHeader() !== 2))
+      return undefined;
+    if (CONTAINERS.has(nextByte(reader))) return undefined;
+    reader.skip();
+    return readTag(reader);
   });
+}
+
+function nextByte({ bytes, offset }: TermReader): number | undefined {
+  return bytes[offset];
+}
+
+/** Reads `Ref` or `[alias|Ref]`. */
+function readTag(reader: TermReader): Reference | undefined {
+  const { bytes, offset, end } = reader;
+  const isPair = bytes[offset] === TAG.LIST && offset + 5 < end && bytes.readUInt32BE(offset + 1) === 1;
+  return CONTAINERS.has(bytes[isPair ? offset + 5 : offset]) ? undefined : referenceOf(reader.term());
 }
 
 /** The group leader in a log event: `{log, Level, Report, Meta}` or `{log, Level, Format, Args, Meta}`. */

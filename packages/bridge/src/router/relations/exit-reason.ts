@@ -1,17 +1,19 @@
-import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
+import { type BodySource, type Signal, TermBody, type TokenSource } from "@isthmus/core/channel";
+import { atom } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
-import { bridgeError } from "../../errors.ts";
 import { keepKindOfCrash } from "../../policy/crash-reason.ts";
 import { OPERATION } from "../../policy/operation.ts";
 import { contentReason } from "../../traffic/audit.ts";
+import type { AuditRecord } from "../../traffic/denials.ts";
+import { readBody } from "../../traffic/tap.ts";
 import { chargeNames, type RouterContext } from "../context.ts";
 import { type Copying, copyBody } from "../flow/copy-body.ts";
 import type { Hop } from "../flow/egress.ts";
 import { notify } from "../flow/notices.ts";
 import type { Progress } from "../flow/signal-queue.ts";
-import { exceedsLimit } from "../message-limit.ts";
-import { NOCONNECTION, REFUSED, SYSTEM_LIMIT } from "../reasons.ts";
-import type { QueuedExit } from "./records.ts";
+import { refusalOf } from "../limits/limit.ts";
+import { REFUSED, Reason, SYSTEM_LIMIT } from "../reasons.ts";
+import type { Relation } from "./relation.ts";
 
 /**
  * An exit reason up to this size is queued even when the queue is full. That is safe because the number of links and
@@ -19,45 +21,49 @@ import type { QueuedExit } from "./records.ts";
  */
 export const SMALL_REASON_BYTES = 1024;
 
+/** A reason that every node knows, and that must not become an error because its sender has used up its atoms. */
+const NORMAL = atom("normal");
+
 /**
- * Forwards a DOWN or an exit, in order, by calling `send` with a copy of the reason. A denied or malformed reason is
- * replaced by `refused`. If the queue is full, the reason is replaced by `system_limit`. If the process's earlier
- * messages may be lost while the reason is queued, it is replaced by `noconnection`.
+ * Forwards the DOWN or exit signal of a relation that is `ending`, in order, by calling `send` with a copy of the reason.
+ * A denied or malformed reason is replaced by `refused`, and one that exceeds a limit by `system_limit`.
  */
 export function forwardReason(
   context: RouterContext,
   hop: Hop,
   signal: Signal,
+  relation: Relation,
   send: (reason: BodySource, token: TokenSource) => void,
 ): void {
   const { direction, source, target } = hop;
-  if (signal.size > SMALL_REASON_BYTES && direction.queues.isFull(source, target.peer, signal.size)) {
-    notify(context, hop, () => send(SYSTEM_LIMIT, undefined));
+  const { limits } = direction.from;
+  const written = (): void => void relation.apply("written");
+  const isFull =
+    signal.size > SMALL_REASON_BYTES && direction.queues.isFull(source, target.peer, signal.size);
+  const refusal = isFull ? limits.waiting.refusal(source, target.peer) : limits.message.check(signal);
+  if (refusal !== undefined) {
+    limits.report(refusal, describe(hop));
+    notify(context, hop, () => send(SYSTEM_LIMIT, undefined), 0, written);
     return;
   }
   const copying = { direction, source, signal, body: direction.body, partial: undefined };
-  let queued: QueuedExit | undefined;
   const write = (): Progress => {
-    const reason = queued?.isAfterLoss === true ? NOCONNECTION : copyReason(context, copying, hop);
+    const reason = relation.exit?.loss ?? copyReason(context, copying, hop);
     if (typeof reason === "boolean" || "until" in reason) return reason;
-    if (queued !== undefined) context.states.get(target)?.queuedExits.delete(queued);
-    send(reason, reason === REFUSED ? undefined : trustedToken(context, hop, copying.signal));
+    send(reason, reason instanceof Reason ? undefined : trustedToken(hop, copying.signal));
     return true;
   };
-  if (notify(context, hop, write, signal.size)) return;
-  copying.signal = signal.detach();
-  queued = { source, sender: hop.sender, isAfterLoss: false };
-  context.states.get(target)?.queuedExits.add(queued);
+  if (!notify(context, hop, write, signal.size, written)) copying.signal = signal.detach();
 }
 
 /**
  * With full trust, a `seq_trace` token also crosses with an exit or a spawn reply, just as it would inside one cluster.
  */
-export function trustedToken(context: RouterContext, hop: Hop, signal: Signal): TokenSource {
+export function trustedToken(hop: Hop, signal: Signal): TokenSource {
   const { direction, source, target } = hop;
   if (signal.tokenEnd === 0 || !direction.policy.trusted) return undefined;
   if (!signal.smallLabel && !target.signals.traceLabels) return undefined;
-  const decodes = chargeNames(context, direction, source, target);
+  const decodes = chargeNames(direction, source, target);
   try {
     return direction.token.copyInFull(signal, signal.tokenStart, signal.tokenEnd, decodes);
   } catch (error) {
@@ -74,12 +80,10 @@ function copyReason(
   hop: Hop,
 ): BodySource | Exclude<Progress, true> {
   const { source, target } = hop;
-  const { from, to, policy } = hop.direction;
+  const { from, policy } = hop.direction;
   const { audit } = context;
   let reason: string;
   try {
-    if (exceedsLimit(copying.signal, context.limits))
-      throw bridgeError("MESSAGE_LIMIT", "The exit reason or result is larger than max_message_bytes.");
     const progress = copyBody(context, copying, target);
     if (progress !== true) return progress;
     const { body } = copying;
@@ -92,9 +96,20 @@ function copyReason(
     reason = contentReason(decision, found);
   } catch (error) {
     if (!isIsthmusError(error)) throw error;
+    const refusal = refusalOf(error);
+    if (refusal !== undefined) {
+      const { bodyStart, bodyEnd } = copying.signal;
+      if (bodyEnd - bodyStart < 16 && readBody(copying.signal) === NORMAL) return new TermBody().of(NORMAL);
+      from.limits.report(refusal, describe(hop));
+      return SYSTEM_LIMIT;
+    }
     reason = error.message;
   }
-  const record = { cluster: from.id, to: to.id, node: source.peer.text, operation: "reply" };
-  audit.deny({ ...record, target: `a process of ${target.peer.text}`, rule: "default:reasons", reason });
+  audit.deny({ ...describe(hop), rule: "default:reasons", reason });
   return REFUSED;
+}
+
+function describe({ direction: { from, to }, source, target }: Hop): AuditRecord {
+  const receiver = `a process of ${target.peer.text}`;
+  return { cluster: from.id, to: to.id, node: source.peer.text, operation: "reply", target: receiver };
 }

@@ -2,23 +2,17 @@ import type { Connection } from "@isthmus/core";
 import type { Signal } from "@isthmus/core/channel";
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
-import { readBody } from "../../traffic/tap.ts";
-import type { Direction } from "../cluster.ts";
-import type { ConnectionState } from "../connection-state.ts";
-import { checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
+import { OPERATION } from "../../policy/operation.ts";
+import type { RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
-import type { Hop } from "../flow/egress.ts";
-import { endAll, isClear, notify } from "../flow/notices.ts";
-import type { Sender } from "../flow/signal-queue.ts";
-import { NOCONNECTION, type Reason, SYSTEM_LIMIT } from "../reasons.ts";
+import type { Reason } from "../reasons.ts";
 import { referenceIn } from "../required.ts";
-import { forwardReason } from "./exit-reason.ts";
-import type { ClusterMonitor } from "./records.ts";
+import { stateOf } from "../state-of.ts";
+import { callerMonitor } from "./caller-monitor.ts";
+import { breakRelation, demonitor, forwardExit } from "./endings.ts";
+import type { ClusterMonitor } from "./relation.ts";
 
-/** A larger exit reason cannot be one of the atoms that a bridge generates. */
-const OWN_REASON_BYTES = 16;
-
-/** Forwards and records monitors between clusters, and ends them when a node disconnects or a call fails. */
+/** Handles the signals of monitors between clusters. */
 export class ClusterMonitors {
   readonly #context: RouterContext;
 
@@ -31,169 +25,76 @@ export class ClusterMonitors {
    * @param target the connection with the node of the monitored process
    */
   monitor(delivery: Delivery, target: Connection, ref: Reference | undefined): void {
-    const { source, signal, direction, route } = delivery;
-    const here = this.#context.states.get(source);
+    const { source, direction, route } = delivery;
     // Ignore a reference that belongs to another node or is already in use, because it could overwrite the record of
     // another monitor.
-    if (here === undefined || !belongsTo(source, ref)) return;
-    if (here.watching.has(referenceNumbers(ref))) return;
-    checkRelationLimit(this.#context, direction.from, source);
-    const watcher = signal.from as Pid;
+    if (source.closeReason !== undefined || !belongsTo(source, ref)) return;
+    const monitor = delivery.relation ?? delivery.newRelation(ref);
+    if (stateOf(source).relations.held.has(monitor.key)) return;
+    direction.from.limits.relations.check(source);
     const { translator } = direction;
-    const [watcherThere, refThere] = [translator.pid(watcher), translator.reference(ref)];
-    const key = referenceNumbers(refThere);
-    const [address, to] = [signal.to, delivery.to] as [Pid | Atom, Pid | Atom];
-    this.add({ direction, source, watcher, ref, address, target, watcherThere, refThere, to, route, key });
+    const [watcherThere, refThere] = [translator.pid(monitor.watcher), translator.reference(ref)];
+    const to = delivery.to as Pid | Atom;
+    monitor.bind(direction, route);
+    monitor.establish("forward", { target, watcherThere, to, refThere });
     this.#context.traffic.monitored(delivery, ref);
     target.signals.monitor(watcherThere, to, refThere);
   }
 
-  /** Records a monitor. */
-  add(monitor: ClusterMonitor): void {
-    const { states } = this.#context;
-    monitor.key ??= referenceNumbers(monitor.refThere);
-    if (monitor.link === undefined) {
-      const watching = states.get(monitor.source)?.watching;
-      // The reference in a spawn reply may already be in use by another monitor.
-      const own = referenceNumbers(monitor.ref);
-      const before = watching?.get(own);
-      if (before !== undefined) this.#forget(before);
-      watching?.set(own, monitor);
-      countRelation(this.#context, monitor.direction.from, monitor.source, 1);
-    }
-    states.get(monitor.target)?.watched.set(monitor.key, monitor);
-    monitor.route?.hold(monitor.watcher, monitor.ref);
-  }
-
   /** Handles a demonitor signal. @returns whether the reference belonged to a monitor between clusters */
   demonitor(source: Connection, ref: Reference): boolean {
-    const state = this.#context.states.get(source);
+    const { held, queued } = stateOf(source).relations;
     const key = referenceNumbers(ref);
-    const monitor = state?.watching.get(key);
-    if (monitor === undefined) return state?.waiting.delete(key) === true;
+    const monitor = held.get(key) as ClusterMonitor | undefined;
+    if (monitor === undefined) return queued.get(key)?.apply("remove") === true;
     this.#context.calls.ended(monitor, "timeout");
-    this.remove(monitor);
+    this.#context.traffic.ended(monitor.ref);
+    monitor.apply("remove");
+    demonitor(this.#context, monitor);
     return true;
   }
 
-  /** Removes a monitor's record, and sends a demonitor to the target's node. */
-  remove(monitor: ClusterMonitor): void {
-    this.#forget(monitor);
-    const { direction, source, watcher, target, watcherThere, to, refThere } = monitor;
-    if (target.closeReason !== undefined) return;
-    if (isClear(direction)) target.signals.demonitor(watcherThere, to, refThere);
-    else {
-      const hop = { direction, source, sender: watcher, target };
-      notify(this.#context, hop, () => target.signals.demonitor(watcherThere, to, refThere));
+  /** Handles a DOWN. @returns whether it belongs to a monitor or a one-way link between clusters */
+  down(target: Connection, signal: Signal): boolean {
+    const context = this.#context;
+    const relation = stateOf(target).relations.watched.get(referenceNumbers(referenceIn(signal)));
+    if (relation === undefined) return false;
+    if (relation.state === "ending") return true;
+    if (relation.isMonitor) {
+      const monitor = relation as ClusterMonitor;
+      const isMissing = context.traffic.down(monitor, signal);
+      context.calls.down(monitor, signal, isMissing);
+      context.traffic.ended(monitor.ref);
+      if (isMissing) {
+        monitor.direction.from.counters.undeliverable++;
+        monitor.route?.missing(target);
+        if (!(monitor.address instanceof Pid)) stateOf(monitor.source).missing.add(monitor.ref);
+      }
     }
-  }
-
-  /** Ends a monitor with a reason generated by the bridge, even though the monitored process may be alive. */
-  end(monitor: ClusterMonitor, reason: Reason): void {
-    if (monitor.key === undefined || monitor.link !== undefined) return;
-    this.#context.calls.ended(monitor, reason.outcome);
-    this.remove(monitor);
-    const { source, address, watcher, ref, to } = monitor;
-    // If the monitor is for a name, we do not know the pid. The DOWN then waits for all earlier signals from that node.
-    notify(this.#context, backTo(monitor, to instanceof Pid ? to : undefined), () =>
-      source.signals.down(address, watcher, ref, reason, senderOf(monitor), false),
-    );
-  }
-
-  /**
-   * Sends DOWN to a caller because its request was not delivered.
-   * @param source the caller's connection
-   * @param ref the caller's monitor
-   * @param inOrder delays the DOWN until earlier signals have been sent. It is used only if the bridge has no record of
-   * the monitor.
-   */
-  fail(
-    source: Connection,
-    request: Signal,
-    ref: Reference,
-    reason: Reason,
-    inOrder = (write: () => void): void => write(),
-  ): void {
-    const state = this.#context.states.get(source);
-    const key = referenceNumbers(ref);
-    const monitor = state?.watching.get(key);
-    // Monitors of our own node's processes are not recorded here.
-    const { to, from } = state?.waiting.get(key)?.signal ?? request;
-    state?.waiting.delete(key);
-    if (monitor !== undefined) this.end(monitor, reason);
-    else if (belongsTo<Pid>(source, from) && belongsTo(source, ref) && source.closeReason === undefined)
-      inOrder(() => source.signals.down(to as Pid | Atom, from, ref, reason, to instanceof Pid ? to : 0));
+    forwardExit(context, relation, target, signal);
+    return true;
   }
 
   /** Sends DOWN to a caller because the reply from the node of `target` was not delivered. */
   failAnswered(target: Connection, refThere: Reference, reason: Reason): void {
-    const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(refThere));
-    if (monitor !== undefined) this.end(monitor, reason);
+    const monitor = stateOf(target).relations.watched.get(referenceNumbers(refThere));
+    if (monitor?.isMonitor === true) breakRelation(this.#context, monitor, reason);
   }
-
-  /** Removes and returns the monitor for which the node of `target` has sent DOWN. */
-  take(target: Connection, signal: Signal): ClusterMonitor | undefined {
-    const monitor = this.#context.states.get(target)?.watched.get(referenceNumbers(referenceIn(signal)));
-    if (monitor === undefined) return undefined;
-    const isMissing = this.#context.traffic.down(monitor, signal);
-    this.#context.calls.down(monitor, signal, isMissing);
-    if (isMissing) {
-      monitor.direction.from.counters.undeliverable++;
-      monitor.route?.missing(target);
-      if (!(monitor.address instanceof Pid)) this.#context.missing.add(monitor.source, monitor.ref);
-    }
-    this.#forget(monitor);
-    return monitor;
-  }
-
-  /** Forwards a DOWN to the watcher. */
-  down(monitor: ClusterMonitor, signal: Signal): void {
-    const { source, target, address, watcher, ref, to } = monitor;
-    // Another bridge may have ended the monitor of a living process, whose later signals must not overtake the DOWN.
-    const hasExited = !(target.peerIsBridge && reportsLoss(signal));
-    const sender = hasExited || to instanceof Pid ? to : undefined;
-    forwardReason(this.#context, backTo(monitor, sender), signal, (reason) =>
-      source.signals.down(address, watcher, ref, reason, senderOf(monitor), hasExited),
-    );
-  }
-
-  /** Ends all monitors of a closed connection. Watchers of processes on the disconnected node get `noconnection`. */
-  lost(connection: Connection, { watched, watching }: ConnectionState): void {
-    const otherEnd = ({ direction, source, target }: ClusterMonitor): [Direction, Connection] =>
-      source === connection ? [direction, target] : [direction.to.direction(direction.from), source];
-    const all = [...watched.values(), ...watching.values()];
-    endAll(this.#context, connection, all, otherEnd, (monitor) => this.end(monitor, NOCONNECTION));
-  }
-
-  #forget(monitor: ClusterMonitor): void {
-    const { states, traffic } = this.#context;
-    traffic.ended(monitor.ref);
-    if (monitor.link === undefined) {
-      states.get(monitor.source)?.watching.delete(referenceNumbers(monitor.ref));
-      countRelation(this.#context, monitor.direction.from, monitor.source, -1);
-    }
-    states.get(monitor.target)?.watched.delete(monitor.key!);
-    monitor.key = undefined;
-    monitor.route?.release(monitor.watcher, monitor.ref);
-  }
-}
-
-/** Describes the path of a DOWN from the monitored process to its watcher. */
-function backTo({ direction: { from, to }, source, target }: ClusterMonitor, sender: Sender): Hop {
-  return { direction: to.direction(from), source: target, sender, target: source };
 }
 
 /**
- * Returns the sender whose messages a DOWN must not overtake. This is the monitored process. If the monitor is for a
- * name, it is every process on the monitored node.
+ * If a message answers a call to a name, it must not overtake the DOWN of the caller's other monitors of that name. That
+ * DOWN may wait in another queue, and without it the caller would conclude that its earlier messages had all arrived.
+ * @returns a promise if the message has to wait
  */
-function senderOf({ direction, target, to }: ClusterMonitor): Pid | number | undefined {
-  const { translator } = direction.to.direction(direction.from);
-  return to instanceof Pid ? translator.pid(to) : translator.unknownSender(target);
-}
-
-/** Whether a DOWN has one of the reasons with which a bridge reports a dropped message. */
-function reportsLoss(signal: Signal): boolean {
-  const reason = signal.bodyEnd - signal.bodyStart <= OWN_REASON_BYTES ? readBody(signal) : undefined;
-  return reason === SYSTEM_LIMIT.atom || reason === NOCONNECTION.atom;
+export function earlierDowns(source: Connection, message: Signal): Promise<unknown> | undefined {
+  const ref = callerMonitor(message, OPERATION.REPLY);
+  const call = ref && stateOf(source).relations.watched.get(referenceNumbers(ref));
+  // The monitors of a caller that has disconnected end behind this message, so waiting for them would never end.
+  if (call === undefined || call.address instanceof Pid || call.source.closeReason !== undefined)
+    return undefined;
+  const downs = stateOf(call.source)
+    .relations.byOwner.of(call.watcher)
+    .flatMap((other) => (other !== call && other.address === call.address && other.whenFired()) || []);
+  return downs.length === 0 ? undefined : Promise.all(downs);
 }

@@ -13,7 +13,6 @@ export interface DestinationOwner {
    * differently next time.
    */
   readonly binds: boolean;
-  used(source: Connection): void;
 }
 
 /** What a destination needs from its target. */
@@ -55,15 +54,6 @@ export class Destination {
     this.address = address;
     this.calls = target.calls;
     this.traffic = target.isRule ? undefined : target.calls;
-  }
-
-  /**
-   * Records that an allowed signal from `source` goes to this destination.
-   * @returns the address to send the signal to
-   */
-  use(source: Connection): Atom | Pid {
-    this.target.owner?.used(source);
-    return this.address;
   }
 
   /** Binds a caller to this destination until its monitor `ref` is released. */

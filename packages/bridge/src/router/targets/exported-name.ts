@@ -24,9 +24,10 @@ export interface NameTable {
   currentBindings(as: Atom): Bindings<Destination> | undefined;
   /** Starts tracking where a name that matches a pattern is registered. */
   watch(name: ExportedName, source: Connection): void;
-  /** Sends DOWN for a caller's monitor, because the bridge no longer routes to the monitored process. */
-  fire(source: Connection, signal: Signal, ref: Reference): void;
 }
+
+/** Sends DOWN for a caller's monitor, because the bridge no longer routes to the monitored process. */
+type Fire = (ref: Reference) => void;
 
 /** A name that callers in one cluster can use, with its targets. */
 export class ExportedName implements DestinationOwner {
@@ -58,25 +59,45 @@ export class ExportedName implements DestinationOwner {
   }
 
   /** Chooses where a signal goes. Its sender must be a pid. */
-  pick(source: Connection, signal: Signal): Destination {
-    const bound = this.#bindings.isEmpty ? undefined : this.#bound(source, signal);
+  pick(source: Connection, signal: Signal, fire: Fire): Destination {
+    const bound = this.#bindings.isEmpty ? undefined : this.#bound(signal, fire);
     if (bound !== undefined) return bound;
     return this.targets.length === 1 ? this.targets[0]!.pick() : this.#choose(source, signal);
   }
 
-  used(source: Connection): void {
+  /**
+   * Starts to track a name that matches a pattern, if that is needed to choose its node.
+   * @returns a promise while signals to the name must wait for the nodes' answers
+   */
+  lookUp(source: Connection): Promise<unknown> | undefined {
+    if (!this.chooses) return undefined;
     this.isUsed = true;
-    if (this.chooses && this.targets[0]!.registered === undefined) this.#table.watch(this, source);
+    if (this.targets[0]!.registered === undefined && this.#mayUse(source)) this.#table.watch(this, source);
+    for (const { registered } of this.targets) if (registered?.lookup !== undefined) return registered.lookup;
+    return undefined;
+  }
+
+  /** Whether the policy allows a node anything with this name. A denied name must not become an atom on other nodes. */
+  #mayUse({ peer }: Connection): boolean {
+    const { cluster, enforces } = this.#table;
+    const isAllowed = ({ cluster: to, name, parts }: Target): boolean =>
+      parts.choice.nodes.some((node) =>
+        cluster
+          .direction(to)
+          .policy.name(name, peer, node)
+          .some((one) => one.allows),
+      );
+    return !enforces || this.targets.some(isAllowed);
   }
 
   /**
    * Returns the destination that the caller's monitor went to, if there is one. If a reload has removed that
    * destination, the monitor fires first, and the caller then gets a new destination.
    */
-  #bound(source: Connection, signal: Signal): Destination | undefined {
+  #bound(signal: Signal, fire: Fire): Destination | undefined {
     const bound = this.#bindings.find(signal, this.as, this);
     if (bound !== "removed") return bound;
-    for (const ref of this.#bindings.drop(this.as, signal.from as Pid)) this.#table.fire(source, signal, ref);
+    for (const ref of this.#bindings.drop(this.as, signal.from as Pid)) fire(ref);
     return undefined;
   }
 

@@ -8,8 +8,7 @@ import { OPERATION, OPERATIONS } from "../../policy/operation.ts";
 import { outcomeOf } from "../../tracing/call-signals.ts";
 import type { Outcome } from "../../tracing/span.ts";
 import type { BridgedCluster, Direction } from "../cluster.ts";
-import type { ConnectionState } from "../connection-state.ts";
-import { chargeNames, checkRelationLimit, countRelation, type RouterContext } from "../context.ts";
+import { chargeNames, type RouterContext } from "../context.ts";
 import { belongsTo, type Delivery } from "../delivery.ts";
 import type { FailedSignals } from "../failed-signals.ts";
 import { endAll, notify } from "../flow/notices.ts";
@@ -17,10 +16,16 @@ import { OWN_TERMS } from "../own-terms.ts";
 import { NOCONNECTION, SYSTEM_LIMIT } from "../reasons.ts";
 import { callerMonitor } from "../relations/caller-monitor.ts";
 import { trustedToken } from "../relations/exit-reason.ts";
-import type { ClusterLinks } from "../relations/links.ts";
 import type { ClusterMonitors } from "../relations/monitors.ts";
-import type { PendingSpawn } from "../relations/records.ts";
+import {
+  type FarSide,
+  type Kind,
+  type NearSide,
+  type PendingSpawn,
+  Relation,
+} from "../relations/relation.ts";
 import { referenceIn, required } from "../required.ts";
+import { stateOf } from "../state-of.ts";
 import { peekCall } from "./peek-call.ts";
 import { EVALUATE, withRexRequest } from "./rex-request.ts";
 import type { Routes } from "./routes.ts";
@@ -37,7 +42,6 @@ export interface ForwardedRpcParts {
   readonly cluster: BridgedCluster;
   readonly context: RouterContext;
   readonly monitors: ClusterMonitors;
-  readonly links: ClusterLinks;
   readonly failed: FailedSignals;
   readonly routes: Routes;
   /** Hands a request to our own node, which answers that the function is undefined. */
@@ -138,19 +142,18 @@ export class ForwardedRpc {
 
   /** Sends a request to the node that runs the function. */
   forward(delivery: Delivery, target: Connection): void {
-    const { context, cluster } = this.#parts;
-    checkRelationLimit(context, cluster, delivery.source);
+    this.#parts.cluster.limits.relations.check(delivery.source);
     if (delivery.signal.kind === SIGNAL.SPAWN_REQUEST) this.#spawn(delivery, target);
     else this.#callRex(delivery, target);
   }
 
   /** Handles a spawn reply. @returns whether it belongs to a request from another cluster */
   reply(source: Connection, signal: Signal): boolean {
-    const { context, monitors, links, cluster } = this.#parts;
-    const state = context.states.get(source);
+    const { context, cluster } = this.#parts;
+    const state = stateOf(source);
     const key = referenceNumbers(referenceIn(signal));
-    const request = state?.spawns.get(key);
-    if (state === undefined || request === undefined) return false;
+    const request = state.spawns.get(key);
+    if (request === undefined) return false;
     state.spawns.delete(key);
     this.#forget(request);
     const { source: requester, watcher: caller, ref, watcherThere, refThere, direction } = request;
@@ -188,11 +191,7 @@ export class ForwardedRpc {
         const asked = atom(requester.localName);
         result = proxy.node === asked ? proxy : new Pid(asked, proxy.id, proxy.serial, index);
       } else if (started instanceof Atom) {
-        required(context.states.get(requester), "the state of an open connection").budget.charge(
-          cluster,
-          source.peer,
-          started,
-        );
+        stateOf(requester).budget.charge(cluster, source.peer, started);
         result = started;
       }
     } catch (error) {
@@ -200,37 +199,35 @@ export class ForwardedRpc {
       requester.signals.spawnReply(ref, caller, 0, SYSTEM_LIMIT.atom);
       throw error;
     }
-    const relations: { awaitsReply?: boolean }[] = [];
-    if (result instanceof Pid && isMonitored) {
-      const monitor = { ...request, address: result, target: source, to: started as Pid, awaitsReply: true };
-      monitors.add(monitor);
-      relations.push(monitor);
-    }
-    if (result instanceof Pid && isLinked) {
-      const first = { cluster: direction.from, connection: requester, own: caller, other: result };
-      const link = links.add(
-        first,
-        { cluster, connection: source, own: started as Pid, other: watcherThere },
-        true,
-      );
-      link.awaitsReply = true;
-      relations.push(link);
-    }
+    const relations: Relation[] = [];
+    const add = (kind: Kind, refs: Pick<NearSide, "ref"> & Pick<FarSide, "refThere">): void => {
+      const relation = new Relation(kind, { ...request, address: result, ref: refs.ref });
+      relation.establish("spawn", {
+        target: source,
+        watcherThere,
+        to: started as Pid,
+        refThere: refs.refThere,
+      });
+      relations.push(relation);
+    };
+    if (result instanceof Pid && isMonitored) add("monitor", request);
+    if (result instanceof Pid && isLinked) add("link", { ref: undefined, refThere: undefined });
     // Queue the reply as the new process's first signal. If the spawn failed there is no new process, so the caller's
     // proxy pid is used as the sender instead.
     const sender = belongsTo<Pid>(source, started) ? started : watcherThere;
     const hop = { direction: cluster.direction(direction.from), source, sender, target: requester };
     const kept = signal.tokenEnd > 0 ? signal.detach() : undefined;
     notify(context, hop, () => {
-      const token = kept && trustedToken(context, hop, kept);
+      const token = kept && trustedToken(hop, kept);
       requester.signals.spawnReply(ref, caller, result instanceof Pid ? flags : 0, result, token);
-      for (const relation of relations) relation.awaitsReply = false;
+      for (const relation of relations) relation.apply("reply");
     });
     return true;
   }
 
   /** Answers the pending spawn requests of a closed connection with `noconnection`. */
-  lost(connection: Connection, { spawns }: ConnectionState): void {
+  lost(connection: Connection): void {
+    const { spawns } = stateOf(connection);
     const caller = ({ direction, source }: PendingSpawn) =>
       [direction.to.direction(direction.from), source] as const;
     endAll(this.#parts.context, connection, spawns.values(), caller, (request) => {
@@ -249,7 +246,7 @@ export class ForwardedRpc {
   }
 
   #forget({ source, direction }: PendingSpawn): void {
-    countRelation(this.#parts.context, direction.from, source, -1);
+    direction.from.limits.relations.count(source, -1);
   }
 
   #spawn(delivery: Delivery, target: Connection): void {
@@ -258,7 +255,7 @@ export class ForwardedRpc {
     const { translator, policy } = direction;
     const ref = referenceIn(signal);
     const watcher = signal.from as Pid;
-    const { budget, spawns } = required(context.states.get(target), "the state of an open connection");
+    const { budget, spawns } = stateOf(target);
     const module = mirrored?.names?.of(signal.module!) ?? signal.module!;
     for (const name of [module, signal.function!]) budget.charge(direction.from, source.peer, name);
     const [watcherThere, refThere] = [translator.pid(watcher), translator.reference(ref)];
@@ -267,7 +264,7 @@ export class ForwardedRpc {
     const read = optionsReader.term();
     const asked = Array.isArray(read) ? (read as readonly Term[]) : [];
     // Without full trust only `link` and `monitor` are forwarded, so that a caller cannot set heap sizes or priorities.
-    const decodes = chargeNames(context, direction, source, target);
+    const decodes = chargeNames(direction, source, target);
     const options = policy.trusted
       ? direction.token.copyInFull(signal, optionsStart, optionsEnd, decodes)
       : new TermBody().of(asked.filter((option) => option === LINK || option === MONITOR));
@@ -280,7 +277,7 @@ export class ForwardedRpc {
     const before = spawns.get(key);
     if (before !== undefined) this.#forget(before);
     spawns.set(key, { direction, source, watcher, ref, watcherThere, refThere, relations });
-    countRelation(context, direction.from, source, 1);
+    direction.from.limits.relations.count(source, 1);
   }
 
   #callRex(delivery: Delivery, target: Connection): void {
@@ -295,7 +292,7 @@ export class ForwardedRpc {
     const ref = callerMonitor(signal, OPERATION.CALL);
     monitors.monitor(delivery, target, ref);
     const token = context.calls.token(delivery, target);
-    const { system, ownMonitors } = required(context.states.get(target), "the state of an open connection");
+    const { system, ownMonitors } = stateOf(target);
     if (direction.policy.trusted || system.isOtp === false) {
       target.signals.sendName(direction.translator.pid(signal.from as Pid), delivery.to, body, token);
       return;

@@ -10,7 +10,8 @@ import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
 import type { ViaName } from "../../plan/via-name.ts";
-import type { Barriers } from "../flow/barriers.ts";
+import { atMost } from "../flow/at-most.ts";
+import { stateOf } from "../state-of.ts";
 import type { NodeChoice } from "./node-choice.ts";
 
 /** The third word in the reference of a name's monitor. No other reference of our node uses this value. */
@@ -27,6 +28,8 @@ const STEADY_MS = 1000;
 /** If more names than this are tracked, the polling intervals grow so that the total request rate stays bounded. */
 const NAMES_AT_ONCE = 100;
 const LOOKUP_TIMEOUT_MS = 60_000;
+/** How long signals wait for the first answers. After that, they go to the best node that is known. */
+const FIRST_ANSWER_MS = 1000;
 
 /** A monitor that the bridge itself holds on a registered name. */
 export interface NameMonitor {
@@ -46,10 +49,6 @@ interface NameHost {
 }
 interface Context {
   readonly clock: Clock;
-  readonly states: ReadonlyMap<
-    Connection,
-    { readonly barriers: Pick<Barriers, "reached">; readonly names: Map<string, NameMonitor> }
-  >;
 }
 
 /** What is known about the name on one connected node. */
@@ -62,12 +61,14 @@ interface AtNode {
   /** Whether the node has the name. Nodes that cannot be asked count as having it. */
   has: boolean;
   isLookingUp: boolean;
+  /** Called when the node has said whether it has the name, or no longer can. */
+  onAnswer?: () => void;
 }
 
 /** Tracks one name in one cluster. */
 export class RegisteredName {
-  /** Whether any node has answered yet. */
-  isKnown = false;
+  /** Set while no node is known to have the name, and nodes that were just added have not answered yet. */
+  lookup: Promise<unknown> | undefined;
   readonly #cluster: NameHost;
   readonly #name: Atom;
   readonly #via: ViaName | undefined;
@@ -109,13 +110,16 @@ export class RegisteredName {
     for (const [node, at] of this.#nodes) {
       if (this.#covers(node)) continue;
       this.#demonitor(at);
-      this.#nodes.delete(node);
+      this.#remove(at);
     }
+    const added: AtNode[] = [];
+    const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
     if (this.#cluster.creation !== 0)
       for (const node of choices.flatMap(({ nodes }) => nodes)) {
         const connection = this.#cluster.node.connection(node);
-        if (connection !== undefined && !this.#nodes.has(node)) this.#add(connection);
+        if (connection !== undefined && !this.#nodes.has(node)) added.push(this.#add(connection));
       }
+    if (!isSomewhere) this.#awaitAnswers(added);
     this.#askMissing();
     this.#changed();
   }
@@ -155,7 +159,7 @@ export class RegisteredName {
     const at = this.#at(connection);
     if (at === undefined) return;
     at.monitor = undefined;
-    this.#nodes.delete(connection.peer);
+    this.#remove(at);
     this.#backoffMs = FIRST_MS;
     this.#askMissing();
     this.#changed();
@@ -177,8 +181,10 @@ export class RegisteredName {
 
   close(): void {
     this.#cluster.health.names.delete(this);
-    for (const at of this.#nodes.values()) this.#demonitor(at);
-    this.#nodes.clear();
+    for (const at of this.#nodes.values()) {
+      this.#demonitor(at);
+      this.#remove(at);
+    }
     this.#timer?.cancel();
   }
 
@@ -186,11 +192,30 @@ export class RegisteredName {
     return this.#choices.some((choice) => choice.covers(node));
   }
 
-  #add(connection: Connection): void {
+  #awaitAnswers(added: readonly AtNode[]): void {
+    const { silent } = this.#cluster.health;
+    const answers = added
+      .filter(({ connection }) => canAsk(connection) && !silent.has(connection.peer))
+      .map((at) => new Promise<void>((onAnswer) => Object.assign(at, { onAnswer })));
+    if (answers.length === 0) return;
+    const lookup = atMost(this.#context.clock, FIRST_ANSWER_MS, Promise.all([this.lookup, ...answers])).then(
+      () => {
+        if (this.lookup === lookup) this.lookup = undefined;
+      },
+    );
+    this.lookup = lookup;
+  }
+
+  #remove(at: AtNode): void {
+    this.#nodes.delete(at.connection.peer);
+    at.onAnswer?.();
+  }
+
+  #add(connection: Connection): AtNode {
     const has = !canAsk(connection) && this.#via === undefined;
-    this.isKnown ||= has;
     const at = { connection, monitor: undefined, address: this.#name, has, isLookingUp: false };
     this.#nodes.set(connection.peer, at);
+    return at;
   }
 
   #at(connection: Connection): AtNode | undefined {
@@ -202,6 +227,7 @@ export class RegisteredName {
     const had = at.has;
     this.#demonitor(at);
     at.has = false;
+    at.onAnswer?.();
     if (!had) return;
     // Poll again soon. The name may already be registered again, on this node or on another node.
     this.#backoffMs = FIRST_MS;
@@ -242,13 +268,13 @@ export class RegisteredName {
    */
   #monitor(at: AtNode, address: Atom | Pid): void {
     const { connection } = at;
-    const state = this.#context.states.get(connection);
-    if (state === undefined) return;
+    const state = stateOf(connection);
     try {
       this.#charge?.(connection);
     } catch (error) {
-      if (isIsthmusError(error)) return;
-      throw error;
+      if (!isIsthmusError(error)) throw error;
+      at.onAnswer?.();
+      return;
     }
     this.#demonitor(at);
     const words = [++lastNumber % WORD_0, Math.floor(lastNumber / WORD_0), NAME_WORD];
@@ -260,10 +286,9 @@ export class RegisteredName {
     connection.signals.monitor(watcher(connection), address, ref);
     if (at.has) return;
     void state.barriers.reached(connection).then(() => {
-      if (connection.closeReason !== undefined) return;
-      this.isKnown = true;
-      if (at.monitor !== monitor) return;
+      if (connection.closeReason !== undefined || at.monitor !== monitor) return;
       at.has = true;
+      at.onAnswer?.();
       this.#backoffMs = FIRST_MS;
       this.#changed();
     });
@@ -271,11 +296,11 @@ export class RegisteredName {
 
   #demonitor(at: AtNode): void {
     const { connection, monitor, address } = at;
-    const names = this.#context.states.get(connection)?.names;
-    const ref = monitor && names?.get(monitor)?.ref;
+    const { names } = stateOf(connection);
+    const ref = monitor && names.get(monitor)?.ref;
     at.monitor = undefined;
     if (!ref || connection.closeReason !== undefined) return;
-    names!.delete(monitor!);
+    names.delete(monitor!);
     connection.signals.demonitor(watcher(connection), address, ref);
   }
 

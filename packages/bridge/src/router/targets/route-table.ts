@@ -1,8 +1,7 @@
 // The routes available to one calling cluster. Each reload builds a new table.
 
 import type { Connection } from "@isthmus/core";
-import type { Signal } from "@isthmus/core/channel";
-import { type Atom, atom, type Reference } from "@isthmus/etf";
+import { type Atom, atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Timer } from "@isthmus/wire";
 import { nameByPattern } from "../../plan/pattern.ts";
@@ -10,6 +9,7 @@ import type { FunctionExport, NameExport, Target as PlannedTarget } from "../../
 import type { ViaName } from "../../plan/via-name.ts";
 import type { BridgedCluster } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
+import { stateOf } from "../state-of.ts";
 import { Bindings } from "./bindings.ts";
 import { seedOf } from "./choose-target.ts";
 import type { Destination } from "./destination.ts";
@@ -43,7 +43,6 @@ export interface RouteTableParts {
   readonly cluster: BridgedCluster;
   readonly context: RouterContext;
   readonly current: () => RouteTable;
-  readonly fire: NameTable["fire"];
 }
 
 export class RouteTable implements NameTable {
@@ -99,20 +98,20 @@ export class RouteTable implements NameTable {
     return (table.names.get(as) ?? table.matching(as))?.bindings;
   }
 
-  fire(source: Connection, signal: Signal, ref: Reference): void {
-    this.#parts.fire(source, signal, ref);
-  }
-
   /**
    * Starts tracking where a name is registered. The name counts against the caller's atom budget on each node that is
    * asked.
    */
   watch(exported: ExportedName, { peer }: Connection): void {
-    if (this.isReplaced || this.#watched.size >= MAX_WATCHED) return;
+    // Make room by forgetting the oldest name. It is looked up again when it is next used.
+    for (const oldest of this.#watched) {
+      if (this.#watched.size < MAX_WATCHED || oldest.targets.some((one) => one.registered?.lookup)) break;
+      this.#unwatch(oldest);
+    }
     const { context } = this.#parts;
     for (const target of exported.targets) {
       const charge = (connection: Connection): void =>
-        context.states.get(connection)?.budget.charge(this.cluster, peer, target.name);
+        stateOf(connection).budget.charge(this.cluster, peer, target.name);
       target.registered = new RegisteredName(target.parts, context, charge);
       target.registered.cover([target.parts.choice], true);
     }

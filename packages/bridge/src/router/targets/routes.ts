@@ -9,14 +9,12 @@
 // holds a monitor keeps its current destination (`bindings.ts`).
 
 import type { Connection } from "@isthmus/core";
-import { SIGNAL } from "@isthmus/core/channel";
 import type { Atom, Pid } from "@isthmus/etf";
 import { writtenName } from "@isthmus/wire";
 import type { FunctionCall } from "../../policy/classify.ts";
 import type { BridgedCluster } from "../cluster.ts";
 import type { RouterContext } from "../context.ts";
-import { NOCONNECTION } from "../reasons.ts";
-import type { ClusterMonitors } from "../relations/monitors.ts";
+import { stateOf } from "../state-of.ts";
 import { chooseTarget } from "./choose-target.ts";
 import type { Destination } from "./destination.ts";
 import type { ExportedName } from "./exported-name.ts";
@@ -38,15 +36,10 @@ export class Routes {
   readonly #loggedAt = new WeakMap<object, number>();
   #table: RouteTable | undefined;
 
-  constructor(cluster: BridgedCluster, context: RouterContext, monitors: ClusterMonitors) {
+  constructor(cluster: BridgedCluster, context: RouterContext) {
     this.#cluster = cluster;
     this.#context = context;
-    this.#parts = {
-      cluster,
-      context,
-      current: () => this.#table!,
-      fire: (source, signal, ref) => monitors.fail(source, signal, ref, NOCONNECTION),
-    };
+    this.#parts = { cluster, context, current: () => this.#table! };
   }
 
   /** Applies the routes of the current plan. */
@@ -69,14 +62,31 @@ export class Routes {
     for (const { health } of clusters.add(this.#cluster)) health.changed();
   }
 
-  /** Finds the route of a name. Patterns never match the names of the bridge's own processes. */
+  /** Finds the route of a signal to a name. */
   find(name: Atom): ExportedName | undefined {
-    const table = this.#table;
-    let found = table?.names.get(name);
-    if (found === undefined && this.#cluster.node.processes.whereis(name) === undefined)
-      found = table?.matching(name);
+    const found = this.#find(name);
     if (found !== undefined) this.addressed++;
     return found;
+  }
+
+  /** See {@link ExportedName.lookUp}. */
+  lookUp(name: Atom, source: Connection): Promise<unknown> | undefined {
+    return this.#find(name)?.lookUp(source);
+  }
+
+  /** The nodes that a signal to a name may go to. */
+  candidates(name: Atom): [BridgedCluster, Atom][] {
+    return (this.#find(name)?.targets ?? []).flatMap(({ cluster, parts }) =>
+      parts.choice.nodes.map((node): [BridgedCluster, Atom] => [cluster, node]),
+    );
+  }
+
+  /** Patterns never match the names of the bridge's own processes. */
+  #find(name: Atom): ExportedName | undefined {
+    const table = this.#table;
+    const found = table?.names.get(name);
+    if (found !== undefined || this.#cluster.node.processes.whereis(name) !== undefined) return found;
+    return table?.matching(name);
   }
 
   /** Chooses where a function runs. Undefined if no route or rule allows it. */
@@ -116,13 +126,9 @@ export class Routes {
    * adds nodes to a single-node route, because such a route has not recorded any bindings.
    */
   #rebind(): void {
-    const cluster = this.#cluster;
-    for (const { watching, waiting } of this.#context.states.values()) {
-      for (const { direction, route, watcher, ref } of watching.values())
-        if (direction.from === cluster) route?.hold(watcher, ref);
-      for (const { cluster: from, route, signal } of waiting.values())
-        if (from === cluster && signal.kind === SIGNAL.MONITOR) route?.hold(signal.from as Pid, signal.ref!);
-    }
+    for (const connection of this.#cluster.connections())
+      for (const { state, route, watcher, ref } of stateOf(connection).relations.byOwner.of())
+        if (state !== "ending") route?.hold(watcher, ref!);
   }
 
   #logNoNode({ parts, calls }: Target): void {

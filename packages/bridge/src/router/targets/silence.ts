@@ -8,6 +8,7 @@
 import type { Connection } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import type { Timer } from "@isthmus/wire";
+import { stateOf } from "../state-of.ts";
 import type { HealthContext } from "./health-context.ts";
 
 const ROUNDS = 20;
@@ -106,8 +107,7 @@ export class Silence {
   }
 
   #probe(connection: Connection, watched: Watched): void {
-    const reached = this.#context.states.get(connection)?.barriers.reached(connection);
-    if (reached === undefined) return;
+    const reached = stateOf(connection).barriers.reached(connection);
     watched.isProbing = true;
     watched.probed = connection.sent + connection.backlog;
     void reached.then(() => {

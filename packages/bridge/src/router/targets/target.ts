@@ -138,9 +138,6 @@ export class Target implements NodeRanking {
         remoteList.has(this.#group) !== false || (kind !== "function" && remoteList.has(ANY_PATTERN) === true)
       );
     }
-    // If a name matches a pattern, we look for it on the nodes only after its first use. Until then, assume that any
-    // node could have the name.
-    if (kind === "pattern" && this.registered?.isKnown !== true) return true;
     return this.registered?.has(node) ?? true;
   }
 

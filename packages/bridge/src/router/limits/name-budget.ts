@@ -1,7 +1,7 @@
 import type { Atom } from "@isthmus/etf";
 import { KnownNames, type NAME } from "@isthmus/etf/raw";
-import { bridgeError } from "../errors.ts";
-import { NODE_SHARE } from "../plan/options.ts";
+import { bridgeError } from "../../errors.ts";
+import { NODE_SHARE } from "../../plan/options.ts";
 
 /** A BEAM never frees atoms or functions, and crashes when it has 1,048,576 atoms or 524,288 functions. */
 export const MAX_NAMES: readonly [atoms: number, functions: number] = [100_000, 10_000];
@@ -13,7 +13,11 @@ type Used = [atoms: number, functions: number];
  * The cluster that sends the names. The per-node limit is not applied to a cluster at another site, because all of its
  * signals arrive from one node, that site's bridge.
  */
-type SendingCluster = { readonly id: string; readonly isRemote: boolean };
+interface SendingCluster {
+  readonly id: string;
+  readonly isRemote: boolean;
+  readonly connected: { has(node: Atom): boolean };
+}
 
 /**
  * Limits how many new atoms and functions other clusters may send to one node until it restarts. Each sending node has
@@ -22,7 +26,7 @@ type SendingCluster = { readonly id: string; readonly isRemote: boolean };
  */
 export class NameBudget {
   readonly names = new KnownNames((kind) => this.#charge(kind));
-  readonly #used = new Map<string, { readonly all: Used; readonly byNode: Map<Atom, Used> }>();
+  readonly #used = new Map<SendingCluster, { readonly all: Used; readonly byNode: Map<Atom, Used> }>();
   #cluster!: SendingCluster;
   #node!: Atom;
 
@@ -42,19 +46,24 @@ export class NameBudget {
     this.names.atom(name);
   }
 
-  /** The highest numbers of atoms and of functions that any one cluster has introduced. */
-  most(): Readonly<Used> {
+  /** The largest fraction of its budget that a sending cluster or one of its connected nodes has used. */
+  usage(): Readonly<Used> {
     const most: Used = [0, 0];
-    for (const { all } of this.#used.values())
-      for (const kind of [0, 1] as const) most[kind] = Math.max(most[kind], all[kind]);
+    for (const [{ isRemote, connected }, { all, byNode }] of this.#used) {
+      const nodes = isRemote ? [] : [...byNode].filter(([node]) => connected.has(node));
+      for (const kind of [0, 1] as const) {
+        const used = nodes.reduce((high, [, own]) => Math.max(high, own[kind] * NODE_SHARE), all[kind]);
+        most[kind] = Math.max(most[kind], used / MAX_NAMES[kind]);
+      }
+    }
     return most;
   }
 
   /** @throws IsthmusError `NAME_LIMIT` */
   #charge(kind: typeof NAME.ATOM | typeof NAME.FUNCTION): void {
     const { id, isRemote } = this.#cluster;
-    const used = this.#used.get(id) ?? { all: [0, 0], byNode: new Map<Atom, Used>() };
-    this.#used.set(id, used);
+    const used = this.#used.get(this.#cluster) ?? { all: [0, 0], byNode: new Map<Atom, Used>() };
+    this.#used.set(this.#cluster, used);
     const own: Used = used.byNode.get(this.#node) ?? [0, 0];
     const max = MAX_NAMES[kind];
     if (used.all[kind] >= max || (!isRemote && own[kind] >= max / NODE_SHARE)) {

@@ -1,0 +1,16 @@
+/** The sizes at which backpressure begins. They never change in production. The simulator lowers them to reach them with small messages. */
+export const THRESHOLDS = {
+  /** A connection is paused while it has more than this many bytes in queues that are making progress. */
+  queuedBytes: 32 * 1024 * 1024,
+  /** The same for messages to a group. It is low because each of them turns into many copies. */
+  groupQueuedBytes: 1024 * 1024,
+  /** After this much traffic, a barrier is sent to measure the queueing delay. */
+  barrierBytes: 64 * 1024,
+  /** A connection that has recently sent fewer bytes than this does not count as flooding. */
+  floodBytes: 64 * 1024,
+  /** Node.js reads this much from a connection at a time, or more if that is needed to complete a message. */
+  chunkBytes: 64 * 1024,
+  /** How much a node, or another site, must read in each window of `FlowControl` to count as making progress. */
+  nodeReadBytes: 1024 * 1024,
+  siteReadBytes: 512 * 1024,
+};

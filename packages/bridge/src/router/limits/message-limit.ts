@@ -1,0 +1,74 @@
+// `maxMessageBytes` is applied in two places. A connection skips a message that is too large while it arrives, so that
+// the message takes no memory. The router checks the rest, which matters when the limit is lower than a fragment.
+
+import type { Connection } from "@isthmus/core";
+import { FragmentRoom, type Signal } from "@isthmus/core/channel";
+import { SIZES } from "@isthmus/core/internal";
+import type { Clock } from "@isthmus/wire";
+import type { BridgeLimits } from "../../plan/options.ts";
+import { type Limit, type Refusal, refusalOf } from "./limit.ts";
+
+/** A message counts as recent for at least this long, and at most twice as long. */
+const RECENT_MS = 5 * 60_000;
+
+// The labels are part of a metric, so their wording must not change.
+const TOO_LARGE: Refusal = {
+  code: "MESSAGE_LIMIT",
+  reason: "larger than max_message_bytes",
+  label: "longer than max_message_bytes",
+};
+const TOO_MANY: Refusal = {
+  code: "FRAGMENT_LIMIT",
+  reason: "too many large messages are arriving at once",
+  label: "too many long messages at once",
+};
+
+/** Limits the size of one cluster's messages, and the memory of those that have only partly arrived. */
+export class MessageLimit implements Limit {
+  readonly fragments = new FragmentRoom(0);
+  readonly #connections: () => Connection[];
+  readonly #clock: Clock;
+  #max = 0;
+  /** The largest message of the previous period. `fragments` tracks the current period. */
+  #before = { longest: 0, until: 0 };
+
+  constructor(connections: () => Connection[], clock: Clock) {
+    this.#connections = connections;
+    this.#clock = clock;
+  }
+
+  configure({ maxMessageBytes }: BridgeLimits): void {
+    this.#max = maxMessageBytes;
+    this.fragments.maxBytes = 2 * this.#readLimit;
+    for (const connection of this.#connections()) this.applyTo(connection);
+  }
+
+  /** Called for each new connection, before it is read. */
+  applyTo(connection: Connection): void {
+    connection.limitMessages(this.#readLimit);
+  }
+
+  /** The size of the largest message in the last few minutes. */
+  get usage(): number {
+    const { fragments } = this;
+    const now = this.#clock.now();
+    if (now >= this.#before.until) {
+      this.#before = { longest: fragments.longest, until: now + RECENT_MS };
+      fragments.longest = 0;
+    }
+    return Math.max(this.#before.longest, fragments.longest) / this.#max;
+  }
+
+  /** Says why a signal cannot be forwarded, if it is too large or was not read in full. */
+  check({ bodyStart, bodyEnd, missingBytes, refusal }: Signal): Refusal | undefined {
+    const isTooLarge = bodyEnd - bodyStart + missingBytes > this.#max;
+    if (missingBytes === 0) return isTooLarge ? TOO_LARGE : undefined;
+    // The connection refuses a signal itself if its trace label or spawn options are too large.
+    return (refusal && refusalOf(refusal)) ?? (isTooLarge ? TOO_LARGE : TOO_MANY);
+  }
+
+  /** At least two fragments, because a connection closes when a single fragment and its header exceed its limit. */
+  get #readLimit(): number {
+    return Math.max(this.#max, 2 * SIZES.fragmentBytes);
+  }
+}

@@ -1,0 +1,63 @@
+import type { Connection } from "@isthmus/core";
+import { bridgeError } from "../../errors.ts";
+import { type BridgeLimits, NODE_SHARE, OWN_SHARE } from "../../plan/options.ts";
+import { stateOf } from "../state-of.ts";
+import type { Limit } from "./limit.ts";
+
+/** The cluster whose processes are limited. */
+export interface LimitedCluster {
+  readonly id: string;
+  readonly isRemote: boolean;
+  connections(): Connection[];
+}
+
+/** Limits the links, monitors and requests that one cluster's processes have with other clusters. */
+export class RelationLimit implements Limit {
+  total = 0;
+  readonly #cluster: LimitedCluster;
+  #max = 0;
+
+  constructor(cluster: LimitedCluster) {
+    this.#cluster = cluster;
+  }
+
+  configure({ maxRelations }: BridgeLimits): void {
+    this.#max = maxRelations;
+  }
+
+  get usage(): number {
+    const most = this.#cluster.connections().reduce((most, one) => Math.max(most, usedBy(one)), 0);
+    return Math.max(this.total / this.#max, most / this.#share);
+  }
+
+  /** Counts a link, monitor or request of a process on `source`. Pass -1 when it ends. */
+  count(source: Connection, change: 1 | -1): void {
+    this.total += change;
+    stateOf(source).counted += change;
+  }
+
+  /**
+   * Checks that the node of `source` may have one more.
+   * @throws IsthmusError `RELATION_LIMIT`
+   */
+  check(source: Connection): void {
+    const [limit, used] = [this.#max, usedBy(source)];
+    if (used + 1 <= limit / OWN_SHARE || (used < this.#share && this.total < limit)) return;
+    const { id } = this.#cluster;
+    throw bridgeError(
+      "RELATION_LIMIT",
+      `${source.peer.text} of ${id} already has ${used} links and monitors to other clusters. Look for a process that keeps adding links or monitors without removing them, or raise max_relations.`,
+      { context: { cluster: id, node: source.peer.text, limit } },
+    );
+  }
+
+  /** The bridge of another site may use the whole limit, because it applies the per-node limit to its own nodes. */
+  get #share(): number {
+    return this.#cluster.isRemote ? this.#max : this.#max / NODE_SHARE;
+  }
+}
+
+function usedBy(source: Connection): number {
+  const { counted, relations } = stateOf(source);
+  return counted + relations.queued.size;
+}

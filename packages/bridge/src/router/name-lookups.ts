@@ -1,0 +1,109 @@
+// Holds the signals to an exported name while the bridge finds out which nodes have it. That takes one round trip, when a
+// name that matches a pattern is first used and when a reload adds a route or gives it other nodes.
+//
+// A signal has to keep its place among its sender's other signals to its node, but that node is not known yet. So it
+// takes a place in the queue to every node that may be chosen. Once the nodes have answered, the signals are resolved in
+// the order in which they arrived, and each of them uses one of its places.
+
+import type { Atom } from "@isthmus/etf";
+import type { Direction } from "./cluster.ts";
+import type { Delivery } from "./delivery.ts";
+import type { FailedSignals } from "./failed-signals.ts";
+import type { Progress } from "./flow/signal-queue.ts";
+import type { Forwarder } from "./forwarder.ts";
+import type { Routes } from "./targets/routes.ts";
+
+interface Place {
+  readonly direction: Direction;
+  readonly node: Atom;
+  /** Set on the place that the signal uses. */
+  step: (() => Progress) | undefined;
+}
+
+/** The signals that wait for one name. */
+interface Waiting {
+  readonly signals: { readonly delivery: Delivery; readonly places: readonly Place[] }[];
+  /** Resolves when each of the signals has its receiver. */
+  readonly until: Promise<void>;
+}
+
+/** The other parts of the same router. */
+export interface NameLookupParts {
+  readonly routes: Routes;
+  readonly forwarder: Forwarder;
+  readonly failed: FailedSignals;
+  /** Finds a signal's receiver. @returns false if the signal has been answered or handled in another way */
+  readonly resolve: (delivery: Delivery) => boolean;
+}
+
+export class NameLookups {
+  readonly #parts: NameLookupParts;
+  readonly #byName = new Map<Atom, Waiting>();
+
+  constructor(parts: NameLookupParts) {
+    this.#parts = parts;
+  }
+
+  /** Holds a signal to a name if its node cannot be chosen yet. @returns whether the signal now waits here */
+  holds(arrived: Delivery, name: Atom): boolean {
+    const { routes, forwarder } = this.#parts;
+    const { source, signal, cluster } = arrived;
+    let waiting = this.#byName.size === 0 ? undefined : this.#byName.get(name);
+    if (waiting === undefined) {
+      const lookup = routes.lookUp(name, source);
+      if (lookup === undefined) return false;
+      waiting = { signals: [], until: this.#resolveAfter(lookup, name, arrived.source) };
+      this.#byName.set(name, waiting);
+    }
+    const places: Place[] = routes
+      .candidates(name)
+      .map(([to, node]) => ({ direction: cluster.direction(to), node, step: undefined }));
+    const delivery = arrived.keep();
+    waiting.signals.push({ delivery, places });
+    delivery.resolved = (places[0] ?? waiting.signals[0]!.places[0])?.direction;
+    forwarder.startWaiting(delivery);
+    // The wait is short, so a sender with too much data is paused, and nothing is dropped.
+    const wait = { reason: "backlog", until: waiting.until } as const;
+    for (const place of places) {
+      const bytes = place === places[0] ? signal.size : 0;
+      const step = (): Progress => place.step?.() ?? true;
+      place.direction.queues.append(place.node, { source, sender: signal.from, bytes, step }, wait);
+    }
+    return true;
+  }
+
+  async #resolveAfter(first: Promise<unknown>, name: Atom, source: Delivery["source"]): Promise<void> {
+    const { routes, forwarder, failed, resolve } = this.#parts;
+    // A reload during the lookup may make another one necessary.
+    for (let lookup: Promise<unknown> | undefined = first; lookup; lookup = routes.lookUp(name, source))
+      await lookup;
+    const { signals } = this.#byName.get(name)!;
+    this.#byName.delete(name);
+    // A signal has no place for a node that was added in the meantime. Those after it must not overtake it.
+    const late = new Set<Atom | undefined>();
+    for (const { delivery, places } of signals)
+      try {
+        if (delivery.relation?.state === "ended") continue;
+        if (!resolve(delivery)) {
+          delivery.relation?.apply("remove");
+          continue;
+        }
+        const { direction, node, source, signal } = delivery;
+        const step = forwarder.stepOf(delivery);
+        const place = places.find((one) => one.direction === direction && one.node === node);
+        if (place !== undefined && !late.has(node)) place.step = step;
+        else {
+          late.add(node);
+          direction.queues.append(delivery.receiverNode, {
+            source,
+            sender: signal.from,
+            bytes: signal.size,
+            step,
+          });
+        }
+      } catch (error) {
+        failed.denyAfter(error, delivery);
+        delivery.relation?.apply("remove");
+      }
+  }
+}

@@ -1,0 +1,126 @@
+// The ways in which a link or monitor ends, and the signals that tell its two nodes.
+
+import type { Connection } from "@isthmus/core";
+import type { BodySource, Signal, TokenSource } from "@isthmus/core/channel";
+import { Pid } from "@isthmus/etf";
+import { readBody } from "../../traffic/tap.ts";
+import type { RouterContext } from "../context.ts";
+import { type Hop, markForAllMirrors } from "../flow/egress.ts";
+import { endAll, isClear, notify } from "../flow/notices.ts";
+import type { Sender } from "../flow/signal-queue.ts";
+import { NOCONNECTION, type Reason, SYSTEM_LIMIT } from "../reasons.ts";
+import { stateOf } from "../state-of.ts";
+import { forwardReason } from "./exit-reason.ts";
+import type { ClusterMonitor, End, Relation } from "./relation.ts";
+
+/** A larger exit reason cannot be one of the atoms that a bridge generates. */
+const OWN_REASON_BYTES = 16;
+
+/** Ends a relation in force with a reason that the bridge generates, even though both processes may be alive. */
+export function breakRelation(
+  context: RouterContext,
+  relation: Relation,
+  reason: Reason,
+  event: "end" | "drop" = "end",
+): void {
+  if (!relation.isForwarded || !relation.apply(event)) return;
+  if (relation.isMonitor) {
+    context.calls.ended(relation as ClusterMonitor, reason.outcome);
+    context.traffic.ended(relation.ref!);
+  }
+  demonitor(context, relation);
+  const [near, far] = relation.ends();
+  // If the monitor is for a name, we do not know the pid. The DOWN then waits for all earlier signals from that node.
+  const hop = hopBetween(far, near, far.own instanceof Pid ? far.own : undefined);
+  const written = (): void => void relation.apply("written");
+  notify(context, hop, () => fire(relation, near, reason, undefined, false), 0, written);
+  if (relation.kind === "link") notify(context, hopBetween(near, far), () => fire(relation, far, reason));
+}
+
+/** Forwards the DOWN or exit signal with which the node of `from` has ended a relation. */
+export function forwardExit(
+  context: RouterContext,
+  relation: Relation,
+  from: Connection,
+  signal: Signal,
+): void {
+  const [exited, remaining] = relation.ends(from);
+  if (relation.kind === "one-way link" && from === relation.source) {
+    relation.apply("remove");
+    demonitor(context, relation);
+    return;
+  }
+  relation.apply("end");
+  relation.exit = { from, loss: undefined };
+  // Another bridge may have ended the monitor of a living process, whose later signals must not overtake the DOWN.
+  const hasExited = !(from.peerIsBridge && reportsLoss(signal));
+  const hop = hopBetween(exited, remaining, hasExited || exited.own instanceof Pid ? exited.own : undefined);
+  forwardReason(context, hop, signal, relation, (reason, token) =>
+    fire(relation, remaining, reason, token, hasExited && relation.exit?.loss === undefined),
+  );
+}
+
+/** Ends all links and monitors of a closed connection with `noconnection`. */
+export function loseRelations(context: RouterContext, connection: Connection): void {
+  const inForce = stateOf(connection)
+    .relations.all()
+    .filter((relation) => relation.isForwarded && relation.state !== "ending");
+  for (const relation of inForce) relation.apply("disconnect");
+  const otherEnd = (relation: Relation) => {
+    const { direction, target } = hopBetween(...relation.ends(connection));
+    return [direction, target] as const;
+  };
+  endAll(context, connection, inForce, otherEnd, (relation) =>
+    breakRelation(context, relation, NOCONNECTION),
+  );
+}
+
+/** Removes the monitor that the bridge has placed for a monitor or a one-way link. */
+export function demonitor(context: RouterContext, relation: Relation): void {
+  const { direction, source, watcher, target, watcherThere, to, refThere } = relation;
+  if (refThere === undefined || target.closeReason !== undefined) return;
+  if (isClear(direction)) target.signals.demonitor(watcherThere, to, refThere);
+  else {
+    const hop = { direction, source, sender: watcher, target };
+    notify(context, hop, () => target.signals.demonitor(watcherThere, to, refThere));
+  }
+}
+
+/** Describes the path of a signal from one end of a relation to the other. */
+export function hopBetween(from: End, to: End, ...sender: [Sender?]): Hop {
+  return {
+    direction: from.cluster.direction(to.cluster),
+    source: from.connection,
+    sender: sender.length === 0 ? from.own : sender[0],
+    target: to.connection,
+  };
+}
+
+/** Writes the DOWN or exit signal to one end. */
+function fire(
+  relation: Relation,
+  end: End,
+  reason: BodySource,
+  token?: TokenSource,
+  hasExited = false,
+): void {
+  const { cluster, connection, own, other } = end;
+  if (!relation.isMonitor) {
+    connection.signals.exit(other as Pid, own as Pid, reason, token);
+    return;
+  }
+  const { direction, target, to, ref } = relation;
+  const { translator } = direction.to.direction(cluster);
+  // The DOWN must not overtake the messages of the monitored process, which for a name can be any process on its node.
+  const sender = to instanceof Pid ? translator.pid(to) : translator.unknownSender(target);
+  // Another process may take over a name, and its answers must not overtake the DOWN either.
+  const isName = !(other instanceof Pid);
+  connection.signals.down(other, own as Pid, ref!, reason, sender, hasExited && !isName);
+  if (isName) markForAllMirrors(cluster, connection);
+}
+
+/** Whether a DOWN has one of the reasons with which a bridge reports a dropped message. */
+function reportsLoss(signal: Signal): boolean {
+  const reason = signal.bodyEnd - signal.bodyStart <= OWN_REASON_BYTES ? readBody(signal) : undefined;
+  return reason === SYSTEM_LIMIT.atom || reason === NOCONNECTION.atom;
+}

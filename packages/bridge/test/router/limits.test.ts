@@ -1,0 +1,45 @@
+import { atom } from "@isthmus/etf";
+import { expect, it } from "vitest";
+import { DEFAULT_BRIDGE_LIMITS } from "../../src/plan/options.ts";
+import { MessageLimit } from "../../src/router/limits/message-limit.ts";
+import { RelationLimit } from "../../src/router/limits/relation-limit.ts";
+
+/** The limit of a cluster that has `total` relations, of which one node has `counted`. */
+function relations(counted: number, total: number, isRemote = false) {
+  const source = { peer: atom("shop1@shop"), routerState: { counted, relations: { queued: new Map() } } };
+  const limit = new RelationLimit({ id: "shop", isRemote, connections: () => [source] });
+  limit.configure({ ...DEFAULT_BRIDGE_LIMITS, maxRelations: 4096 });
+  limit.total = total;
+  return { check: () => limit.check(source), usage: limit.usage };
+}
+
+it("a node can always have some links and monitors, however many the rest of its cluster has", () => {
+  const tooMany = expect.objectContaining({ code: "RELATION_LIMIT" });
+  expect(relations(3, 4096).check).not.toThrow();
+  expect(relations(4, 4096).check).toThrow(tooMany);
+  expect(relations(1023, 4095).check).not.toThrow();
+  expect(relations(1024, 1024).check).toThrow(tooMany);
+  // All nodes of another site share one connection.
+  expect(relations(4095, 4095, true).check).not.toThrow();
+  expect(relations(4096, 4096, true).check).toThrow(tooMany);
+});
+
+it("reports a usage of 1 as soon as one node is refused", () => {
+  expect(
+    [relations(1024, 1024), relations(4, 2048), relations(1024, 1024, true)].map(({ usage }) => usage),
+  ).toEqual([1, 0.5, 0.25]);
+});
+
+it("reports the largest message for a few minutes, and then the largest since", () => {
+  let now = 0;
+  const limit = new MessageLimit(() => [], { now: () => now });
+  limit.configure(DEFAULT_BRIDGE_LIMITS);
+  const usage = (minutes: number): number => {
+    now = minutes * 60_000;
+    return limit.usage * DEFAULT_BRIDGE_LIMITS.maxMessageBytes;
+  };
+  limit.fragments.longest = 1000;
+  expect([0, 4, 5].map(usage)).toEqual([1000, 1000, 0]);
+  limit.fragments.longest = 500;
+  expect([6, 9, 10, 14, 15].map(usage)).toEqual([500, 500, 500, 500, 0]);
+});
