@@ -11,6 +11,7 @@ const HEADER = Buffer.from([131, 68, 0]);
 /** A model node's end of a connection. It writes its own frames, and fragments large messages as a BEAM does. */
 export class BeamConnection {
   readonly peer: string;
+  peerCreation: number | undefined;
   socket: Socket | undefined;
   /** The socket of the handshake in progress. As in `net_kernel`, there is only one for each peer. */
   attempt: Socket | undefined;

@@ -29,6 +29,8 @@ export interface Behaviour {
   message?(message: Term): void;
   /** A linked process has exited. Every process traps exits. */
   exit?(from: Pid, reason: Term): void;
+  /** Another process has called `exit/2`. */
+  exit2?(reason: Term): void;
   /** The other process has removed the link. */
   unlinked?(from: Pid): void;
   /** The exit reason for one watcher or linked process. */
@@ -70,6 +72,10 @@ export class BeamProcess {
     if (to instanceof Pid) connection.send([OP.SEND_SENDER, this.pid, to], message, this);
     else if (to instanceof Reference) connection.send([OP.ALIAS_SEND, this.pid, to], message, this);
     else connection.send([OP.REG_SEND, this.pid, atom(""), to.name], message, this);
+  }
+
+  exit2(to: Pid, reason: Term): void {
+    this.node.connect(to.node.text).send([OP.PAYLOAD_EXIT2, this.pid, to], reason);
   }
 
   /** The reference is also an alias of this process while the monitor lasts. */
@@ -263,6 +269,7 @@ export class Beam {
 
   #open(connection: BeamConnection, socket: Socket, { outcome, rest }): void {
     connection.attempt = socket;
+    connection.peerCreation = outcome.peerCreation;
     socket.on("end", () => this.close(connection)).on("close", () => this.close(connection));
     connection.open(socket, outcome.flags, rest, (signal, body) => {
       const problem = this.#receive(connection, signal, body);
@@ -286,14 +293,16 @@ export class Beam {
     if (kind === SIGNAL.SPAWN_REQUEST) return void this.#spawn(connection, signal, body);
     if (kind === SIGNAL.DOWN || kind === SIGNAL.SPAWN_REPLY) return this.#answer(connection, signal, body);
     const process = this.#find(to);
-    if (kind === SIGNAL.SEND) {
+    if (kind === SIGNAL.SEND || kind === SIGNAL.EXIT2) {
       if (process === undefined) this.#host.undeliverable(body);
-      else process.behaviour.message?.(body);
+      else process.behaviour[kind === SIGNAL.SEND ? "message" : "exit2"]?.(body);
     } else if (kind === SIGNAL.MONITOR) {
       if (process === undefined) connection.send([OP.PAYLOAD_MONITOR_P_EXIT, to, from, ref], NOPROC);
       else process.watchers.set(referenceKey(ref), { connection, pid: from, ref, as: to });
-    } else if (kind === SIGNAL.DEMONITOR) process?.watchers.delete(referenceKey(ref));
-    else if (kind === SIGNAL.EXIT2 && process !== undefined) process.behaviour.exit?.(from, body);
+    } else if (kind === SIGNAL.DEMONITOR)
+      // The name may have moved to another process since the monitor was made.
+      for (const one of process?.watchers.has(referenceKey(ref)) ? [process] : this.processes.values())
+        one.watchers.delete(referenceKey(ref));
     else if (kind !== SIGNAL.LINK && to.creation !== this.creation)
       return "a signal for an earlier incarnation";
     else this.#link(connection, signal, process, body);

@@ -1,8 +1,10 @@
 // Judges a history against the guarantees in docs/guarantees.md. Each exception on that page is a condition here.
+// What must hold after the faults is in recovery.ts, and workload.ts checks bodies and identities as they arrive.
 import { Pid, Reference } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
+import { nodesOf, routingsBetween, ruleFor, verdictOf } from "./expected.ts";
 import type { Actor, History, Relation, Sent, Violation } from "./history.ts";
-import { bridgeName, clusterOf } from "./topology.ts";
+import { bridgeName, clusterOf, isBridge } from "./topology.ts";
 import { isOverdue, type World } from "./world.ts";
 
 export function check(world: World): Violation[] {
@@ -13,7 +15,11 @@ export function check(world: World): Violation[] {
     noSilentGap,
     stableTarget,
     everythingEnds,
-    nothingFails,
+    policyHolds,
+    rightReceiver,
+    broadcastsArrive,
+    nothingIsLost,
+    reasonsAreTrue,
   ];
   return rules.flatMap((rule) => [...rule(world.history, world)]);
 }
@@ -27,17 +33,33 @@ const violation = (rule: string, text: string, step: number, ...about: Actor[]):
 
 const addressKey = (to: Sent["to"]): string =>
   to instanceof Pid ? pidKey(to) : to instanceof Reference ? "alias" : `${to.name.text} ${to.node.text}`;
+const nodeOf = ({ process }: Actor): string => process.node.name;
+const isName = (to: Sent["to"]): boolean => to.name !== undefined && !["rex", "erpc"].includes(to.name.text);
+const isLasting = ({ kind }: Relation): boolean => kind === "monitor" || kind === "link";
 
-/** Rules never deny a pid, nor the name `orders` at the bridge's own node. */
-const isAllowed = ({ to }: { to: Sent["to"] }): boolean =>
-  to instanceof Pid || (to.name?.text === "orders" && to.node.text.startsWith("to_"));
+/** Whether any fault of these kinds had happened by a step. */
+const hadFault = ({ faults }: History, kinds: readonly string[], step = Infinity): boolean =>
+  faults.some((fault) => kinds.includes(fault.kind) && fault.step < step);
+/** The faults that close a connection, which may lose what is in flight. */
+const BREAKS = ["cut", "disconnect", "restart", "bridge", "freeze", "mirrors"];
+
+/** How many signals the bridges have counted as dropped at a limit. */
+function countedDrops({ replicas }: World): number {
+  const clusters = replicas.flatMap(({ bridge }) => bridge.status().clusters);
+  return clusters.flatMap(({ overLimit }) => Object.values(overLimit)).reduce((sum, count) => sum + count, 0);
+}
 
 /** Signals from one process to one receiver through one node name arrive at most once, and in order. */
-function* order({ sent, faults }: History, { topology }: World) {
+function* order(history: History, { topology }: World) {
+  const { sent, faults } = history;
   // A bridge that restarts cannot know what is still in flight on the connections of its old mirrors.
   const mayBeLate = (earlier: Sent, later: Sent): boolean =>
-    topology.mirrorOf(earlier.from.process.node.name) !== undefined &&
-    faults.some(({ kind, step }) => kind === "bridge" && earlier.step < step && step < later.step);
+    routingsBetween(history, earlier.step, later.step).some((one) =>
+      topology.mirrorOf(nodeOf(earlier.from), one),
+    ) &&
+    faults.some(
+      ({ kind, step }) => kind === "bridge" && earlier.step < step && step < later.arrivals[0].step,
+    );
   const last = new Map<string, { id: number; step: number }>();
   for (const { id, from, connection, arrivals } of sent)
     for (const { by, step } of arrivals) {
@@ -45,7 +67,7 @@ function* order({ sent, faults }: History, { topology }: World) {
       const key = `${from.label} ${by.label} ${connection.peer}`;
       const previous = last.get(key);
       const before = previous && mayBeLate(sent[previous.id], sent[id]) ? undefined : previous;
-      if (before?.id === id) yield violation("at most once", `#${id} arrived twice`, step, from, by);
+      if (previous?.id === id) yield violation("at most once", `#${id} arrived twice`, step, from, by);
       // The exit signals of one process have no order among themselves.
       else if (before?.step > step && sent[before.id].kind !== "exit")
         yield violation("order", `#${id} overtook #${before.id}`, before.step, from, by);
@@ -55,21 +77,20 @@ function* order({ sent, faults }: History, { topology }: World) {
 
 /** When a node is lost, `noconnection` for one of its processes comes after all that the process had sent before. */
 function* downIsLast({ sent, relations, faults }: History, { topology }: World) {
-  if (faults.some(({ kind }) => kind === "mirrors")) return;
-  for (const { owner, target, end, step } of relations) {
+  for (const { owner, target, to, end, step } of relations) {
     if (target === undefined || end?.how !== "noconnection") continue;
-    // If anything else has failed, that may be what the DOWN reports.
+    // If a bridge, a mirror or the watcher's own connection has failed, that may be what the DOWN reports.
     const causes = faults.filter(
-      (fault) => fault.step < end.step && !["exit", "stall", "reload"].includes(fault.kind),
+      ({ kind, node, step }) =>
+        step < end.step && BREAKS.includes(kind) && [undefined, nodeOf(owner), nodeOf(target)].includes(node),
     );
-    if (causes.length !== 1 || causes[0].kind !== "restart" || causes[0].node !== target.process.node.name)
-      continue;
+    const isHalt = ({ kind, node }) => kind === "restart" && node === nodeOf(target);
+    if (causes.length === 0 || !causes.every(isHalt) || step > causes[0].step) continue;
+    const index = Number(/^to_\D+(\d)/.exec(to.node.text)?.[1] ?? 0);
+    const path = topology.mirrorOf(nodeOf(owner)) ?? bridgeName(clusterOf(nodeOf(target)), index);
     for (const { id, from, arrivals, connection } of sent) {
       const late = from === target && arrivals.find((one) => one.by === owner && one.step > end.step);
-      const isSameName =
-        connection.peer ===
-        (topology.mirrorOf(owner.process.node.name) ?? bridgeName(clusterOf(target.process.node.name)));
-      if (late && isSameName && step < causes[0].step)
+      if (late && connection.peer === path)
         yield violation(
           "DOWN is last",
           `#${id} arrived after the DOWN of its sender`,
@@ -81,16 +102,11 @@ function* downIsLast({ sent, relations, faults }: History, { topology }: World) 
   }
 }
 
-function* noprocNotExecuted({ relations, renamed, faults }: History) {
-  for (const { kind, owner, to, request, end, step } of relations) {
+function* noprocNotExecuted({ relations }: History) {
+  for (const { kind, owner, request, end, step } of relations) {
     const run = kind === "call" && end?.how === "noproc" && request.arrivals.find(({ by }) => by);
-    if (!run) continue;
     // As in one cluster, a server can register between the monitor and the request.
-    const isNew = !(to instanceof Pid) && renamed.some((one) => one.name === to.name.text && one.step > step);
-    if (
-      !isNew &&
-      !faults.some((fault) => fault.kind === "restart" && fault.node === run.by.process.node.name)
-    )
+    if (run && run.by.bornAt < step)
       yield violation(
         "noproc means not executed",
         `call #${request.id} ran`,
@@ -100,51 +116,92 @@ function* noprocNotExecuted({ relations, renamed, faults }: History) {
   }
 }
 
-/** If a message is lost and a later one arrives, the monitors and links that the two processes had at the time have fired. */
-function* noSilentGap({ sent, relations }: History) {
+/** If an allowed message is lost, the monitors and links between the two processes fire before anything suggests that it arrived. */
+function* noSilentGap(history: History, { topology }: World) {
+  const { sent, relations } = history;
   for (const lost of sent) {
-    if (lost.arrivals.length > 0 || !["message", "call"].includes(lost.kind) || !isAllowed(lost)) continue;
-    const { from, to } = lost;
-    const key = addressKey(to);
-    const later = sent.find(
-      (one) => one.id > lost.id && one.from === from && addressKey(one.to) === key && one.arrivals[0]?.by,
-    );
-    if (later === undefined) continue;
-    const { by, step } = later.arrivals[0];
-    const lasting = relations.filter((one) => isLasting(one) && one.step < lost.step);
-    const forward = lasting.find(
-      (one) => one.owner === from && addressKey(one.to) === key && one.end === undefined,
-    );
-    const isBackSilent = lasting.some(
-      (one) => one.owner === by && lost.watchedBy.includes(one.number) && !(one.end?.step < step),
-    );
-    const text = `#${lost.id} was lost and #${later.id} arrived`;
-    if (forward !== undefined && from.process.isAlive)
-      yield violation(
-        "no silent gap",
-        `${text}, but the sender's ${forward.kind} never fired`,
-        Infinity,
-        from,
-        by,
-      );
-    else if (isBackSilent)
-      yield violation("no silent gap", `${text} before the receiver's monitor fired`, step, from, by);
+    if (lost.arrivals.length > 0 || !["message", "call", "exit2"].includes(lost.kind)) continue;
+    if (verdictOf(lost, history, topology) !== "allowed") continue;
+    // The bridge drops the request of a call that has ended with `noproc`.
+    if (relations.some(({ request, end }) => request === lost && end?.how === "noproc")) continue;
+    yield* senderNotices(lost, history);
+    yield* receiverNotices(lost, history);
   }
 }
 
-const isLasting = ({ kind }: Relation): boolean => kind === "monitor" || kind === "link";
+/** The sender's monitors and links fire, and do so before the answer to any later call to that address. */
+function* senderNotices(lost: Sent, { sent, relations }: History) {
+  const { from } = lost;
+  const isSameWay = (one: { to: Sent["to"] }) => addressKey(one.to) === addressKey(lost.to);
+  const own = relations.filter((one) => one.owner === from && isSameWay(one));
+  const later = sent.find(
+    (one) => one.id > lost.id && one.from === from && isSameWay(one) && one.arrivals[0]?.by,
+  );
+  const answers = own.filter((one) => one.step > lost.step && one.end?.how === "answered");
+  for (const { kind, end } of own.filter((one) => isLasting(one) && one.step < lost.step)) {
+    const early = answers.find((one) => !(end?.step < one.end.step));
+    const text = `#${lost.id} was lost, but the sender's ${kind}`;
+    if (early !== undefined)
+      yield violation(
+        "DOWN before answer",
+        `${text} had not fired when #${early.request.id} was answered`,
+        early.end.step,
+        from,
+      );
+    else if (later !== undefined && end === undefined && from.process.isAlive)
+      yield violation("no silent gap", `${text} never fired, and #${later.id} arrived`, Infinity, from);
+  }
+}
 
-/** While a process monitors a name, its messages to that name reach one server. */
-function* stableTarget({ sent, relations, faults }: History) {
-  if (faults.some(({ kind }) => kind === "unregister")) return;
+/** The receiver's monitors of the sender fire before a later message arrives, and not with the sender's own exit reason. */
+function* receiverNotices(lost: Sent, { sent, relations }: History) {
+  const { from, receiver } = lost;
+  const later = sent.find(
+    (one) =>
+      one.id > lost.id &&
+      one.from === from &&
+      one.kind !== "exit" &&
+      addressKey(one.to) === addressKey(lost.to) &&
+      one.arrivals[0]?.by,
+  );
+  for (const { kind, owner, number, target, step, end } of relations) {
+    const isWatching = kind === "monitor" ? lost.watchedBy.includes(number) : false;
+    if (owner !== receiver || target !== from || step > lost.step || !isWatching) continue;
+    const text = `#${lost.id} was lost, but the receiver's ${kind}`;
+    if (end?.how === "exited")
+      yield violation("no silent gap", `${text} reported an ordinary exit`, end.step, from, owner);
+    else if (later !== undefined && !(end?.step < later.arrivals[0].step))
+      yield violation(
+        "no silent gap",
+        `${text} had not fired when #${later.id} arrived`,
+        later.arrivals[0].step,
+        from,
+        owner,
+      );
+  }
+}
+
+/** Until a caller's monitor of a name fires, its answers come from one node, and its earlier messages have gone there too. */
+function* stableTarget({ sent, relations }: History) {
   for (const { kind, owner, to, end, step } of relations) {
-    if (kind !== "monitor" || to instanceof Pid || end !== undefined || !owner.process.isAlive) continue;
-    const mine = sent.filter(
-      (one) => one.from === owner && one.step > step && addressKey(one.to) === addressKey(to),
+    if (kind !== "monitor" || !isName(to)) continue;
+    const isMine = (one) => one.step > step && addressKey(one.to) === addressKey(to);
+    const isAnswered = (one: Relation) =>
+      one.owner === owner && isMine(one) && one.end?.how === "answered" && !(end?.step < one.end.step);
+    // A message that was sent just before the DOWN arrived may already have gone elsewhere.
+    const neverEnds = end === undefined && owner.process.isAlive;
+    const last = neverEnds ? Infinity : relations.findLast(isAnswered)?.request.step;
+    const mine = sent.filter((one) => one.from === owner && isMine(one) && one.step <= last);
+    const nodes = new Set(
+      mine.flatMap(({ arrivals }) => arrivals.flatMap(({ by }) => by?.process.node ?? [])),
     );
-    const servers = new Set(mine.flatMap(({ arrivals }) => arrivals.map(({ by }) => by)));
-    if (servers.size > 1)
-      yield violation("stable target", `${owner.label} was moved to another server`, Infinity, owner);
+    if (nodes.size > 1)
+      yield violation(
+        "stable target",
+        `${owner.label} was moved before its monitor of ${to.name.text} fired`,
+        end?.step ?? Infinity,
+        owner,
+      );
   }
 }
 
@@ -156,19 +213,119 @@ function* everythingEnds({ relations }: History) {
   }
 }
 
-/** Without a fault or a limit, every allowed message arrives and every allowed call is answered. */
-function* nothingFails({ sent, relations, faults }: History, { topology }: World) {
-  const isHarmless = ({ kind }) => kind === "stall" || kind === "reload";
-  if (!faults.every(isHarmless) || topology.maxWaitingBytes < 2 ** 26 || sent.some((one) => one.isOversized))
-    return;
-  const isGone = ({ receiver }: Sent) => receiver?.process.isAlive === false;
-  for (const one of sent)
-    if (one.kind !== "exit" && isAllowed(one) && !isGone(one) && !one.arrivals.some(({ by }) => by))
-      yield violation("nothing fails", `#${one.id} did not reach a process`, Infinity, one.from);
-  for (const { kind, owner, to, end, request } of relations) {
-    const mustWork =
-      kind === "call" ? isAllowed(request) : kind === "spawn" && to.node.text.startsWith("to_");
-    if (mustWork && end !== undefined && end.how !== "answered" && end.how !== "exited")
-      yield violation("nothing fails", `${kind} #${request.id} ended with ${end.how}`, end.step, owner);
+/** A denied message never arrives, and no more messages arrive than a rule's rate allows. */
+function* policyHolds(history: History, { topology }: World) {
+  const limited = new Map<object, Sent[]>();
+  for (const one of history.sent) {
+    const [arrival] = one.arrivals;
+    if (arrival === undefined) continue;
+    if (one.isOversized || verdictOf(one, history, topology) === "denied")
+      yield violation("policy", `#${one.id} arrived although it is denied`, arrival.step, one.from);
+    const [routing, other] = routingsBetween(history, one.step, arrival.step);
+    const rule = other === undefined ? ruleFor(routing, one) : undefined;
+    if (rule?.rate !== undefined) limited.set(rule, [...(limited.get(rule) ?? []), one]);
+  }
+  // A bridge that restarts begins with a full burst.
+  const buckets = topology.size + history.faults.filter(({ kind }) => kind === "bridge").length;
+  for (const [{ rate }, all] of limited) {
+    const seconds = (Math.max(...all.map(({ arrivals }) => arrivals[0].at)) - all[0].at) / 1000;
+    if (all.length > buckets * (rate.burst + rate.perSecond * seconds))
+      yield violation(
+        "policy",
+        `${all.length} messages arrived in ${seconds} s despite a rate`,
+        Infinity,
+        all[0].from,
+      );
+  }
+}
+
+/** A message arrives at the process that it was addressed to. For a name, that is a process on one of the route's nodes. */
+function* rightReceiver(history: History, { topology }: World) {
+  for (const { id, from, to, receiver, step, arrivals, kind } of history.sent)
+    for (const { by, step: last } of kind === "broadcast" ? [] : arrivals) {
+      if (by === undefined) continue;
+      const leadsThere = (routing): boolean =>
+        isBridge(to.node.text)
+          ? nodesOf(routing, topology, nodeOf(from), to.name.text).some(({ node }) => node === nodeOf(by))
+          : topology.mirrorOf(nodeOf(by), routing) === to.node.text;
+      // A call's request follows its monitor, which was sent one step earlier. A mirror outlasts its reload for a moment.
+      const first = isBridge(to.node.text) ? step - 1 : 0;
+      const isRight = isName(to)
+        ? by.name === to.name.text && routingsBetween(history, first, last).some(leadsThere)
+        : by === (receiver ?? by);
+      if (!isRight) yield violation("right receiver", `#${id} arrived at ${by.label}`, last, from, by);
+    }
+}
+
+/** A broadcast reaches no member twice. While no fault is active and nothing is dropped, it reaches every member. */
+function* broadcastsArrive(history: History, world: World) {
+  const isSound =
+    world.topology.groupMode !== undefined && !hadFault(history, BREAKS) && countedDrops(world) === 0;
+  // A member that joins or leaves takes a moment to be known on the sender's node.
+  const changed = history.faults
+    .filter(({ kind }) => kind === "member" || kind === "exit")
+    .map(({ node }) => node);
+  for (const { from, parts, members } of history.broadcasts) {
+    const reached = parts.flatMap(({ arrivals }) => arrivals.flatMap(({ by }) => by ?? []));
+    const twice = reached.find((one, i) => reached.indexOf(one) !== i);
+    const missed = members.find((one) => !reached.includes(one) && !changed.includes(nodeOf(one)));
+    const what = `the broadcast ${parts.map(({ id }) => `#${id}`)}`;
+    // When the pids of members change, the sender's node may briefly know both the old and the new pid.
+    if (twice && !hadFault(history, ["mirrors"]))
+      yield violation("broadcast", `${what} reached ${twice.label} twice`, Infinity, from, twice);
+    if (missed && isSound)
+      yield violation("broadcast", `${what} did not reach ${missed.label}`, Infinity, from, missed);
+  }
+}
+
+/** Unless a connection closes, an allowed message reaches a process or is counted and logged as dropped. */
+function* nothingIsLost(history: History, world: World) {
+  if (hadFault(history, BREAKS)) return;
+  const namesMove = hadFault(history, ["exit", "unregister"]);
+  const hasArrived = ({ to, receiver, arrivals }: Sent): boolean =>
+    arrivals.some(({ by }) => by) || receiver?.process.isAlive === false || (isName(to) && namesMove);
+  // A caller that has given up no longer has the alias that a reply goes to. It has given up because of another drop.
+  const lost = history.sent.filter(
+    (one) =>
+      ["message", "call", "spawn", "exit2"].includes(one.kind) &&
+      !hasArrived(one) &&
+      verdictOf(one, history, world.topology) === "allowed",
+  );
+  const counted = countedDrops(world);
+  if (lost.length > counted) {
+    const text = `${lost.map(({ id }) => `#${id}`)} did not reach a process, and ${counted} drops were counted`;
+    yield violation("nothing is lost", text, Infinity, ...lost.map(({ from }) => from));
+  }
+  if (counted > 0 && !history.logged.has("signal dropped"))
+    yield violation("drops are logged", `${counted} drops were counted, but none was logged`, Infinity);
+}
+
+/** A monitor, link or call ends only for a reason that really applied. */
+function* reasonsAreTrue(history: History, world: World) {
+  const hasDropped = countedDrops(world) > 0 || hadFault(history, ["bridge", "freeze"]);
+  for (const { kind, owner, to, target, request, end, step } of history.relations) {
+    if (end === undefined) continue;
+    const isAllowed = request ? verdictOf(request, history, world.topology) === "allowed" : to instanceof Pid;
+    const isBroken = hadFault(history, BREAKS, end.step);
+    const isGone =
+      to instanceof Pid ? !target?.process.isAlive : hadFault(history, ["exit", "unregister"], end.step);
+    const isTrue = {
+      answered: true,
+      removed: true,
+      exited: true,
+      noproc: !isAllowed || isBroken || isGone,
+      // A reload that takes a node out of a route ends the monitors of its callers.
+      noconnection:
+        isBroken ||
+        (isName(to) && hadFault(history, ["reload"], end.step)) ||
+        (!isBridge(to.node.text) && !isAllowed),
+      system_limit: hasDropped || !isAllowed,
+      // A function call that is denied raises `undef`.
+      error: !isName(to) && !isAllowed,
+    }[end.how];
+    if (isTrue !== true) {
+      const what = request === undefined ? `${kind} from step ${step}` : `${kind} #${request.id}`;
+      yield violation("true reasons", `${owner.label}'s ${what} ended with ${end.how}`, end.step, owner);
+    }
   }
 }

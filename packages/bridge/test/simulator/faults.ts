@@ -3,15 +3,19 @@ import { atom } from "@isthmus/etf";
 import { network } from "./network.ts";
 import { random } from "./random.ts";
 import { after, now } from "./time.ts";
-import { clusterOf } from "./topology.ts";
-import { Worker } from "./workload.ts";
+import { clusterOf, type Topology } from "./topology.ts";
+import { GROUP, Worker } from "./workload.ts";
 import type { World } from "./world.ts";
 
 type Fault = (world: World) => void;
 
 const anyNode = ({ beams }: World) => random.pick([...beams.values()].filter(({ isAlive }) => isAlive));
-const anyConnection = (node) =>
-  random.pick([...(node?.connections.values() ?? [])].filter(({ socket }) => socket));
+
+/** One of a node's connections. In a pool it is all of them, because the bridges do not route around a partial failure. */
+function someConnections({ topology }: World, node) {
+  const open = [...(node?.connections.values() ?? [])].filter(({ socket }) => socket);
+  return topology.size > 1 || open.length === 0 ? open : [random.pick(open)];
+}
 
 /** A node that fails has often just sent something, and those are the signals that races lose or reorder. */
 function sendLastWords({ workers }: World, node): void {
@@ -21,7 +25,9 @@ function sendLastWords({ workers }: World, node): void {
 
 const FAULTS: Record<string, Fault> = {
   exit(world) {
-    const worker = random.pick(world.workers.filter(({ process }) => process.isAlive));
+    const alive = world.workers.filter(({ process }) => process.isAlive);
+    const related = alive.filter(({ process }) => process.links.size + process.watchers.size > 0);
+    const worker = random.pick(related.length > 0 && random.chance(0.7) ? related : alive);
     if (worker === undefined) return;
     const { node } = worker.process;
     const name = [...node.names].find(([, process]) => process === worker.process)?.[0].text;
@@ -30,8 +36,7 @@ const FAULTS: Record<string, Fault> = {
     worker.exit();
     after(30 * random.next(), () => {
       if (!node.isAlive || node.names.has(atom(name ?? ""))) return;
-      const { label } = new Worker(world, node.spawn(name));
-      world.history.renamed.push({ name, step: world.history.note(() => `${label} registers ${name}`) });
+      new Worker(world, node.spawn(name));
     });
   },
 
@@ -44,31 +49,41 @@ const FAULTS: Record<string, Fault> = {
     const to = others.find(({ isAlive, names }) => isAlive && !names.has(name));
     if (to === undefined || !from?.names.delete(name)) return;
     world.history.fault("unregister", `orders moves from ${from.name} to ${to.name}`);
-    const { label } = new Worker(world, to.spawn("orders"));
-    world.history.renamed.push({
-      name: "orders",
-      step: world.history.note(() => `${label} registers orders`),
-    });
+    new Worker(world, to.spawn("orders"));
+  },
+
+  /** A process joins the exported group or leaves it. */
+  member({ workers, otp, history }) {
+    const worker = random.pick(
+      workers.filter(({ process }) => process.isAlive && clusterOf(process.node.name) === "billing"),
+    );
+    if (worker === undefined) return;
+    const { node, pid } = worker.process;
+    const { pg } = otp.get(node).scopes;
+    history.fault("member", `${worker.label} ${pg.has(pid) ? "leaves" : "joins"} the group`, node.name);
+    if (pg.has(pid)) pg.leave(pid);
+    else pg.join(GROUP, pid);
   },
 
   /** The connection loses what is in flight. The node may be slow to accept a new one. */
   cut(world) {
     const node = anyNode(world);
-    const connection = anyConnection(node);
-    if (connection === undefined) return;
-    world.history.fault("cut", `the connection of ${node.name} to ${connection.peer} is cut`, node.name);
-    node.busyUntil = now + random.pick([0, 50, 300]);
-    connection.socket.cut();
+    for (const connection of someConnections(world, node)) {
+      world.history.fault("cut", `the connection of ${node.name} to ${connection.peer} is cut`, node.name);
+      node.busyUntil = now + random.pick([0, 50, 300]);
+      connection.socket.cut();
+    }
   },
 
   disconnect(world) {
     const node = anyNode(world);
-    const connection = anyConnection(node);
-    if (connection === undefined) return;
-    sendLastWords(world, node);
-    world.history.fault("disconnect", `${node.name} disconnects from ${connection.peer}`, node.name);
-    node.busyUntil = now + random.pick([0, 50, 300]);
-    node.close(connection);
+    const connections = someConnections(world, node);
+    if (connections.length > 0) sendLastWords(world, node);
+    for (const connection of connections) {
+      world.history.fault("disconnect", `${node.name} disconnects from ${connection.peer}`, node.name);
+      node.busyUntil = now + random.pick([0, 50, 300]);
+      node.close(connection);
+    }
   },
 
   restart(world) {
@@ -96,31 +111,39 @@ const FAULTS: Record<string, Fault> = {
   },
 
   reload(world) {
-    const { topology, bridges, history } = world;
+    const { topology, replicas, history } = world;
     world.changes = world.changes.then(async () => {
-      const { mirrors } = topology.routing;
-      topology.routing = topology.chooseRouting(topology.routing);
-      const kind = topology.routing.mirrors === mirrors ? "reload" : "mirrors";
-      history.fault(kind, `reload with ${JSON.stringify(topology.routing)}`);
-      await Promise.all(topology.bridges().map((options, index) => bridges[index].reload(options)));
+      const before = history.routings.at(-1);
+      const routing = topology.chooseRouting(before.routing);
+      topology.routing = routing;
+      const kind =
+        routing.mirrors.length + before.routing.mirrors.length === 0 ||
+        routing.mirrors === before.routing.mirrors
+          ? "reload"
+          : "mirrors";
+      history.fault(kind, `reload with ${JSON.stringify(routing)}`);
+      history.routings.push({ routing, from: history.trace.length, until: Infinity });
+      await Promise.all(replicas.map((replica) => replica.reload()));
+      before.until = history.note(() => "the reload is complete");
     });
   },
 
+  /** A bridge stops or crashes, and starts again. */
   bridge(world) {
-    const index = random.int(0, world.bridges.length - 1);
+    const replica = random.pick(world.replicas);
+    const crashes = random.chance(0.5);
     world.changes = world.changes.then(async () => {
-      world.history.fault("bridge", `bridge ${index} restarts`);
-      await world.bridges[index].close();
-      await world.startBridge(index);
+      world.history.fault("bridge", `${replica.label} ${crashes ? "crashes" : "restarts"}`);
+      await (crashes ? replica.crash() : replica.bridge.close());
+      await replica.start();
     });
   },
 };
 
-export function chooseFaults(): Fault[] {
-  const { bridge, ...common } = FAULTS;
-  const kinds = Array.from({ length: random.pick([0, 1, 1, 1, 2, 3]) }, () =>
-    random.pick(Object.values(common)),
-  );
+export function chooseFaults({ hasSites }: Topology): Fault[] {
+  const { bridge, trunk, ...common } = FAULTS;
+  const possible = [...Object.values(common), ...(hasSites ? [trunk] : [])];
+  const kinds = Array.from({ length: random.pick([0, 1, 1, 1, 2, 3]) }, () => random.pick(possible));
   const faults = kinds.flatMap((fault) => Array(random.int(1, 3)).fill(fault));
-  return random.chance(0.04) ? [...faults, bridge] : faults;
+  return random.chance(0.06) ? [...faults, bridge] : faults;
 }

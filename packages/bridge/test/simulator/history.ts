@@ -1,20 +1,27 @@
+import type { Term } from "@isthmus/etf";
 import type { Address } from "./beam.ts";
 import type { BeamConnection } from "./beam-connection.ts";
 import { now } from "./time.ts";
+import type { Routing } from "./topology.ts";
 
 /** A process of the workload, as the checker knows it. Unlike the bridge, the checker always knows who is behind a pid. */
 export interface Actor {
   readonly label: string;
   readonly process;
+  /** The name under which it registered when it started, and the step at which it did. */
+  readonly name: string | undefined;
+  readonly bornAt: number;
 }
 
 /** A message, DOWN or exit signal that a process has sent. Its number travels inside it. */
 export interface Sent {
   readonly id: number;
-  readonly kind: "message" | "call" | "reply" | "broadcast" | "spawn" | "exit";
+  readonly kind: "message" | "call" | "reply" | "broadcast" | "spawn" | "exit" | "exit2";
+  /** How a rule names it, for a message or call. */
+  operation?: "call" | "cast" | "info";
   readonly from: Actor;
   readonly to: Address;
-  /** The receiver, if the address is a pid that the sender has learned. */
+  /** The receiver, if the address is a pid that the sender has learned or the alias of a call. */
   readonly receiver: Actor | undefined;
   /** The sender's connection. Its `peer` is the node name through which the receiver was addressed. */
   readonly connection: BeamConnection;
@@ -22,9 +29,12 @@ export interface Sent {
   readonly at: number;
   /** The receiver's monitors of the sender that had reached the sender's node. See {@link Relation.number}. */
   readonly watchedBy: readonly number[];
-  isOversized?: boolean;
+  readonly isOversized: boolean;
+  readonly isLarge: boolean;
+  /** The filling of its body, which must arrive unchanged. */
+  readonly padding: Term;
   /** `by` is undefined when it reached a node that had no such process. */
-  readonly arrivals: { by: Actor | undefined; step: number; isUnregistered?: boolean }[];
+  readonly arrivals: { by: Actor | undefined; step: number; at: number; isUnregistered?: boolean }[];
 }
 
 /** A monitor, link, call or spawn request of a process. */
@@ -41,18 +51,28 @@ export interface Relation {
   end?: { how: string; step: number; at: number };
 }
 
+/** A message to the exported group. The sender sends one part to each member that its own node knows. */
+export interface Broadcast {
+  readonly from: Actor;
+  readonly step: number;
+  readonly parts: Sent[];
+  /** The real members at that moment. */
+  readonly members: Actor[];
+}
+
 /** Everything that happened in one run. Events are numbered in steps, because many have the same time. */
 export class History {
   readonly sent: Sent[] = [];
   readonly relations: Relation[] = [];
   readonly faults: { kind: string; node?: string; step: number; at: number }[] = [];
-  /** When a process got or lost a name while the workload ran. */
-  readonly renamed: { name: string; step: number }[] = [];
+  readonly broadcasts: Broadcast[] = [];
+  /** Each routing, with the steps between which a bridge may have used it. */
+  readonly routings: { routing: Routing; from: number; until: number }[] = [];
+  /** The messages that the bridges have logged. */
+  readonly logged = new Set<string>();
   /** Violations that were noticed as they happened. */
   readonly violations: Violation[] = [];
   readonly trace: { at: number; text: () => string; about: readonly Actor[] }[] = [];
-  /** When the workload ended. */
-  endedAt = 0;
 
   /** Set by `--trace`, which prints each line at once so that it lines up with the output of `ISTHMUS_TRACE`. */
   static print: ((line: string) => void) | undefined;

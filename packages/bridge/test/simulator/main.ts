@@ -3,11 +3,14 @@ import { createHash } from "node:crypto";
 import { parseArgs } from "node:util";
 import { DEFAULT_CONNECTION_LIMITS } from "@isthmus/core";
 import { SIZES } from "@isthmus/core/internal";
+import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import { check } from "./checker.ts";
 import { History, type Violation } from "./history.ts";
 import { PoolWorld } from "./pool-world.ts";
-import { seedRandom } from "./random.ts";
+import { random, seedRandom } from "./random.ts";
+import { demandIdle } from "./recovery.ts";
 import { simulateTime } from "./time.ts";
+import { CLUSTERS } from "./topology.ts";
 import { World } from "./world.ts";
 
 /** How many of the last lines before a violation are printed. */
@@ -29,10 +32,19 @@ if (values.trace) History.print = print;
 else Error.stackTraceLimit = 0;
 Object.assign(SIZES, { largeTermBytes: 400, stepUnits: 48, fragmentBytes: 300, writeBytes: 300 });
 Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
+Object.assign(THRESHOLDS, {
+  queuedBytes: 4000,
+  groupQueuedBytes: 2000,
+  barrierBytes: 2000,
+  floodBytes: 2000,
+});
+Object.assign(THRESHOLDS, { chunkBytes: 1000, nodeReadBytes: 1000, siteReadBytes: 1000 });
 
-let world: World | PoolWorld;
+let world: World;
 const crashed = (error: Error) => world.history.violate("no crash", error.stack);
 process.on("uncaughtException", crashed).on("unhandledRejection", crashed);
+// Without this, a reader that has gone away would be reported as a crash, again and again.
+process.stdout.on("error", () => process.exit(2));
 // A run that ends before its summary has failed.
 process.exitCode = 2;
 
@@ -51,9 +63,8 @@ for (const seed of seeds) {
   seedRandom(seed);
   world = values.pool ? new PoolWorld() : new World();
   await world.run().catch(crashed);
-  const judged = world instanceof PoolWorld ? [] : check(world);
-  const left = judged.length + world.history.violations.length === 0 ? await world.leftovers() : 0;
-  if (left > 0) world.history.violate("no leak", `the bridge still remembers ${left} relations`);
+  const judged = world.history.violations.some(({ rule }) => rule === "no crash") ? [] : check(world);
+  if (judged.length + world.history.violations.length === 0) await demandIdle(world, random.pick(CLUSTERS));
   await world.stop().catch(crashed);
   const violations = [...world.history.violations, ...judged];
   for (const rule of new Set(violations.map((one) => one.rule))) {

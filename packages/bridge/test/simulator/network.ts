@@ -15,15 +15,17 @@ export const network = {
   ports: new Map<string, number>(),
   sockets: new Set<Socket>(),
   wires: new Set<Wire>(),
-  acceptor: undefined,
+  /** What accepts the trunk on each port. */
+  acceptors: new Map(),
   lastPort: 0,
   /** How often a delivery is held up for tens of milliseconds. */
   jitter: 0,
 };
 
 export function resetNetwork(jitter: number): void {
-  for (const all of [network.servers, network.ports, network.sockets, network.wires]) all.clear();
-  Object.assign(network, { acceptor: undefined, lastPort: 20_000, jitter });
+  for (const all of [network.servers, network.ports, network.sockets, network.wires, network.acceptors])
+    all.clear();
+  Object.assign(network, { lastPort: 20_000, jitter });
 }
 
 function delay(latency: number): number {
@@ -44,7 +46,8 @@ export class Socket extends Duplex {
   #wantsData = true;
 
   constructor() {
-    super({ writableHighWaterMark: 256, allowHalfOpen: false });
+    // The defaults of these sizes depend on the version of Node.js.
+    super({ readableHighWaterMark: 1024, writableHighWaterMark: 256, allowHalfOpen: false });
     network.sockets.add(this);
   }
 
@@ -164,10 +167,15 @@ export async function register({ name, port }: { name: string; port: number }) {
 /** One end of the connection that carries a trunk. */
 export class Wire {
   readonly description = "wire 127.9.0.1:1";
+  readonly port: number;
   other: Wire;
   events;
   stalledUntil = 0;
   #lastAt = 0;
+
+  constructor(port: number) {
+    this.port = port;
+  }
 
   send(message: Buffer): void {
     const copy = Buffer.from(message);
@@ -176,6 +184,7 @@ export class Wire {
 
   close(): void {
     this.events = undefined;
+    network.wires.delete(this);
     this.#later(() => this.other.#fail());
   }
 
@@ -192,26 +201,28 @@ export class Wire {
   }
 
   #later(run: () => void): void {
+    if (!Number.isFinite(this.stalledUntil)) return;
     this.#lastAt = Math.max(this.#lastAt + 0.001, now + delay(2), this.stalledUntil);
     after(this.#lastAt - now, run);
   }
 }
 
-export async function openWire(): Promise<Wire> {
+export async function openWire(port: number): Promise<Wire> {
   await new Promise<void>((resolve) => after(delay(5), resolve));
-  if (network.acceptor === undefined) throw new Error("connection refused");
-  const [dialing, accepting] = [new Wire(), new Wire()];
+  const isFrozen = [...network.wires].some(
+    (wire) => wire.port === port && !Number.isFinite(wire.stalledUntil),
+  );
+  if (isFrozen || !network.acceptors.has(port)) throw new Error("connection refused");
+  const [dialing, accepting] = [new Wire(port), new Wire(port)];
   dialing.other = accepting;
   accepting.other = dialing;
   network.wires.add(dialing).add(accepting);
-  network.acceptor.take(accepting);
+  network.acceptors.get(port).take(accepting);
   return dialing;
 }
 
-export async function startWebSocketListener({ acceptor }) {
-  network.acceptor = acceptor;
-  const close = async () => {
-    if (network.acceptor === acceptor) network.acceptor = undefined;
-  };
+export async function startWebSocketListener({ acceptor, port }) {
+  network.acceptors.set(port, acceptor);
+  const close = async () => void (network.acceptors.get(port) === acceptor && network.acceptors.delete(port));
   return { close };
 }

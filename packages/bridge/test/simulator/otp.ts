@@ -1,10 +1,10 @@
-// The parts of OTP that a bridge talks to on each node: `pg` scopes, and the functions that it calls with `erpc`.
+// The parts of OTP that a bridge talks to on each node: `pg` scopes, `rex`, and the functions that it calls with `erpc`.
 import { atom, equals, type Pid, type Term, type Tuple, tuple } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { Beam, BeamProcess } from "./beam.ts";
 
 /** A `pg` scope. It speaks only with the bridge, because the model nodes of a cluster are not connected to each other. */
-export class Scope {
+class Scope {
   readonly #process: BeamProcess;
   readonly #local: { group: Term; pid: Pid }[] = [];
   readonly #peers = new Map<string, { pid: Pid; members: { group: Term; pid: Pid }[] }>();
@@ -24,6 +24,17 @@ export class Scope {
     this.#local.push({ group, pid });
     for (const peer of this.#peers.values())
       this.#process.send(peer.pid, tuple(atom("join"), this.#process.pid, group, [pid]));
+  }
+
+  has(pid: Pid): boolean {
+    return this.#local.some((one) => one.pid === pid);
+  }
+
+  leave(pid: Pid): void {
+    const at = this.#local.findIndex((one) => one.pid === pid);
+    for (const { group } of at < 0 ? [] : this.#local.splice(at, 1))
+      for (const peer of this.#peers.values())
+        this.#process.send(peer.pid, tuple(atom("leave"), this.#process.pid, pid, [group]));
   }
 
   #receive(message: Tuple): void {
@@ -58,18 +69,108 @@ export class Scope {
   }
 }
 
-/** The result of a function that the bridge calls for itself, or undefined if the model does not have it. */
-export function builtIn(node: Beam, mfa: string, args: Term[]): Term | undefined {
-  switch (mfa) {
-    case "erlang:nodes/0":
-      return [];
-    case "erlang:system_info/1":
-      return [...Buffer.from("15.2")];
-    case "init:get_status/0":
-      return tuple(atom("started"), atom("started"));
-    case "global:whereis_name/1":
-      return node.names.get(args[0])?.pid ?? atom("undefined");
-    default:
-      return undefined;
+/** A call of `jobs:run/1`, the function that the workload runs. `erpc` passes a `tag`, and `rex` gets the caller's `from`. */
+export interface Job {
+  readonly argument: Term;
+  readonly tag?: Term;
+  readonly from?: Tuple;
+}
+
+/** The system processes and functions of one node. */
+export class Otp {
+  readonly scopes: Record<string, Scope>;
+  readonly #node: Beam;
+  readonly #runJob: (process: BeamProcess, job: Job) => void;
+  /** How many packets each connection has received since the pool first asked. */
+  readonly #packets = new WeakMap<object, number>();
+
+  constructor(node: Beam, runJob: (process: BeamProcess, job: Job) => void) {
+    this.#node = node;
+    this.#runJob = runJob;
+    this.scopes = { pg: new Scope(node, "pg") };
+    node.spawn("rex").behaviour.message = (request) => this.#serveRex(node.spawn(), request);
+  }
+
+  /** Runs a spawn request in its new process. */
+  execute(process: BeamProcess, [tag, module, name, args]: Term[]): void {
+    const mfa = `${module?.text}:${name?.text}/${args?.length}`;
+    if (tag === atom("infinity")) this.#sleep(process);
+    // The bridge spawns `erl_eval:exprs(Program, [{'Request', Request}])` in place of a request to `rex`.
+    else if (Array.isArray(tag)) this.#serveRex(process, module[0].elements[1]);
+    else if (mfa === "jobs:run/1") this.#runJob(process, { tag, argument: args[0] });
+    else {
+      const result =
+        mfa === "erl_eval:exprs/2" ? this.#systemPids(process, args) : this.#call(mfa, args ?? []);
+      process.behaviour.reason = () =>
+        result === undefined
+          ? tuple(tag, atom("error"), atom(mfa === "erlang:register/2" ? "badarg" : "undef"), [])
+          : tuple(tag, atom("return"), result);
+      process.exit();
+    }
+  }
+
+  #serveRex(process: BeamProcess, { elements: [, from, call] }: Tuple): void {
+    this.#runJob(process, { from, argument: call.elements[3][0] });
+  }
+
+  /** The bridge's lookup of OTP's own processes, which evaluates `[self() | lists:map(fun whereis/1, Names)]`. */
+  #systemPids({ pid }: BeamProcess, [, bindings]: Term[]): Term {
+    const pids = bindings.at(-1).elements[1].map((name) => this.#call("erlang:whereis/1", [name]));
+    return tuple(atom("value"), [pid, ...pids], []);
+  }
+
+  /** `timer:sleep(infinity)`, linked to the process that spawned it. It does not trap exits. */
+  #sleep(process: BeamProcess): void {
+    const [{ connection, pid }] = process.watchers.values();
+    process.links.set(pidKey(pid), { connection, pid });
+    process.behaviour.exit = (_from, reason) => {
+      process.behaviour.reason = () => reason;
+      process.exit();
+    };
+    process.behaviour.exit2 = (reason) => process.behaviour.exit(pid, reason);
+  }
+
+  /** The result of a function that the bridge calls for itself, or undefined if it fails or the model does not have it. */
+  #call(mfa: string, [first, second]: Term[]): Term | undefined {
+    const node = this.#node;
+    switch (mfa) {
+      case "erlang:nodes/0":
+        return [];
+      case "erlang:nodes/1":
+        return [...node.connections.keys()].map((name) => atom(name));
+      case "erlang:system_info/1":
+        return [...Buffer.from("15.2")];
+      case "init:get_status/0":
+        return tuple(atom("started"), atom("started"));
+      case "global:whereis_name/1":
+      case "erlang:whereis/1":
+        return node.names.get(first)?.pid ?? atom("undefined");
+      case "pg:start/1":
+        this.scopes[first.text] ??= new Scope(node, first.text);
+        return tuple(atom("ok"), node.names.get(first).pid);
+      case "pg:get_members/2":
+        return this.scopes[first.text]?.members(second) ?? [];
+      case "erlang:register/2":
+        if (node.names.has(first) || !node.processes.has(second.id)) return undefined;
+        node.names.set(first, node.processes.get(second.id));
+        return true;
+      case "erlang:disconnect_node/1":
+        if (node.connections.has(first.text)) node.close(node.connections.get(first.text));
+        return true;
+      case "net_kernel:node_info/2":
+        return this.#packetsFrom(first.text);
+      default:
+        return undefined;
+    }
+  }
+
+  #packetsFrom(peer: string): Term {
+    const socket = this.#node.connections.get(peer)?.socket;
+    if (socket === undefined) return tuple(atom("error"), atom("bad_node"));
+    if (!this.#packets.has(socket)) {
+      this.#packets.set(socket, 0);
+      socket.on("data", () => this.#packets.set(socket, this.#packets.get(socket) + 1));
+    }
+    return tuple(atom("ok"), this.#packets.get(socket));
   }
 }

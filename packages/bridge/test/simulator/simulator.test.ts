@@ -3,17 +3,16 @@ import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 
 const program = fileURLToPath(new URL("run.mjs", import.meta.url));
-/** `npm test -- --nightly` asks for many more. */
+/** `npm test -- --nightly` asks for many more, and takes the first seed from the date. */
 const histories = Number(process.env["ISTHMUS_HISTORIES"] ?? 400);
+const firstSeed = Number(process.env["ISTHMUS_FIRST_SEED"] ?? 1);
 /** The nightly run is split, so that it uses both cores and one failure does not hide the rest. */
 const BATCH = 10_000;
 /**
  * Seeds that once exposed a rare bug. A change to the workload or to the bridge's timing gives a seed a different history, so these
  * only add to the nightly run and do not replace it.
  */
-const RARE = [
-  3895, 4355, 5366, 10_079, 13_864, 20_611, 21_088, 39_538, 54_628, 55_314, 63_602, 89_423, 90_903,
-];
+const RARE = [361, 383, 389];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>
@@ -24,8 +23,8 @@ function simulate(...args: (string | number)[]): Promise<string> {
 }
 
 const batches = Array.from({ length: Math.ceil(histories / BATCH) }, (_, i) => [
-  i * BATCH + 1,
-  Math.min(histories, (i + 1) * BATCH),
+  firstSeed + i * BATCH,
+  firstSeed - 1 + Math.min(histories, (i + 1) * BATCH),
 ]);
 
 it.concurrent.each(batches)(
@@ -44,7 +43,7 @@ it("histories with rare races keep the guarantees", async () => {
 });
 
 it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => {
-  const output = await simulate(1, Math.ceil(histories / 40), "--pool");
+  const output = await simulate(firstSeed, firstSeed - 1 + Math.max(25, histories / 40), "--pool");
   expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
 });
 

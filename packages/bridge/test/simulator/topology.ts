@@ -1,4 +1,4 @@
-// What the seed decides about the clusters and the bridge's configuration.
+// What the seed decides about the clusters and the bridges' configuration.
 import { COOKIES } from "./beam.ts";
 import { network, openWire } from "./network.ts";
 import { random } from "./random.ts";
@@ -6,22 +6,33 @@ import { random } from "./random.ts";
 const SUBNETS = { shop: "127.1.0", billing: "127.2.0" };
 export const CLUSTERS = ["shop", "billing"] as const;
 export const MAX_MESSAGE_BYTES = 70_000;
+/** The `max_bytes` of a rule. Large messages exceed it, and the others do not. */
+const MAX_BYTES = 450;
+const WAY = { from: "shop", to: "billing" };
 
 export const otherCluster = (cluster: string): string => (cluster === "shop" ? "billing" : "shop");
 export const clusterOf = (node: string): string => (node.includes(SUBNETS.shop) ? "shop" : "billing");
-export const bridgeName = (cluster: string): string => `to_${otherCluster(cluster)}@${SUBNETS[cluster]}.9`;
+/** @param index which bridge of a pool */
+export const bridgeName = (cluster: string, index = 0): string =>
+  `to_${otherCluster(cluster)}${index || ""}@${SUBNETS[cluster]}.9`;
+export const isBridge = (node: string): boolean => node.startsWith("to_");
+/** The name that only this node of billing has. A pattern exports all of these names. */
+export const roomOf = (node: string): string => `room_${node.split("@")[0]}`;
 
 /** The part of the configuration that a reload changes. Only the name `stock` is ever denied or without a route. */
 export interface Routing {
-  readonly routes: object[];
-  readonly policy: object[];
-  readonly mirrors: object[];
+  readonly routes: Record<string, unknown>[];
+  readonly policy: Record<string, unknown>[];
+  readonly mirrors: Record<string, string>[];
 }
 
 export class Topology {
+  /** How many bridges run at each site. */
+  readonly size: number;
   readonly hasSites = random.chance(0.35);
-  readonly isTrusted = random.chance(0.25);
-  readonly groupMode = random.pick([undefined, undefined, "members", "fan_out", "fan_out"]);
+  readonly isTrusted: boolean;
+  readonly isVisible: boolean = false;
+  readonly groupMode: string | undefined;
   readonly maxWaitingBytes = random.pick([3000, 20_000, 2 ** 26, 2 ** 26]);
   readonly nodes = Object.fromEntries(
     CLUSTERS.map((id) => [
@@ -32,24 +43,45 @@ export class Topology {
       ),
     ]),
   );
+  /** The nodes that have the name `orders` when they start. Every cluster has at least one. */
+  readonly servers = CLUSTERS.flatMap((id) => [
+    random.pick(this.nodes[id]),
+    ...random.some(this.nodes[id], 0.4),
+  ]);
   /** The model nodes answer `global:whereis_name/1` from their local names, so both spellings mean the same processes. */
   readonly orders = random.pick([{ name: "orders" }, { name: "{global, orders}", as: "orders" }]);
   readonly ready = random.chance(0.3) ? { ready: "stock" } : {};
-  routing = this.chooseRouting();
+  /** Whether a rule allows `exit/2` between pids, which also makes every link mutual. */
+  readonly allowsExit = random.chance(0.3);
+  routing: Routing;
 
-  /** @param before the routing that a reload replaces; most of it stays */
+  constructor(isPool: boolean) {
+    this.size = isPool ? random.int(2, 3) : 1;
+    this.isTrusted = !isPool && random.chance(0.25);
+    this.groupMode = random.pick([...(isPool ? [] : [undefined]), "members", "fan_out", "fan_out"]);
+    this.routing = this.chooseRouting();
+  }
+
+  /** @param before the routing that a reload replaces */
   chooseRouting(before?: Routing): Routing {
-    const way = { from: "shop", to: "billing" };
+    const { nodes, isTrusted } = this;
+    /** All nodes of a cluster, or some that include one with the name `orders`. */
+    const some = (to: string): string[] => {
+      const server = random.pick(this.servers.filter((node) => clusterOf(node) === to));
+      return random.chance(0.6)
+        ? nodes[to]
+        : nodes[to].filter((node) => node === server || random.chance(0.4));
+    };
     const choice = (to: string) => ({
-      nodes: random.pick([["*"], this.nodes[to], this.nodes[to].toReversed()]),
+      nodes: random.pick([["*"], some(to), some(to).toReversed()]),
       balance: random.pick(["first_up", "round_robin", "least_busy"]),
     });
-    // Either one route for all nodes of billing, or one target for each.
+    // Either one route for several nodes of billing, or one target for each.
     const targets = (route: object) =>
       random.chance(0.6)
-        ? [{ ...way, ...route, ...this.ready, ...choice("billing") }]
-        : this.nodes.billing.map((node) => ({
-            ...way,
+        ? [{ ...WAY, ...route, ...this.ready, ...choice("billing") }]
+        : some("billing").map((node) => ({
+            ...WAY,
             ...route,
             ...this.ready,
             nodes: [node],
@@ -61,22 +93,28 @@ export class Topology {
       ...targets(this.orders),
       ...(hasRule ? [] : targets({ function: "jobs:*" })),
       { from: "billing", to: "shop", name: "orders", ...choice("shop") },
-      ...random.some([{ ...way, name: "stock", ...choice("billing") }], 0.8),
+      { ...WAY, name: "room_*", ...choice("billing"), nodes: ["*"] },
+      ...random.some([{ ...WAY, name: "stock", ...choice("billing") }], 0.8),
     ];
-    const rules = [
+    const stockRules = [
+      { action: "allow", operations: ["send"], rate: { perSecond: 10, burst: 2 } },
+      { action: "allow", operations: ["cast"], maxBytes: MAX_BYTES },
       { action: "allow", operations: ["call"] },
       { action: "allow", operations: ["send"] },
       { action: "deny", operations: ["monitor"] },
       { action: "deny", operations: ["cast"] },
       { action: "deny" },
     ];
+    const between = { from: ["shop"], to: ["billing"] };
+    const exitRule = { action: "allow", pid: true, operations: ["exit"] };
     const policy = [
-      ...(this.isTrusted ? [] : random.some(rules, 0.25)).map((rule) => ({
+      ...(isTrusted ? [] : random.some(stockRules, 0.22)).map((rule) => ({
         ...rule,
-        ...way,
+        ...between,
         names: ["stock"],
       })),
-      ...(hasRule ? [{ action: "allow", ...way, rpc: ["jobs:run/1"], ...choice("billing") }] : []),
+      ...(hasRule ? [{ action: "allow", ...between, rpc: ["jobs:run/1"], ...choice("billing") }] : []),
+      ...(this.allowsExit && !isTrusted ? [exitRule] : []),
     ];
     const mirrors = CLUSTERS.map((from) => ({
       from,
@@ -87,25 +125,25 @@ export class Topology {
     return {
       routes,
       policy,
-      mirrors: keepsMirrors ? before.mirrors : random.some(mirrors, this.isTrusted ? 0 : 0.35),
+      mirrors: keepsMirrors ? before.mirrors : random.some(mirrors, isTrusted || this.size > 1 ? 0 : 0.35),
     };
   }
 
   /** The name under which a node's mirror would be known in the other cluster. */
-  mirrorOf(node: string): string | undefined {
-    const entry = this.routing.mirrors.find(({ to }) => to === clusterOf(node));
+  mirrorOf(node: string, { mirrors } = this.routing): string | undefined {
+    const entry = mirrors.find(({ to }) => to === clusterOf(node));
     const [name, host] = node.split("@");
     return this.isTrusted ? node : entry?.as.replace("{name}", name).replace("{host}", host);
   }
 
-  /** The options of each bridge. */
-  bridges(): object[] {
-    return this.hasSites ? CLUSTERS.map((id) => this.#site(id)) : [this.#options()];
+  /** The options of the bridge with this index that has nodes in `clusters`. */
+  options(clusters: readonly string[], index: number): object {
+    return this.hasSites ? this.#site(clusters[0], index) : this.#options(index);
   }
 
-  #options() {
+  #options(index: number) {
     const own = (id: string) => ({
-      node: bridgeName(id),
+      node: bridgeName(id, index),
       cookie: COOKIES,
       hosts: this.nodes[id],
       resolver: async ({ name, host }) => {
@@ -116,16 +154,16 @@ export class Topology {
     return {
       clusters: Object.fromEntries(CLUSTERS.map((id) => [id, own(id)])),
       ...this.routing,
-      policy: this.routing.policy.map((rule) => ({ ...rule, from: [rule.from], to: [rule.to] })),
-      groups: this.groupMode ? [{ from: "shop", to: "billing", groups: ["all"], mode: this.groupMode }] : [],
-      pairs: this.isTrusted ? [{ clusters: CLUSTERS, trust: "full" }] : [],
+      ...(this.size > 1 && { pool: {} }),
+      groups: this.groupMode ? [{ ...WAY, groups: ["all"], mode: this.groupMode }] : [],
+      pairs: this.isTrusted ? [{ clusters: CLUSTERS, trust: "full", visible: this.isVisible }] : [],
       limits: { maxWaitingBytes: this.maxWaitingBytes, maxMessageBytes: MAX_MESSAGE_BYTES },
     };
   }
 
   /** The same configuration as the bridge of one site needs it: the other site's bridge chooses the nodes there. */
-  #site(own: string) {
-    const options = this.#options();
+  #site(own: string, index: number) {
+    const options = this.#options(index);
     const far = otherCluster(own);
     const local = (entry) => {
       if ([entry.to].flat()[0] !== far) return entry;
@@ -133,6 +171,7 @@ export class Topology {
       return as === undefined ? near : { ...near, name: as };
     };
     const site = { secret: "a secret that both sites share", backoff: { firstMs: 20, maxMs: 100 } };
+    const port = index + 1;
     return {
       ...options,
       clusters: { [own]: options.clusters[own], [far]: { site: far } },
@@ -141,8 +180,8 @@ export class Topology {
       mirrors: options.mirrors.map(({ as, ...entry }) => (entry.from === own ? { ...entry, as } : entry)),
       trunk:
         own === "shop"
-          ? { site: own, sites: { [far]: { ...site, open: [openWire] } } }
-          : { site: own, listen: { port: 1 }, sites: { [far]: site } },
+          ? { site: own, sites: { [far]: { ...site, open: [() => openWire(port)] } } }
+          : { site: own, listen: { port }, sites: { [far]: site } },
     };
   }
 }

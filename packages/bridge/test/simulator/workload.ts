@@ -4,13 +4,15 @@ import { SIZES } from "@isthmus/core/internal";
 import { Atom, atom, equals, ImproperList, Pid, Reference, type Term, Tuple, tuple } from "@isthmus/etf";
 import { pidKey } from "@isthmus/etf/raw";
 import type { Address, BeamProcess } from "./beam.ts";
-import type { Actor, Relation, Sent } from "./history.ts";
+import type { Actor, Broadcast, Relation, Sent } from "./history.ts";
+import type { Job } from "./otp.ts";
 import { random } from "./random.ts";
 import { now } from "./time.ts";
-import { bridgeName, clusterOf, MAX_MESSAGE_BYTES, otherCluster } from "./topology.ts";
+import { bridgeName, clusterOf, MAX_MESSAGE_BYTES, otherCluster, roomOf } from "./topology.ts";
 import type { World } from "./world.ts";
 
 export const GROUP = atom("all");
+const OVERSIZED = Buffer.alloc(MAX_MESSAGE_BYTES + 1000);
 
 const show = (to: Address): string =>
   `${to instanceof Pid ? "a pid" : to instanceof Reference ? "an alias" : to.name.text} at ${to.node.text}`;
@@ -19,19 +21,30 @@ export class Worker implements Actor {
   readonly label: string;
   readonly process: BeamProcess;
   readonly index: number;
+  readonly name: string | undefined;
+  readonly bornAt: number;
   readonly #world: World;
+  /** How many of its messages are large, and how many exceed the limit. */
+  readonly #sizes: Pick<World, "largeShare" | "oversizedShare">;
   /** The processes of the other cluster that it has learned of, by the pid that it was given. */
   readonly #known = new Map<string, { pid: Pid; worker: Worker }>();
   readonly #monitors: { ref: Reference; relation: Relation }[] = [];
   readonly #links = new Map<string, Relation>();
   readonly #calls = new Map<number, Relation>();
 
-  constructor(world: World, process: BeamProcess) {
+  constructor(world: World, process: BeamProcess, sizes = world) {
     this.#world = world;
+    this.#sizes = sizes;
     this.process = process;
     this.index = world.workers.push(this) - 1;
     this.label = `${process.node.name.split("@")[0]}.p${this.index}`;
+    this.name = [...process.node.names].find(([, one]) => one === process)?.[0].text;
+    this.bornAt = world.history.note(
+      () => `${this.label} starts as ${this.name ?? "an unnamed process"}`,
+      this,
+    );
     process.behaviour = {
+      exit2: (reason) => this.#receive(reason as Tuple),
       message: (message) => this.#receive(message as Tuple),
       exit: (from, reason) => this.#linkEnded(from, reason),
       unlinked: (from) => this.#linkEnded(from, atom("removed")),
@@ -49,31 +62,52 @@ export class Worker implements Actor {
     const to = this.#last;
     const action = random.pick(actions);
     if (action === "send") for (let i = random.int(1, 3); i > 0; i--) this.send(to);
+    else if (action === "flood") for (let i = random.int(1, 9); i > 0; i--) this.send(to);
     else if (action === "call") this.call(to);
+    else if (action === "flush") this.#flush(to);
+    else if (action === "exit2" && to instanceof Pid)
+      this.process.exit2(to, tuple(atom("stop"), this.#payload("exit2", to)));
+    else if (action === "rex" && this.#cluster === "shop")
+      this.call({ name: atom("rex"), node: this.#anyBridge() });
     else if (action === "monitor") this.#monitor(to);
     else if (action === "demonitor") this.#demonitor();
     else if (action === "link" && to instanceof Pid) this.#toggleLink(to);
-    else if (action === "spawn" && this.#cluster === "shop") this.#spawn();
-    else if (action === "broadcast") this.#broadcast();
+    else if (action === "spawn" && this.#cluster === "shop")
+      this.spawn(this.#anyNode(random.pick(this.#world.topology.nodes.billing)));
+    else if (action === "broadcast" && this.#cluster === "shop") this.broadcast();
   }
 
   #last: Address | undefined;
 
   send(to: Address): Sent {
     const payload = this.#payload("message", to);
-    this.process.send(to, tuple(atom(random.pick(["$gen_cast", "note"])), payload));
-    return this.#world.history.sent.at(-1);
+    const sent = this.#world.history.sent.at(-1);
+    sent.operation = random.pick(["cast", "info"]);
+    this.process.send(to, tuple(atom(sent.operation === "cast" ? "$gen_cast" : "note"), payload));
+    return sent;
   }
 
   call(to: Address): Relation {
     const relation = this.#relate("call", to);
     const ref = this.process.monitor(to, (reason) => this.#end(relation, reason));
-    const request = this.#payload("call", to);
+    const payload = this.#payload("call", to);
+    const isRex = to.name === atom("rex");
+    const request = isRex
+      ? tuple(atom("call"), atom("jobs"), atom("run"), [payload], this.process.pid)
+      : payload;
     relation.request = this.#world.history.sent.at(-1);
+    relation.request.operation = "call";
     this.#calls.set(ref.words[0], relation);
     const from = tuple(this.process.pid, new ImproperList([atom("alias")], ref));
     this.process.send(to, tuple(atom("$gen_call"), from, request));
     return relation;
+  }
+
+  /** The example in docs/guarantees.md: a monitor, some messages, and a call. */
+  #flush(to: Address): void {
+    this.#monitor(to);
+    for (let i = random.int(1, 3); i > 0; i--) this.send(to);
+    this.call(to);
   }
 
   /** Sends to the processes that monitor it, or else to anyone. */
@@ -86,18 +120,19 @@ export class Worker implements Actor {
   exit(): void {
     this.#world.history.note(() => `${this.label} exits`, this);
     this.process.exit();
+    this.#world.otp.get(this.process.node).scopes.pg.leave(this.process.pid);
   }
 
-  /** Runs as the process of an `erpc` call. It may send its caller messages before it returns. */
-  runJob(tag: Term, request: Term): void {
+  /** Runs as the process of a function call. It may send its caller messages before it returns. */
+  runJob({ tag, from, argument: request }: Job): void {
     const sent = this.#take(request);
     const caller = (request as Tuple).elements[1] as Pid;
     this.spawnedBy = this.#world.history.relations.find((one) => one.request === sent);
     for (let i = random.pick([0, 0, 1, 2]); i > 0; i--) this.send(caller);
-    this.process.behaviour.reason = (connection) => {
-      const result = this.#payload("exit", caller, connection);
-      return tuple(tag, atom("return"), result);
-    };
+    if (from !== undefined) this.#reply(from, sent);
+    else
+      this.process.behaviour.reason = (connection) =>
+        tuple(tag, atom("return"), this.#payload("exit", caller, connection));
     this.process.exit();
   }
 
@@ -105,11 +140,22 @@ export class Worker implements Actor {
 
   #chooseAddress(): Address {
     if (this.#known.size > 0 && random.chance(0.55)) return random.pick([...this.#known.values()]).pid;
-    const { topology } = this.#world;
-    const mirror = topology.mirrorOf(random.pick(topology.nodes[otherCluster(this.#cluster)]));
-    const node = mirror !== undefined && random.chance(0.3) ? mirror : bridgeName(this.#cluster);
-    const name = this.#cluster === "shop" && random.chance(0.3) ? "stock" : "orders";
-    return { name: atom(name), node: atom(node) };
+    const other = random.pick(this.#world.topology.nodes[otherCluster(this.#cluster)]);
+    const name =
+      this.#cluster === "shop"
+        ? random.pick(["orders", "orders", "stock", "stock", roomOf(other)])
+        : "orders";
+    return { name: atom(name), node: this.#anyNode(other) };
+  }
+
+  /** A bridge's node, or sometimes the mirror of `other`. */
+  #anyNode(other: string): Atom {
+    const mirror = this.#world.topology.mirrorOf(other);
+    return mirror !== undefined && random.chance(0.3) ? atom(mirror) : this.#anyBridge();
+  }
+
+  #anyBridge(): Atom {
+    return atom(bridgeName(this.#cluster, random.int(0, this.#world.topology.size - 1)));
   }
 
   #monitor(to: Address): void {
@@ -145,10 +191,8 @@ export class Worker implements Actor {
     else if (reason instanceof Tuple) this.#take(reason.elements.at(-1));
   }
 
-  #spawn(): void {
-    const { topology, history } = this.#world;
-    const mirror = topology.mirrorOf(random.pick(topology.nodes.billing));
-    const node = atom(mirror !== undefined && random.chance(0.3) ? mirror : bridgeName("shop"));
+  spawn(node: Atom): Relation {
+    const { history } = this.#world;
     const to = { name: atom("erpc"), node };
     const relation = this.#relate("spawn", to);
     const args = [this.process.node.reference(), atom("jobs"), atom("run"), [this.#payload("spawn", to)]];
@@ -165,11 +209,21 @@ export class Worker implements Actor {
     this.process.spawn(node.text, "erpc", "execute_call", args, onReply, (reason) =>
       this.#end(relation, reason),
     );
+    return relation;
   }
 
-  #broadcast(): void {
-    for (const pid of this.#world.scopes.get(this.process.node).members(GROUP))
-      this.process.send(pid, tuple(atom("note"), this.#payload("broadcast", pid)));
+  broadcast(): Broadcast {
+    const { history, otp } = this.#world;
+    const step = history.note(() => `${this.label} broadcasts`, this);
+    const parts = otp
+      .get(this.process.node)
+      .scopes.pg.members(GROUP)
+      .map((pid) => {
+        this.process.send(pid, tuple(atom("note"), this.#payload("broadcast", pid)));
+        return history.sent.at(-1);
+      });
+    history.broadcasts.push({ from: this, step, parts, members: this.#world.members() });
+    return history.broadcasts.at(-1);
   }
 
   #relate(kind: Relation["kind"], to: Address): Relation {
@@ -199,15 +253,23 @@ export class Worker implements Actor {
   }
 
   /** Records a signal that is about to be sent. @returns what it carries */
-  #payload(kind: Sent["kind"], to: Address, connection = this.process.node.connect(to.node.text)): Term {
-    const { history, largeShare, oversizedShare } = this.#world;
+  #payload(
+    kind: Sent["kind"],
+    to: Address,
+    connection = this.process.node.connect(to.node.text),
+    receiver = this.#whoIs(to),
+  ): Term {
+    const { history } = this.#world;
+    const { largeShare, oversizedShare } = this.#sizes;
     const id = history.sent.length;
-    const receiver = this.#whoIs(to);
     const isOversized = kind === "message" && random.chance(oversizedShare);
     const isLarge = random.chance(largeShare);
     const padding = isOversized
-      ? Buffer.alloc(MAX_MESSAGE_BYTES + 1000)
-      : Array.from({ length: isLarge ? random.int(1, 3) * (SIZES.largeTermBytes / 4) : 0 }, () => 1000);
+      ? OVERSIZED
+      : Array.from(
+          { length: isLarge ? random.int(1, 3) * (SIZES.largeTermBytes / 4) : 1 },
+          (_, i) => 1000 + id + i,
+        );
     const size = isOversized ? " (oversized)" : isLarge ? " (large)" : "";
     const step = history.note(
       () => `${this.label} sends ${kind} #${id}${size} to ${receiver?.label ?? ""} ${show(to)}`,
@@ -227,31 +289,41 @@ export class Worker implements Actor {
       at: now,
       watchedBy,
       isOversized,
+      isLarge,
+      padding,
       arrivals: [],
     });
-    const other = random.pick([{ worker: this, pid: this.process.pid }, ...this.#known.values()]);
+    // In a pool, a proxy pid belongs to one bridge, and means nothing to the others.
+    const isPool = this.#world.topology.size > 1;
+    const known = [...this.#known.values()].filter(({ pid }) => !isPool || pid.node === to.node);
+    const other = random.pick([{ worker: this, pid: this.process.pid }, ...known]);
     return tuple(id, this.process.pid, other.worker.index, other.pid, padding);
   }
 
   #receive({ elements }: Tuple): void {
     const [tag, from] = elements;
-    this.#take(elements.at(-1));
-    if (tag === atom("$gen_call")) {
-      const replyTag = from.elements[1];
-      this.process.send(replyTag.tail, tuple(replyTag, this.#payload("reply", replyTag.tail)));
-    } else if (tag instanceof ImproperList) {
+    const isDenied = from.elements?.[0] === atom("badrpc");
+    const sent = isDenied ? undefined : this.#take(elements.at(-1));
+    if (tag === atom("$gen_call")) this.#reply(from, sent);
+    else if (tag instanceof ImproperList) {
       this.process.demonitor(tag.tail);
-      this.#end(this.#calls.get(tag.tail.words[0]), atom("answered"));
+      this.#end(this.#calls.get(tag.tail.words[0]), atom(isDenied ? "error" : "answered"));
     }
+  }
+
+  #reply({ elements: [, tag] }: Tuple, request: Sent): void {
+    this.process.send(tag.tail, tuple(tag, this.#payload("reply", tag.tail, undefined, request.from)));
   }
 
   /** Records that a payload has arrived, and learns the pids in it. */
   #take(payload: Term): Sent {
     const { history, workers } = this.#world;
-    const [id, senderPid, otherIndex, otherPid] = (payload as Tuple).elements;
+    const [id, senderPid, otherIndex, otherPid, padding] = (payload as Tuple).elements;
     const sent = history.sent[id];
     const sender = sent.from as Worker;
-    sent.arrivals.push({ by: this, step: history.note(() => `${this.label} receives #${id}`, this, sender) });
+    const step = history.note(() => `${this.label} receives #${id}`, this, sender);
+    sent.arrivals.push({ by: this, step, at: now });
+    if (!equals(padding, sent.padding)) history.violate("intact body", `#${id} has changed`, this, sender);
     if (sender.spawnedBy?.owner === this) sender.spawnedBy.firstSignal ??= id;
     this.#learn(sender, senderPid);
     this.#learn(workers[otherIndex], otherPid);
@@ -265,7 +337,8 @@ export class Worker implements Actor {
     // A node that halts before the bridge has connected to it never gets a mirror.
     const isMirrored = topology.isTrusted && (isAlive || hasMetBridge);
     // A bridge that has restarted no longer knows the pids that it gave out.
-    const isPromised = (isLocal || isMirrored) && !history.faults.some(({ kind }) => kind === "bridge");
+    const isPromised =
+      (isLocal || isMirrored) && !history.faults.some(({ kind }) => kind === "bridge" || kind === "freeze");
     if (isPromised && !equals(pid, worker.process.pid))
       history.violate(
         "stable identity",

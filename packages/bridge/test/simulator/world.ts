@@ -1,78 +1,83 @@
 // One history: builds the clusters and bridges, runs the workload with its faults, lets everything settle, and stops.
-import { startBridge } from "@isthmus/bridge";
-import { atom, type Term, Tuple, tuple } from "@isthmus/etf";
+import { atom, type Term, Tuple } from "@isthmus/etf";
 import { runInTurns } from "@isthmus/wire/internal";
 import { Beam, type BeamHost, type BeamProcess } from "./beam.ts";
 import { chooseFaults } from "./faults.ts";
 import { History } from "./history.ts";
 import { resetNetwork } from "./network.ts";
-import { builtIn, Scope } from "./otp.ts";
+import { Otp } from "./otp.ts";
 import { random } from "./random.ts";
+import { demandRecovery } from "./recovery.ts";
+import { Replica } from "./replica.ts";
 import { after, complete, now, resetTime, runFor, setWorking } from "./time.ts";
-import { CLUSTERS, clusterOf, Topology } from "./topology.ts";
+import { CLUSTERS, clusterOf, roomOf, Topology } from "./topology.ts";
 import { GROUP, Worker } from "./workload.ts";
 
-const ACTIONS = [
-  "send",
-  "send",
-  "call",
-  "call",
-  "monitor",
-  "monitor",
-  "demonitor",
-  "link",
-  "spawn",
-  "broadcast",
-];
+const ACTIONS =
+  "send send flood call call flush monitor monitor demonitor link link exit2 spawn rex broadcast".split(" ");
 
 export class World implements BeamHost {
   readonly history = new History();
-  readonly topology = new Topology();
+  readonly topology: Topology;
   readonly workers: Worker[] = [];
   readonly beams = new Map<string, Beam>();
-  readonly scopes = new Map<Beam, Scope>();
-  readonly bridges = [];
+  readonly otp = new Map<Beam, Otp>();
+  readonly replicas: Replica[] = [];
   readonly largeShare = random.pick([0, 0.15, 0.4]);
-  readonly oversizedShare = random.chance(0.15) ? 0.03 : 0;
-  /** The nodes that have the name `orders` when they start. Every cluster has at least one. */
-  readonly servers = CLUSTERS.flatMap((id) => {
-    const nodes = this.topology.nodes[id];
-    return [random.pick(nodes), ...random.some(nodes, 0.4)];
-  });
+  readonly oversizedShare = random.pick([0, 0, 0, 0, 0.03, 0.1]);
   /** Reloads and restarts of bridges run one after the other. */
   changes: Promise<unknown> = Promise.resolve();
 
-  async run(): Promise<void> {
-    resetTime(random.pick([0, 0.2, 0.5]));
-    resetNetwork(random.pick([0, 0.03, 0.1]));
-    for (const name of Object.values(this.topology.nodes).flat()) this.startNode(name);
-    for (const index of this.topology.bridges().keys()) await complete(this.startBridge(index));
-    await this.#untilCalm(150);
+  constructor(topology = new Topology(false)) {
+    this.topology = topology;
+  }
 
+  async run(): Promise<void> {
+    await this.start();
     const duration = random.pick([60, 200, 500]);
-    const actions = ["call", ...random.some(ACTIONS, 0.7)];
-    const active = random.some(this.workers, 0.6);
-    for (let i = random.int(10, 45); i > 0; i--)
+    const actions = ["call", ...random.some(ACTIONS, 0.6)];
+    const active = random.some(this.workers, 0.5);
+    for (let i = random.int(10, 40); i > 0; i--)
       after(duration * random.next(), () => this.#act(active, actions));
-    for (const fault of chooseFaults()) after(duration * random.next(), () => fault(this));
+    for (const fault of chooseFaults(this.topology)) after(duration * random.next(), () => fault(this));
     setWorking(true);
     await runFor(duration);
-    this.history.endedAt = now;
     await complete(this.changes);
     await runFor(100);
     setWorking(false);
+    await this.settle();
+  }
+
+  async start(): Promise<void> {
+    const { topology, history } = this;
+    resetTime(random.pick([0, 0.2, 0.5]));
+    resetNetwork(random.pick([0, 0.03, 0.1]));
+    history.routings.push({ routing: topology.routing, from: 0, until: Infinity });
+    for (const name of Object.values(topology.nodes).flat()) this.startNode(name);
+    for (const clusters of topology.hasSites ? [["shop"], ["billing"]] : [CLUSTERS])
+      for (let index = 0; index < topology.size; index++)
+        this.replicas.push(new Replica(this, clusters, index));
+    for (const replica of this.replicas) await complete(replica.start());
+    await this.#untilCalm(150);
+  }
+
+  /** Waits until the faults have had their effects, and then demands that everything works again. */
+  async settle(): Promise<void> {
+    const isQuiet = () => !this.history.relations.some(isOverdue);
     await this.#untilCalm(320);
     // A handshake that a fault has interrupted takes seven seconds to time out.
-    await runFor(16_000, () => this.isQuiet());
+    await runFor(16_000, isQuiet);
+    await demandRecovery(this);
+    await runFor(16_000, isQuiet);
   }
 
   /** Runs until nothing has been noted for `ms`, and no signal is waiting for a connection. */
   async #untilCalm(ms: number): Promise<void> {
     const { trace } = this.history;
-    const isWaiting = (bridge) => CLUSTERS.some((id) => bridge.router(id).pendingBytes > 0);
+    const isWaiting = ({ bridge }) => CLUSTERS.some((id) => bridge.router(id).pendingBytes > 0);
     for (
       let before = -1, rounds = 0;
-      rounds < 60 && (trace.length > before || this.bridges.some(isWaiting));
+      rounds < 60 && (trace.length > before || this.replicas.some(isWaiting));
       rounds++
     ) {
       before = trace.length;
@@ -80,22 +85,8 @@ export class World implements BeamHost {
     }
   }
 
-  /** Whether every call has ended, and every monitor and link of a dead process has fired. */
-  isQuiet(): boolean {
-    return this.history.relations.every((relation) => !isOverdue(relation));
-  }
-
-  /** Ends every process. @returns how many links, monitors and requests the bridges still remember */
-  async leftovers(): Promise<number> {
-    const count = () => this.bridges.reduce((sum, bridge) => sum + bridge.status().relations, 0);
-    for (const { process } of this.workers) process.behaviour = {};
-    for (const { process } of this.workers) process.exit();
-    for (let i = 0; i < 250 && count() > 0; i++) await runFor(40);
-    return count();
-  }
-
   async stop(): Promise<void> {
-    await complete(Promise.all(this.bridges.map((bridge) => bridge.close())));
+    await complete(Promise.all(this.replicas.map(({ bridge }) => bridge?.close())));
     for (const beam of this.beams.values()) beam.halt();
     // The scheduler is shared by all histories, so it must be idle before the next one starts.
     runInTurns(this, { step: () => true });
@@ -104,27 +95,23 @@ export class World implements BeamHost {
 
   startNode(name: string): void {
     const beam = new Beam(name, this);
-    const scope = new Scope(beam, "pg");
+    const otp = new Otp(beam, (process, request) => new Worker(this, process).runJob(request));
     this.beams.set(name, beam);
-    this.scopes.set(beam, scope);
+    this.otp.set(beam, otp);
     const isBilling = clusterOf(name) === "billing";
-    const names = [this.servers.includes(name) ? "orders" : undefined, isBilling ? "stock" : undefined];
-    for (const registered of names) {
+    const orders = this.topology.servers.includes(name) ? "orders" : undefined;
+    for (const registered of [orders, isBilling ? "stock" : undefined]) {
       const { process } = new Worker(this, beam.spawn(registered));
-      if (isBilling) scope.join(GROUP, process.pid);
+      if (isBilling) otp.scopes.pg.join(GROUP, process.pid);
     }
+    if (isBilling) new Worker(this, beam.spawn(roomOf(name)));
   }
 
-  async startBridge(index: number): Promise<void> {
-    const log = (fields, message: string): void => {
-      const beam = this.beams.get(fields.node);
-      if (message === "node connected" && beam?.isAlive) beam.hasMetBridge = true;
-      if (fields.code === "INTERNAL_ERROR" || fields.err !== undefined)
-        this.history.violate("no crash", `${message}: ${fields.err?.stack ?? fields.reason}`);
-      else this.history.note(() => `bridge ${index}: ${message} ${JSON.stringify(fields)}`);
-    };
-    const logger = { debug: () => undefined, info: log, warn: log, error: log };
-    this.bridges[index] = await startBridge({ ...this.topology.bridges()[index], logger });
+  /** The living members of the exported group. */
+  members(): Worker[] {
+    return this.workers.filter(
+      ({ process: { isAlive, node, pid } }) => isAlive && this.otp.get(node).scopes.pg.has(pid),
+    );
   }
 
   #act(active: Worker[], actions: string[]): void {
@@ -143,23 +130,15 @@ export class World implements BeamHost {
     const sent = payload instanceof Tuple ? this.history.sent[payload.elements[0]] : undefined;
     sent?.arrivals.push({
       by: undefined,
-      isUnregistered: this.history.faults.some(({ kind }) => kind === "unregister"),
+      at: now,
+      isUnregistered:
+        sent.to.name === atom("orders") && this.history.faults.some(({ kind }) => kind === "unregister"),
       step: this.history.note(() => `#${sent.id} finds no process`, sent.from),
     });
   }
 
-  execute(process: BeamProcess, [tag, module, name, args]): void {
-    const mfa = `${module?.text}:${name?.text}/${args?.length}`;
-    if (mfa === "jobs:run/1") {
-      new Worker(this, process).runJob(tag, args[0]);
-      return;
-    }
-    const result = builtIn(process.node, mfa, args);
-    process.behaviour.reason = () =>
-      result === undefined
-        ? tuple(tag, atom("error"), atom("undef"), [])
-        : tuple(tag, atom("return"), result);
-    process.exit();
+  execute(process: BeamProcess, request: Term[]): void {
+    this.otp.get(process.node).execute(process, request);
   }
 
   reaches(from: string, to: string): boolean {

@@ -1,0 +1,67 @@
+// One bridge process: it starts, reloads, stops, crashes or is cut off.
+import { startBridge } from "@isthmus/bridge";
+import { network } from "./network.ts";
+import { bridgeName, clusterOf } from "./topology.ts";
+import type { World } from "./world.ts";
+
+export class Replica {
+  /** Its number in a pool. At two sites, the bridges with the same index are a pair. */
+  readonly index: number;
+  /** The clusters in which it has a node. */
+  readonly clusters: readonly string[];
+  readonly label: string;
+  bridge;
+  readonly #world: World;
+
+  constructor(world: World, clusters: readonly string[], index: number) {
+    this.#world = world;
+    this.clusters = clusters;
+    this.index = index;
+    this.label = `bridge ${index} of ${clusters.join(" and ")}`;
+  }
+
+  async start(): Promise<void> {
+    const { beams, history } = this.#world;
+    const log = (fields, message: string): void => {
+      const beam = beams.get(fields.node);
+      if (message === "node connected" && beam?.isAlive) beam.hasMetBridge = true;
+      history.logged.add(message);
+      if (fields.code === "INTERNAL_ERROR" || fields.err !== undefined)
+        history.violate("no crash", `${message}: ${fields.err?.stack ?? fields.reason}`);
+      else history.note(() => `${this.label}: ${message} ${JSON.stringify(fields)}`);
+    };
+    const logger = { debug: () => undefined, info: log, warn: log, error: log };
+    this.bridge = await startBridge({ ...this.#options, logger });
+  }
+
+  reload(): Promise<void> {
+    return this.bridge.reload(this.#options);
+  }
+
+  /** Stops the bridge without a word to anyone. Its connections are gone first, so that closing it sends nothing. */
+  crash(): Promise<void> {
+    for (const end of this.#ends()) end.cut();
+    return this.bridge.close();
+  }
+
+  /** Lets nothing pass on the bridge's connections until it stops, as if it had frozen. */
+  freeze(): void {
+    for (const end of this.#ends()) end.stalledUntil = end.other.stalledUntil = Number.POSITIVE_INFINITY;
+  }
+
+  get #options(): object {
+    return this.#world.topology.options(this.clusters, this.index);
+  }
+
+  /** Its trunk and its connections with nodes. Only a single bridge has mirrors. */
+  #ends() {
+    const { beams, topology } = this.#world;
+    const isOurs = (node: string, peer: string) =>
+      this.clusters.includes(clusterOf(node)) &&
+      (topology.size === 1 || peer === bridgeName(clusterOf(node), this.index));
+    const sockets = [...beams.values()].flatMap(({ name, connections }) =>
+      [...connections.values()].flatMap(({ peer, socket }) => (socket && isOurs(name, peer) ? socket : [])),
+    );
+    return [...sockets, ...[...network.wires].filter(({ port }) => port === this.index + 1)];
+  }
+}
