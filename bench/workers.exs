@@ -1,18 +1,24 @@
 # The calling side of bench/workers.mjs. It reads "WAY CALLERS MS" from its input, and answers with the calls per second.
-# The two alternatives are as lean as we could make them: the port has many requests in flight, and each HTTP caller has its
-# own open connection and no client library.
+# The alternatives are as lean as we could make them. Each HTTP caller has its own open connection and no client library.
 defmodule JsonPort do
   use GenServer
 
-  def call(page, props) do
+  def call(mode, page, props) do
     id = System.unique_integer([:positive])
-    [^id, html] = :json.decode(GenServer.call(__MODULE__, {id, [:json.encode([id, page, props]), ?\n]}))
+    [^id, html] = :json.decode(GenServer.call(__MODULE__, {mode, id, [:json.encode([id, page, props]), ?\n]}))
     html
   end
 
   def init(command), do: {:ok, {elem(Bench.open(command, "port"), 0), %{}}}
 
-  def handle_call({id, line}, from, {port, waiting}) do
+  # One request at a time, as in the package elixir-nodejs.
+  def handle_call({:serial, _id, line}, _from, {port, _} = state) do
+    Port.command(port, line)
+    receive do: ({^port, {:data, {:eol, answer}}} -> {:reply, answer, state})
+  end
+
+  # Many requests in flight, whose answers are matched by their IDs.
+  def handle_call({:pipelined, id, line}, from, {port, waiting}) do
     Port.command(port, line)
     {:noreply, {port, Map.put(waiting, id, from)}}
   end
@@ -69,7 +75,8 @@ defmodule Bench do
   end
 
   defp caller("worker", _), do: fn -> Isthmus.Worker.call(Renderer, {:render, "Cart", @props}) end
-  defp caller("port", _), do: fn -> JsonPort.call("Cart", @props) end
+  defp caller("port", _), do: fn -> JsonPort.call(:serial, "Cart", @props) end
+  defp caller("pipelined", _), do: fn -> JsonPort.call(:pipelined, "Cart", @props) end
 
   defp caller("http", port) do
     socket = Http.connect(port)

@@ -20,13 +20,14 @@ const elixir = await start(0, "= ", "elixir", [
   ],
 ]);
 
-const WAYS = { worker: "Isthmus worker", port: "JSON port", http: "HTTP" };
+const WAYS = { worker: "Isthmus worker", port: "JSON port", pipelined: "pipelined JSON port", http: "HTTP" };
 const rows = [];
 for (const callers of [1, 64]) {
-  const [worker, ...others] = await turns(Object.keys(WAYS), async (way, ms) =>
+  const rates = await turns(Object.keys(WAYS), async (way, ms) =>
     Number(await elixir.ask(`${way} ${callers} ${ms}`)),
   );
-  const ratios = others.map((rates) => worker.map((rate, round) => rate / rates[round]));
-  rows.push([`${callers} at a time`, ...[worker, ...others, ...ratios].map(spread)]);
+  const ratios = rates.slice(1).map((other) => rates[0].map((rate, round) => rate / other[round]));
+  rows.push([`**${callers} at a time**: calls per second`, ...rates.map(spread)]);
+  rows.push(["the worker's rate divided by this", "", ...ratios.map(spread)]);
 }
-print(table(["calls per second", ...Object.values(WAYS), "worker / port", "worker / HTTP"], rows));
+print(table(["", ...Object.values(WAYS)], rows));

@@ -1,5 +1,5 @@
 import { type Atom, Pid, type Reference } from "@isthmus/etf";
-import { pidKey, referenceKey } from "@isthmus/etf/raw";
+import { pidKey } from "@isthmus/etf/raw";
 import type { ResolvedName } from "./address.ts";
 import type { ProcessContext } from "./context.ts";
 import type { ExitReason } from "./exit-reason.ts";
@@ -98,11 +98,18 @@ export class Watcher {
     this.pid = pid;
     this.ref = ref;
     this.via = via;
-    this.key = referenceKey(ref);
+    this.key = Watcher.key(ref);
   }
 
   get node(): Atom {
     return this.pid.node;
+  }
+
+  /** Every call looks up this key several times. Packing it into one flat string makes that much cheaper. */
+  static key({ node: { id }, creation, words }: Reference): Key {
+    const [a = 0, b = 0, c = 0, d = 0, e = 0] = words;
+    // biome-ignore format: each number is two code units
+    return String.fromCharCode(words.length, id >>> 16, id, creation >>> 16, creation, a >>> 16, a, b >>> 16, b, c >>> 16, c, d >>> 16, d, e >>> 16, e);
   }
 }
 
@@ -150,7 +157,7 @@ export class Relations {
 
   /** Finds a monitor on a local process by its reference. `node` is the node of the monitoring process. */
   watcher(node: Atom, ref: Reference): Watcher | undefined {
-    const found = this.#nodes.get(node)?.get(referenceKey(ref));
+    const found = this.#nodes.get(node)?.get(Watcher.key(ref));
     return found instanceof Watcher ? found : undefined;
   }
 

@@ -761,7 +761,7 @@ export class TermReader {
 
   #compressed(at: number): Term {
     const inflated = inflateTerm(this.bytes, at, this.end, this.limits.maxInflatedBytes, this.#inflate);
-    const inner = new TermReader({ ...this.limits, checkKeys: this.#checkKeys });
+    const inner = newReader({ ...this.limits, checkKeys: this.#checkKeys });
     inner.reset(inflated.bytes, 0, inflated.bytes.length, this.atomRefs);
     if (inflated.bytes[0] === 80) throw unknownTag(80, at);
     const value = inner.term();
@@ -771,4 +771,9 @@ export class TermReader {
     this.offset = inflated.end;
     return value;
   }
+}
+
+/** If the class named itself in a private method, the compiler would emit code that keeps a bundler from dropping it. */
+function newReader(options: TermReaderOptions): TermReader {
+  return new TermReader(options);
 }
