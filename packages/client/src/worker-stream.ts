@@ -65,11 +65,13 @@ export class WorkerStreams {
       allowed += count;
       wake();
     });
-    signal.addEventListener("abort", () => {
+    const stop = (): void => {
       wake();
       // A readable stream that is waiting for data would not notice the end of our loop.
       (values as { destroy?(error: unknown): void }).destroy?.(signal.reason);
-    });
+    };
+    if (signal.aborted) stop();
+    else signal.addEventListener("abort", stop);
     try {
       for await (const value of values) {
         signal.throwIfAborted();

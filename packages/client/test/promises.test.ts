@@ -1,5 +1,5 @@
 // Checks that a promise resolves only once its operation is complete, and that no value is changed silently.
-import { startPhoenixPubSub } from "@isthmus/core";
+import { startPg, startPhoenixPubSub } from "@isthmus/core";
 import { atom as bareAtom, decode, encode, inspectTerm, type Term } from "@isthmus/etf";
 import { IsthmusError } from "@isthmus/wire";
 import fc from "fast-check";
@@ -101,13 +101,15 @@ it("the reconnection delays grow when a node drops the client after each handsha
   expect(times[4] - times[0]).toBeGreaterThan(300);
 });
 
-it("a client whose generated name is taken gets another one, and keeps its subscriptions", async () => {
+it("a client whose generated name is taken gets another one, and keeps its subscriptions and workers", async () => {
   const { fake, open } = await startFake();
   const pubSub = startPhoenixPubSub(fake, { name: "MyApp.PubSub" });
   const shop = await open();
   const onGap = vi.fn();
   const events = shop.subscribe("MyApp.PubSub", "orders", { onGap });
   await events.ready();
+  const workers = startPg(fake, { scope: "isthmus_workers" });
+  await shop.serve("mailer", { ping: () => 1 });
   const before = shop.node.name;
   // Only a BEAM reports that a name is taken. test/runtimes covers that with a real node.
   vi.spyOn(shop.node, "connect").mockRejectedValueOnce(new IsthmusError("NODE_NAME_TAKEN", "Taken."));
@@ -116,6 +118,10 @@ it("a client whose generated name is taken gets another one, and keeps its subsc
   expect(shop.status().name).not.toBe(before);
   pubSub.broadcast("orders", 1);
   expect([(await events.next()).value, onGap.mock.calls.length]).toEqual([1, 1]);
+  await expect
+    .poll(() => workers.members(atom("mailer")).map(({ node }) => node.text))
+    .toEqual([shop.node.name]);
+  expect(await fake.call(workers.members(atom("mailer"))[0], atom("ping"))).toBe(1);
 });
 
 it("the client's values are the same terms for core and etf as for the client", () => {

@@ -161,6 +161,7 @@ describe("streams", () => {
     let count = 0;
     let isClosed = false;
     const idle = new Readable({ read() {} });
+    const late = new Readable({ read() {} });
     await serve("Rows", {
       async *endless() {
         try {
@@ -176,6 +177,7 @@ describe("streams", () => {
       async *none() {},
       readable: () => Readable.from(["a", "b"]),
       idle: () => idle,
+      late: ({ signal }) => once(signal, "abort").then(() => late),
       single: () => 7,
     });
     const read =
@@ -189,7 +191,8 @@ describe("streams", () => {
     expect(await all("broken")).toBe('exit {:js_error, "disk full"}');
     expect(await Promise.all(["none", "readable", "single"].map(all))).toEqual(["[]", '["a", "b"]', "[7]"]);
     expect(await elixir("Enum.to_list(Worker.stream(Rows, :idle, timeout: 50))")).toBe("exit :timeout");
-    await expect.poll(() => idle.destroyed).toBe(true);
+    expect(await elixir("Enum.to_list(Worker.stream(Rows, :late, timeout: 50))")).toBe("exit :timeout");
+    await expect.poll(() => [idle.destroyed, late.destroyed]).toEqual([true, true]);
   });
 
   it("of 100 MB grow the worker by less than 30 MB, and end with the caller", async () => {

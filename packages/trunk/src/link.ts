@@ -5,7 +5,15 @@
 
 import { randomBytes } from "node:crypto";
 import type { Duplex } from "node:stream";
-import { type Clock, type IsthmusError, isIsthmusError, type Logger, type Timer } from "@isthmus/wire";
+import {
+  type Clock,
+  type IsthmusError,
+  isIsthmusError,
+  type Logger,
+  type Timeout,
+  type Timer,
+} from "@isthmus/wire";
+import { millisecondsOf } from "@isthmus/wire/internal";
 import {
   type CredentialOptions,
   type Credentials,
@@ -148,10 +156,11 @@ export class TrunkLink {
   }
 
   /**
-   * Waits up to `ms` milliseconds for the remote site to acknowledge everything that was written.
+   * Waits up to `timeout` for the remote site to acknowledge everything that was written.
    * @returns true if everything was acknowledged, and false after a timeout or if the session was lost
    */
-  async drain(ms: number): Promise<boolean> {
+  async drain(timeout: Timeout): Promise<boolean> {
+    const ms = millisecondsOf(timeout);
     const session = this.#session;
     if (session === undefined) return false;
     let timer: Timer | undefined;
