@@ -11,7 +11,7 @@ import type { RouterContext } from "./context.ts";
 import { belongsTo, type Delivery, OPERATIONS_OF } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
 import { copyBody } from "./flow/copy-body.ts";
-import { confirmEarlier, egressOf, type Hop, markWritten } from "./flow/egress.ts";
+import { confirmEarlier, egressOf, type Hop, markWritten, waitForAnswer } from "./flow/egress.ts";
 import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
@@ -175,7 +175,7 @@ export class Forwarder {
     if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
     const { system, flowControl } = stateOf(target);
     const until = system.learn(to instanceof Pid ? to : undefined);
-    return until === undefined || { reason: flowControl.isDraining ? "backlog" : "node", until };
+    return until === undefined || waitForAnswer(this.#context, until, flowControl.isDraining);
   }
 
   /** Checks the signal and the copy of its body against the policy, and answers the signal if it is denied. */

@@ -8,7 +8,7 @@ import type { RouterContext } from "../context.ts";
 import { stateOf } from "../state-of.ts";
 import { atMost } from "./at-most.ts";
 import type { FlowControl } from "./flow-control.ts";
-import type { Confirmation, Sender } from "./signal-queue.ts";
+import type { Confirmation, Sender, Wait } from "./signal-queue.ts";
 
 /** How often a task that waits for a confirmation checks that the node is still reading. */
 const CHECK_MS = 50;
@@ -52,7 +52,7 @@ export interface Hop {
  * signals to wait for.
  * @returns undefined if there is nothing to wait for
  */
-export function confirmEarlier({ clock }: RouterContext, hop: Hop): Confirmation | undefined {
+export function confirmEarlier(context: RouterContext, hop: Hop): Confirmation | undefined {
   const { direction, sender, target } = hop;
   const own = direction.to.node.connection(target.peer);
   let asked: { readonly answer: Promise<void>; readonly flowControl: FlowControl }[] | undefined;
@@ -71,14 +71,20 @@ export function confirmEarlier({ clock }: RouterContext, hop: Hop): Confirmation
     isConfirmed = true;
   });
   return () => {
-    if (isConfirmed) return undefined;
-    // The barrier may be stuck behind a backlog. As long as the node is reading that backlog, we pause the senders
-    // instead of dropping signals.
-    const isDraining = asked.some(({ flowControl }) => flowControl.isDraining);
-    return isDraining
-      ? { reason: "backlog", until: atMost(clock, CHECK_MS, answers) }
-      : { reason: "node", until: answers };
+    const isDraining = (): boolean => asked.some(({ flowControl }) => flowControl.isDraining);
+    return isConfirmed ? undefined : waitForAnswer(context, answers, isDraining());
   };
+}
+
+/**
+ * Waits for a node's answer. The question may be stuck behind a backlog. As long as the node is reading that backlog, we
+ * pause the senders instead of dropping signals. That must be checked again and again, because the answer may have to
+ * come over a connection that is paused for the same reason.
+ */
+export function waitForAnswer({ clock }: RouterContext, answer: Promise<unknown>, isDraining: boolean): Wait {
+  return isDraining
+    ? { reason: "backlog", until: atMost(clock, CHECK_MS, answer) }
+    : { reason: "node", until: answer };
 }
 
 /** Records that the signal has been written. */

@@ -62,9 +62,10 @@ export function forwardExit(
 
 /** Ends all links and monitors of a closed connection with `noconnection`. */
 export function loseRelations(context: RouterContext, connection: Connection): void {
-  const inForce = stateOf(connection)
-    .relations.all()
-    .filter((relation) => relation.isForwarded && relation.state !== "ending");
+  const { relations } = stateOf(connection);
+  // This also cancels queued calls to `rex`. Another site's bridge would monitor `rex` for them, and never be told to stop.
+  for (const request of relations.queued.values()) if (request.isMonitor) request.apply("remove");
+  const inForce = relations.all().filter((relation) => relation.isForwarded && relation.state !== "ending");
   for (const relation of inForce) relation.apply("disconnect");
   const otherEnd = (relation: Relation) => {
     const { direction, target } = hopBetween(...relation.ends(connection));

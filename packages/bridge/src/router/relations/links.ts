@@ -40,7 +40,10 @@ export class ClusterLinks {
     if (unlinking.has(link.key)) return;
     const [to, watcherThere] = [delivery.to as Pid, direction.translator.pid(link.watcher)];
     const known = relations.link(link.key) ?? stateOf(target).relations.link(linkKey(to, watcherThere));
-    if (known !== undefined) {
+    // After a mirror has started, a process can know another under two pids, and link to both. The other node has room
+    // for only one of these links, so the second is one-way.
+    const isSecond = known?.direction === direction && known.source !== source;
+    if (known !== undefined && !isSecond) {
       // A node drops its side of a request when it disconnects, so the request must not change a link that the other
       // process has made over the node's new connection.
       if (known.direction === direction || (source.closeReason !== undefined && known.target !== source))
@@ -51,7 +54,8 @@ export class ClusterLinks {
     }
     direction.from.limits.relations.check(source);
     const { policy } = direction;
-    const isMutual = policy.trusted || policy.pid(source.peer, receiverNode)[OPERATION.EXIT]!.allows;
+    const isMutual =
+      !isSecond && (policy.trusted || policy.pid(source.peer, receiverNode)[OPERATION.EXIT]!.allows);
     // If the target's node does not support monitors, a one-way link notices only when that node disconnects.
     const refThere = isMutual ? undefined : newReference(target);
     if (isMutual) link.makeMutual();

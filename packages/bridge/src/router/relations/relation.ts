@@ -165,7 +165,9 @@ export class Relation implements NearSide, FarSide {
     this.watcherThere = watcherThere;
     this.to = to;
     this.refThere = refThere;
-    this.#keyThere = this.isMonitor ? referenceNumbers(refThere!) : linkKey(to as Pid, watcherThere);
+    const asLink = this.isMonitor ? undefined : linkKey(to as Pid, watcherThere);
+    const isTaken = this.kind === "one-way link" && stateOf(target).relations.watched.has(asLink!);
+    this.#keyThere = asLink === undefined || isTaken ? referenceNumbers(refThere!) : asLink;
     this.apply(event);
   }
 
@@ -223,7 +225,7 @@ export class Relation implements NearSide, FarSide {
   /** A node may reuse a key, in which case the earlier relation gives way. */
   #record(map: Map<string, Relation>, key: string, isOn: boolean): void {
     if (isOn) {
-      map.get(key)?.apply("remove");
+      if (map.get(key) !== this) map.get(key)?.apply("remove");
       map.set(key, this);
     } else if (map.get(key) === this) map.delete(key);
   }
