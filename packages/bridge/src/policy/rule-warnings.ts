@@ -22,9 +22,17 @@ interface Direction {
   readonly to: string;
 }
 
+/**
+ * Checking a rule that denies a function means looking at every rule with a condition on nodes. After this many looks,
+ * the remaining rules of that kind get no warning about their order, so that a large file is still checked quickly.
+ */
+const MAX_LOOKS = 10_000;
+
 /** Reports the warnings about all rules of a plan. It yields after each rule, so that the caller can pause. */
 export function* warnAboutRules(plan: Plan, warn: Warn): Generator<void> {
   const directionsOf = ruleDirections(plan);
+  const withNodes = plan.rules.written.filter((one) => (one.fromNodes ?? one.toNodes) !== undefined).length;
+  let looks = 0;
   const unexported = new UnexportedTargets(plan);
   for (const [i, compiled] of plan.rules.written.entries()) {
     if (compiled.isDryRun) continue;
@@ -39,7 +47,9 @@ export function* warnAboutRules(plan: Plan, warn: Warn): Generator<void> {
     for (const [at, one] of compiled.functions.entries()) warnAboutSpelling(one, [...path, "rpc", at], warn);
     unexported.check(compiled, path, warn);
     warnAboutTrustedRule(plan, compiled, path, warn);
-    checkOrder(plan, compiled, directionsOf(compiled), path, warn);
+    const cost = compiled.allows ? 0 : withNodes * compiled.functions.length;
+    if (cost === 0 || looks < MAX_LOOKS) checkOrder(plan, compiled, directionsOf(compiled), path, warn);
+    looks += cost;
     checkNodeConditions(plan, rule, path, warn);
     yield;
   }

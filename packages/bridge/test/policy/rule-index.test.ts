@@ -58,6 +58,13 @@ it.each<[string, (i: number) => PolicyRule]>([
   ["sending nodes", (i) => ({ action: "deny", toNodes: ["billing*"], fromNodes: [`shop${i}@*`] })],
   ["nodes of one name", (i) => ({ action: "deny", names: ["orders1"], toNodes: [`billing${i}@h`] })],
   ["nodes of one function", (i) => ({ action: "deny", rpc: ["api0:get/1"], toNodes: [`billing${i}@h`] })],
+  [
+    "nodes, and earlier rules shadow the later ones",
+    (i) =>
+      i % 2
+        ? { action: "deny", rpc: ["api0:get/1"], toNodes: ["billing*"] }
+        : { action: "allow", from: ["shop"], to: ["billing"], rpc: ["api0:get/1"], nodes: [`billing${i}@h`] },
+  ],
 ])("checking takes linear time if the rules differ in their %s", (_title, rule) => {
   // Counting the rules that are evaluated gives the same result on a busy machine, unlike measuring time.
   using evaluated = vi.spyOn(CompiledRule.prototype, "isAbout");
