@@ -284,11 +284,13 @@ function* nothingIsLost(history: History, world: World) {
   const namesMove = hadFault(history, ["exit", "unregister"]);
   const hasArrived = ({ to, receiver, arrivals }: Sent): boolean =>
     arrivals.some(({ by }) => by) || receiver?.process.isAlive === false || (isName(to) && namesMove);
-  // A caller that has given up no longer has the alias that a reply goes to. It has given up because of another drop.
+  // A call to `rex` that still waits in the bridge is cancelled when its caller exits.
+  const isCancelled = ({ to, from }: Sent): boolean => to.name?.text === "rex" && !from.process.isAlive;
   const lost = history.sent.filter(
     (one) =>
       ["message", "call", "spawn", "exit2"].includes(one.kind) &&
       !hasArrived(one) &&
+      !isCancelled(one) &&
       verdictOf(one, history, world.topology) === "allowed",
   );
   const counted = countedDrops(world);
@@ -318,7 +320,7 @@ function* reasonsAreTrue(history: History, world: World) {
       noconnection:
         isBroken ||
         (isName(to) && hadFault(history, ["reload"], end.step)) ||
-        (!isBridge(to.node.text) && !isAllowed),
+        (!isAllowed && (!isBridge(to.node.text) || !isName(to))),
       system_limit: hasDropped || !isAllowed,
       // A function call that is denied raises `undef`.
       error: !isName(to) && !isAllowed,

@@ -5,6 +5,7 @@ import { DEFAULT_CONNECTION_LIMITS } from "@isthmus/core";
 import { SIZES } from "@isthmus/core/internal";
 import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import { check } from "./checker.ts";
+import { measureGrowth, worldOf } from "./growth.ts";
 import { History, type Violation } from "./history.ts";
 import { PoolWorld } from "./pool-world.ts";
 import { random, seedRandom } from "./random.ts";
@@ -17,7 +18,13 @@ import { World } from "./world.ts";
 const TRACE_LINES = 40;
 
 const { values, positionals } = parseArgs({
-  options: { trace: { type: "boolean" }, digest: { type: "boolean" }, pool: { type: "boolean" } },
+  options: {
+    trace: { type: "boolean" },
+    digest: { type: "boolean" },
+    pool: { type: "boolean" },
+    growth: { type: "string" },
+    hours: { type: "string" },
+  },
   allowPositionals: true,
 });
 const [first, last = first] = positionals.map(Number);
@@ -61,8 +68,9 @@ const seedsByRule = new Map<string, number[]>();
 let [failed, signals] = [0, 0];
 for (const seed of seeds) {
   seedRandom(seed);
-  world = values.pool ? new PoolWorld() : new World();
-  await world.run().catch(crashed);
+  world = values.growth ? worldOf(values.growth) : values.pool ? new PoolWorld() : new World();
+  if (values.growth) print(`The heap grew by ${await measureGrowth(world, Number(values.hours))} bytes.`);
+  else await world.run().catch(crashed);
   const judged = world.history.violations.some(({ rule }) => rule === "no crash") ? [] : check(world);
   if (judged.length + world.history.violations.length === 0) await demandIdle(world, random.pick(CLUSTERS));
   await world.stop().catch(crashed);

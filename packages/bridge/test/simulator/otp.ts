@@ -94,6 +94,8 @@ export class Otp {
   /** Runs a spawn request in its new process. */
   execute(process: BeamProcess, [tag, module, name, args]: Term[]): void {
     const mfa = `${module?.text}:${name?.text}/${args?.length}`;
+    // This waits for a change of `nodes()`, and the model nodes have no connections to each other.
+    if (mfa === "lists:zipwith/3") return;
     if (tag === atom("infinity")) this.#sleep(process);
     // The bridge spawns `erl_eval:exprs(Program, [{'Request', Request}])` in place of a request to `rex`.
     else if (Array.isArray(tag)) this.#serveRex(process, module[0].elements[1]);

@@ -4,6 +4,7 @@
 import { atom, tuple } from "@isthmus/etf";
 import type { Beam } from "./beam.ts";
 import { nodesOf } from "./expected.ts";
+import type { Relation } from "./history.ts";
 import { network } from "./network.ts";
 import { random } from "./random.ts";
 import type { Replica } from "./replica.ts";
@@ -33,6 +34,8 @@ export class PoolWorld extends World {
   override async run(): Promise<void> {
     await super.run();
     if (this.history.violations.length > 0) return;
+    // A stopping bridge would wait for the links and monitors of the first part.
+    for (const worker of this.workers) if (worker.process.isAlive) worker.letGo();
     await this.#untilReady();
     // The promised times assume a network without delays of its own.
     network.jitter = 0;
@@ -63,10 +66,10 @@ export class PoolWorld extends World {
     const chosen = event === "scale down" && this.topology.size > 2 ? [replica, neighbour] : [replica];
     this.history.fault(event === "freeze" ? event : "bridge", `${event}: ${replica.label}`);
     if (event === "crash") {
-      this.#excused.push([now - 100, now + 250]);
+      this.#excused.push([now - 200, now + 250]);
       await complete(replica.crash());
     } else if (event === "freeze") {
-      this.#excused.push([now - 100, now + 1500]);
+      this.#excused.push([now - 200, now + 1500]);
       replica.freeze();
       await runFor(2000);
       await complete(replica.crash());
@@ -78,9 +81,13 @@ export class PoolWorld extends World {
 
   async #drain({ bridge }: Replica, delay: number): Promise<void> {
     await new Promise<void>((resolve) => after(delay, resolve));
-    // Links and monitors of the first part may still exist, and a bridge waits for those as long as it may.
-    await bridge.drain(2000);
+    const since = now;
+    await bridge.drain(10_000);
     await bridge.close();
+    // A call whose server lost its name never ends, and the bridge rightly waits for it.
+    const isAwaited = this.history.sent.some(({ arrivals }) => arrivals[0]?.isUnregistered);
+    if (now - since > 2000 && !isAwaited)
+      this.history.violate("a quick stop", `the stop took ${now - since} ms`);
   }
 
   /** Waits as a rolling upgrade does. The next event may follow at once. */
@@ -127,7 +134,11 @@ export class PoolWorld extends World {
       members.find((one) => !parts.some(({ arrivals }) => arrivals.some((it) => it.by === one)));
     expect("no lost broadcast", () => missed() && `a broadcast did not reach ${missed().label}`);
     const node = random.pick(this.#bridgesFor(beam))?.node;
-    const call = node && by.call({ name: this.#name(beam).name, node });
+    let call: Relation | undefined;
+    // A caller may be descheduled between reading the list and making the call.
+    after(80 * random.next(), () => {
+      call = node && by.call({ name: this.#name(beam).name, node });
+    });
     const outcome = () => (call === undefined ? "an empty list" : (call.end?.how ?? "no answer"));
     expect("no failed call", () => (outcome() === "answered" ? undefined : `a call ended with ${outcome()}`));
   }

@@ -94,21 +94,23 @@ function staleMonitor({ workers }: World): string | undefined {
 }
 
 function leftover({ bridge, label }): string | undefined {
-  const { relations, clusters } = bridge.status();
-  if (relations !== 0) return `${label} still counts ${relations} relations`;
-  for (const { id, limits } of clusters)
-    for (const limit of ["relations", "waiting", "fragments"])
-      if (limits[limit] !== 0)
-        return `${label} still uses ${limits[limit]} of the limit on ${limit} in ${id}`;
+  const { clusters } = bridge.status();
   for (const router of CLUSTERS.map((id) => bridge.router(id))) {
     if (CLUSTERS.some((id) => id !== router.id && !router.direction(bridge.router(id)).queues.isEmpty))
       return `${label} still has signals from ${router.id} in a queue`;
     for (const connection of router.connections()) {
       const { relations, spawns, unlinking, queuedBytes } = stateOf(connection);
+      const [left] = relations.all();
+      if (left)
+        return `${label} still has a ${left.kind} from ${left.source.peer.text} to ${left.to} that is ${left.state}`;
       if (!connection.isReading) return `${label} no longer reads from ${connection.peer.text}`;
-      if (relations.all().length + spawns.size + unlinking.size + queuedBytes + router.firingNames !== 0)
+      if (spawns.size + unlinking.size + queuedBytes + router.firingNames !== 0)
         return `${label} still has records for ${connection.peer.text}`;
     }
   }
+  for (const { id, limits } of clusters)
+    for (const limit of ["relations", "waiting", "fragments"])
+      if (limits[limit] !== 0)
+        return `${label} still uses ${limits[limit]} of the limit on ${limit} in ${id}`;
   return undefined;
 }

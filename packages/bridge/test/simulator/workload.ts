@@ -117,6 +117,20 @@ export class Worker implements Actor {
     if (watchers.length === 0) this.act(["send"]);
   }
 
+  /** Removes its monitors and links. */
+  letGo(): void {
+    while (this.#monitors.length > 0) this.#demonitor();
+    for (const { to } of [...this.#links.values()]) {
+      this.process.unlink(to as Pid);
+      this.#linkEnded(to as Pid, atom("removed"));
+    }
+  }
+
+  /** Forgets the pids that it has learned. */
+  forget(): void {
+    this.#known.clear();
+  }
+
   exit(): void {
     this.#world.history.note(() => `${this.label} exits`, this);
     this.process.exit();
