@@ -25,12 +25,9 @@ const nightly = [
   "packages/isthmus/test/convert/convert.real.test.ts",
   "test/applications/rabbitmq-cluster.test.ts",
   "test/deploy/image.test.ts",
-  "test/deploy/install.test.ts",
   "test/deploy/kubernetes.test.ts",
   "test/deploy/release.test.ts",
   "test/discovery/scale.test.ts",
-  "test/faults/mirrors.test.ts",
-  "test/faults/sites.test.ts",
   "test/faults/sites-over-nats.test.ts",
   "test/formation/rabbitmq.test.ts",
   "test/formation/strategies.test.ts",
@@ -38,11 +35,43 @@ const nightly = [
   "test/trunk/bridge-load.test.ts",
   "test/trunk/lease-kubernetes.test.ts",
 ];
+const real = ["packages/*/test/**/*.real.test.ts", "test/**/*.test.ts"];
+/** These files mostly wait for ticks, leases and polls, so the full check runs more of them at once. */
+const waiting = [
+  "test/discovery/*.test.ts",
+  "test/formation/*.test.ts",
+  "test/trunk/{failover,lease,standby}.test.ts",
+];
 /** "essential" or "all", set by scripts/test.mjs. Without it, no test is left out. */
 const tests = process.env["ISTHMUS_TESTS"];
 const leftOut = tests === undefined ? [] : nightly;
 
 const shared = { resolve: { conditions }, ssr: { resolve: { conditions, externalConditions: conditions } } };
+
+/**
+ * A project of tests with real peers. Those are processes, so two files at once suit two cores.
+ * @param groupOrder projects with different numbers of workers have to run one after the other
+ */
+function withPeers(
+  name: string,
+  groupOrder: number,
+  maxWorkers: number,
+  include: string[],
+  exclude: string[],
+) {
+  const test = {
+    name,
+    include,
+    exclude: ["test/documentation/**", ...leftOut, ...exclude],
+    globalSetup: ["./test/support/global-setup.ts"],
+    expect: expectations,
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
+    maxWorkers,
+    sequence: { groupOrder },
+  };
+  return { ...shared, test };
+}
 
 export default defineConfig({
   ...shared,
@@ -58,29 +87,14 @@ export default defineConfig({
           expect: expectations,
           // Loading modules would take half of the time, so tests share them. A test must undo its changes to a module or the process.
           isolate: false,
-          // By default vitest leaves one core idle, which is half of a small machine. The full check uses one worker, for a fixed order.
-          maxWorkers: tests === "all" ? 1 : Math.max(2, availableParallelism() - 1),
+          // By default vitest leaves one core idle, which is half of a small machine.
+          maxWorkers: Math.max(2, availableParallelism() - 1),
           // Unit tests are fast, but the machine may be busy.
           testTimeout: 120_000,
         },
       },
-      {
-        ...shared,
-        test: {
-          name: "real",
-          include:
-            tests === "essential" ? essential : ["packages/*/test/**/*.real.test.ts", "test/**/*.test.ts"],
-          exclude: ["test/documentation/**", ...leftOut],
-          globalSetup: ["./test/support/global-setup.ts"],
-          expect: expectations,
-          testTimeout: 180_000,
-          hookTimeout: 180_000,
-          // real peers are processes: two test files at once suit two cores
-          maxWorkers: 2,
-          // after the unit tests: vitest runs projects with different numbers of workers one after the other
-          sequence: { groupOrder: 1 },
-        },
-      },
+      withPeers("real", 1, 2, tests === "essential" ? essential : real, tests === "all" ? waiting : []),
+      ...(tests === "all" ? [withPeers("waiting", 2, 4, waiting, [])] : []),
     ],
   },
 });

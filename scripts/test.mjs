@@ -4,9 +4,9 @@
 //   npm test -- --all           also services, other OTP releases, faults, attacks and the packed packages
 //   npm test -- --nightly       also the slow tests (*.nightly.test.ts), and many more random inputs and histories
 //   npm test -- ARGUMENT ...    passed on to vitest, for instance a file name or -t NAME
+import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import { ensureDebianPackages } from "./lib/ensure-debian-packages.mjs";
 import { ensureOtp, requireOtpInPath, withoutErlangVariables } from "./lib/ensure-otp.mjs";
@@ -25,16 +25,23 @@ const nightly = wanted.includes("--nightly");
 const all = nightly || wanted.includes("--all");
 /** Failed files are retried only up to this number. More failures than that are not caused by a busy machine. */
 const MAX_UNSTEADY_FILES = 5;
+/** The reports of the last run are kept here, with the time of every test. */
+const REPORTS = join(root, ".test-cache", "reports");
+const NIGHTLY_HISTORIES = 20_000;
+const DAY_MS = 86_400_000;
 
 await main(async () => {
   const started = performance.now();
   await ensureInstalled();
   const peers = { ...(unitOnly ? {} : await ensurePeers()), ...selection() };
   const problems = await check();
-  // The full check starts with the unit tests on one core, which leaves a core for the packed packages.
+  // Installing the packed packages is mostly waiting, so it runs beside the tests.
   const packed = all && vitestArgs.length === 0 ? tryPackedPackages(problems) : undefined;
   const [report] = await Promise.all([runVitest(peers, problems), packed]);
 
+  console.log(`The slowest files (all times are in ${relative(root, REPORTS)}):`);
+  for (const { file, seconds } of report.times.slice(0, 20))
+    console.log(`${seconds.toFixed(0).padStart(6)} s  ${relative(root, file)}`);
   for (const name of report.skipped) console.log(`skipped: ${name}`);
   if (report.passed + report.failed.length === 0) problems.push("vitest: no test ran");
   if (problems.length > 0) console.log(`Failed: ${problems.join("; ")}`);
@@ -45,9 +52,19 @@ await main(async () => {
 
 /** @returns {Record<string, string>} environment variables that say which tests run, and for how long */
 function selection() {
-  if (nightly) return { ISTHMUS_FUZZ_INPUTS: "4000000", ISTHMUS_HISTORIES: "100000" };
+  if (nightly) {
+    // Each day has seeds of its own. The variables repeat an earlier night, or choose other seeds.
+    const histories = process.env.ISTHMUS_HISTORIES ?? String(NIGHTLY_HISTORIES);
+    const first =
+      process.env.ISTHMUS_FIRST_SEED ?? String(Math.floor(Date.now() / DAY_MS) * NIGHTLY_HISTORIES);
+    console.log(`The simulator runs ${histories} histories, starting with seed ${first}.`);
+    return { ISTHMUS_FUZZ_INPUTS: "4000000", ISTHMUS_HISTORIES: histories, ISTHMUS_FIRST_SEED: first };
+  }
   if (vitestArgs.length > 0) return {};
-  return { ISTHMUS_TESTS: all ? "all" : "essential" };
+  if (!all) return { ISTHMUS_TESTS: "essential" };
+  // Tests to which the release of OTP does not matter use one release, which the commit chooses.
+  const commit = spawnSync("git", ["rev-parse", "HEAD"], { cwd: root, encoding: "utf8" }).stdout ?? "";
+  return { ISTHMUS_TESTS: "all", ISTHMUS_ROTATION: String(Number.parseInt(commit.slice(0, 6), 16) || 0) };
 }
 
 /** @returns {Promise<Record<string, string>>} environment variables that tell the tests where the peers are */
@@ -81,12 +98,12 @@ async function tryPackedPackages(problems) {
 /** Runs the tests. In the full check, failed test files that use real nodes are retried once, without the others. */
 async function runVitest(peers, problems) {
   const started = performance.now();
-  const report = await vitest(vitestArgs, peers, problems);
+  const report = await vitest(vitestArgs, peers, problems, "tests.json");
   const files = [...new Set(report.failed.map(({ file }) => file))];
   const isReal = (file) => relative(root, file).startsWith("test") || file.endsWith(".real.test.ts");
   if (all && files.length > 0 && files.length <= MAX_UNSTEADY_FILES && files.every(isReal)) {
     console.log(`Retrying: ${files.map((file) => relative(root, file)).join(", ")}`);
-    const again = await vitest(files, peers, problems);
+    const again = await vitest(files, peers, problems, "retried.json");
     const failsAgain = ({ file, name }) => again.failed.some((one) => one.file === file && one.name === name);
     const unsteady = report.failed.filter((one) => !failsAgain(one));
     const found = unsteady.map(({ file, name, reason }) => ({
@@ -108,25 +125,22 @@ async function runVitest(peers, problems) {
   return report;
 }
 
-async function vitest(args, peers, problems) {
-  const folder = mkdtempSync(join(tmpdir(), "isthmus-vitest-"));
-  try {
-    const output = join(folder, "report.json");
-    const runId = randomUUID();
-    const options = ["run", "--reporter=default", "--reporter=json", `--outputFile.json=${output}`];
-    if (unitOnly) options.push("--project=unit");
-    const program = join(root, "node_modules", "vitest", "vitest.mjs");
-    const env = { ...testEnvironment(), ...peers, ISTHMUS_TEST_RUN: runId };
-    const { status } = await run(process.execPath, [program, ...options, ...args], { cwd: root, env });
-    const report = readVitestReport(output);
-    if (status !== 0 && report.failed.length === 0) problems.push(`vitest ended with status ${status}`);
-    const leftovers = await endLeftovers(`ISTHMUS_TEST_RUN=${runId}`);
-    if (leftovers.length > 0)
-      problems.push(`processes left behind by the tests:\n  ${leftovers.join("\n  ")}`);
-    return report;
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+/** @param {string} name the report's file in {@link REPORTS} */
+async function vitest(args, peers, problems, name) {
+  const output = join(REPORTS, name);
+  mkdirSync(REPORTS, { recursive: true });
+  rmSync(output, { force: true });
+  const runId = randomUUID();
+  const options = ["run", "--reporter=default", "--reporter=json", `--outputFile.json=${output}`];
+  if (unitOnly) options.push("--project=unit");
+  const program = join(root, "node_modules", "vitest", "vitest.mjs");
+  const env = { ...testEnvironment(), ...peers, ISTHMUS_TEST_RUN: runId };
+  const { status } = await run(process.execPath, [program, ...options, ...args], { cwd: root, env });
+  const report = readVitestReport(output);
+  if (status !== 0 && report.failed.length === 0) problems.push(`vitest ended with status ${status}`);
+  const leftovers = await endLeftovers(`ISTHMUS_TEST_RUN=${runId}`);
+  if (leftovers.length > 0) problems.push(`processes left behind by the tests:\n  ${leftovers.join("\n  ")}`);
+  return report;
 }
 
 /** The environment, without the variables that npm adds and those that affect Erlang nodes or Isthmus. */

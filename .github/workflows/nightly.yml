@@ -4,6 +4,8 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  # The publish workflow runs this one first.
+  workflow_call:
 permissions:
   contents: read
 jobs:
@@ -12,7 +14,7 @@ jobs:
     container:
       image: debian:12
       options: --privileged
-    timeout-minutes: 180
+    timeout-minutes: 330
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git xz-utils
       - uses: actions/checkout@v7
@@ -27,3 +29,9 @@ jobs:
         with:
           init-shell: none
       - run: npm test -- --nightly
+      - if: always()
+        uses: actions/upload-artifact@v7
+        with:
+          name: test-reports
+          path: .test-cache/reports
+          include-hidden-files: true

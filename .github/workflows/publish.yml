@@ -8,6 +8,9 @@ on:
 permissions:
   contents: read
 jobs:
+  # Nothing is published unless the whole nightly run passes on the tagged commit.
+  nightly:
+    uses: ./.github/workflows/nightly.yml
   macos:
     runs-on: macos-latest
     timeout-minutes: 30
@@ -24,7 +27,7 @@ jobs:
           path: dist/isthmus-macos-arm64
           if-no-files-found: error
   publish:
-    needs: macos
+    needs: [nightly, macos]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     permissions:

@@ -2,15 +2,20 @@ import { readFileSync } from "node:fs";
 
 /**
  * Reads the report of vitest's json reporter.
- * @returns {{ passed: number, failed: { file: string, name: string, reason: string }[], skipped: string[] }} a file that could not be
- *   loaded counts as one failed test
+ * @returns {{ passed: number, failed: { file: string, name: string, reason: string }[], skipped: string[],
+ *   times: { file: string, seconds: number }[] }} `times` lists the slowest file first. A file that could not be loaded counts as one failed test
  */
 export function readVitestReport(path) {
   let report;
   try {
     report = JSON.parse(readFileSync(path, "utf8"));
   } catch {
-    return { passed: 0, failed: [{ file: "", name: "vitest wrote no report", reason: "" }], skipped: [] };
+    return {
+      passed: 0,
+      failed: [{ file: "", name: "vitest wrote no report", reason: "" }],
+      skipped: [],
+      times: [],
+    };
   }
   const tests = report.testResults.flatMap((file) => file.assertionResults);
   const failed = report.testResults.flatMap(({ name: file, status, message, assertionResults }) => {
@@ -27,6 +32,9 @@ export function readVitestReport(path) {
   return {
     passed: tests.filter((test) => test.status === "passed").length,
     failed,
+    times: report.testResults
+      .map(({ name, startTime, endTime }) => ({ file: name, seconds: (endTime - startTime) / 1000 }))
+      .sort((one, other) => other.seconds - one.seconds),
     skipped: tests.filter((test) => !["passed", "failed"].includes(test.status)).map((test) => test.fullName),
   };
 }

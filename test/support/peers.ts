@@ -1,4 +1,4 @@
-import { describe, inject, test } from "vitest";
+import { describe, expect, inject, test } from "vitest";
 import { isNightly } from "./nightly.ts";
 import type { Otp, OtpPeer, OtpRelease } from "./otp.ts";
 
@@ -45,8 +45,16 @@ export function eachOtp(
   }
 }
 
-/** The regular run uses the oldest release and the newest one that is installed. */
+/** The tests of the handshake, the term format, `pg` and OTP's own modules, and the attacks. Their results depend on the release. */
+const DEPENDS_ON_RELEASE = /\/(dist-handshake|etf|interop|groups|attacks|policy|applications|support)\//;
+
+/** The full check uses the oldest release and the newest one that is installed, or one release that changes with the commit. */
 function defaultReleases(): readonly OtpRelease[] {
+  const rotation = process.env["ISTHMUS_ROTATION"];
+  if (rotation !== undefined && !DEPENDS_ON_RELEASE.test(expect.getState().testPath ?? "")) {
+    const installed = otpReleases();
+    return [installed[Number(rotation) % installed.length]?.otp ?? 25];
+  }
   return isNightly || "missing" in peerOf(29) ? [25, 27, 29] : [25, 29];
 }
 
