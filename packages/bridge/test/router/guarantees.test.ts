@@ -1,7 +1,7 @@
 // Single examples of the guarantees in docs/guarantees.md. The simulator looks for the races.
 import { type Down, startPg } from "@isthmus/core";
 import { atom, encode, type Pid, type Term, tuple } from "@isthmus/etf";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { BRIDGE, down, failure, ORDERS, ROUTE, startTwoClusters, type TwoClusters } from "./two-clusters.ts";
 
 const LIMIT = 100_000;
@@ -167,4 +167,26 @@ it("a proxy pid for one of the bridge's own processes reaches no process", async
   sender.send(proxy, atom("hello"));
   expect((await down(sender, proxy)).reason).toBe(atom("noproc"));
   expect(own.mailboxSize).toBe(0);
+});
+
+it("a sender's exit does not hide that its queued message was dropped", async () => {
+  await using two = await startTwoClusters();
+  const { near, far, nearThere, farHere } = await pair(two);
+  const fired = down(near, farHere);
+  await two.settled();
+  // This is copied over several turns of the event loop, and only then exceeds the limit on new atoms.
+  far.send(nearThere, [
+    Array(500_000).fill(0.5),
+    Array.from({ length: 26_000 }, (_, i) => atom(`made_up_${i}`)),
+  ]);
+  far.exit(atom("normal"));
+  expect((await fired).reason).toBe(SYSTEM_LIMIT);
+});
+
+it("dials a node that it has seen in a pid a second time, because discovery may be a moment behind", async () => {
+  await using two = await startTwoClusters();
+  const router = two.clusters.bridge.router("billing");
+  using dial = vi.spyOn(router.node, "whenConnected");
+  await router.dialUnknown(atom("billing9@billing"));
+  expect(dial.mock.calls.filter(([node]) => node.text === "billing9@billing")).toHaveLength(2);
 });

@@ -57,3 +57,16 @@ it("keeps a process's signals in order when the bridge that relays them restarts
   await queues.drained(current);
   expect(sent).toEqual(["first", "second"]);
 });
+
+it("reports a drop again in each period of dropping, because a monitor may have been queued in between", () => {
+  const { queues, current, task, dial } = start(false);
+  queues.append(BILLING, task("first", current, 1), dial);
+  const queue = queues.find(SHOP, BILLING);
+  queue.setDropping(true);
+  queue.gaps.add("a pair");
+  queue.setDropping(true);
+  expect(queue.gaps.size).toBe(1);
+  queue.setDropping(false);
+  queue.setDropping(true);
+  expect(queue.gaps.size).toBe(0);
+});

@@ -42,12 +42,12 @@ export class ClusterLinks {
     const known = relations.link(link.key) ?? stateOf(target).relations.link(linkKey(to, watcherThere));
     // After a mirror has started, a process can know another under two pids, and link to both. The other node has room
     // for only one of these links, so the second is one-way.
-    const isSecond = known?.direction === direction && known.source !== source;
+    const isSecond = known !== undefined && known.source !== source && known.target !== source;
+    // A node drops its side of a request when it disconnects, so the request must not change a link that the other
+    // process has made over the node's new connection.
+    if (isSecond && source.closeReason !== undefined) return;
     if (known !== undefined && !isSecond) {
-      // A node drops its side of a request when it disconnects, so the request must not change a link that the other
-      // process has made over the node's new connection.
-      if (known.direction === direction || (source.closeReason !== undefined && known.target !== source))
-        return;
+      if (known.source === source) return;
       demonitor(this.#context, known);
       known.makeMutual();
       return;

@@ -166,7 +166,7 @@ export class Relation implements NearSide, FarSide {
     this.to = to;
     this.refThere = refThere;
     const asLink = this.isMonitor ? undefined : linkKey(to as Pid, watcherThere);
-    const isTaken = this.kind === "one-way link" && stateOf(target).relations.watched.has(asLink!);
+    const isTaken = this.kind === "one-way link" && stateOf(target).relations.link(asLink!) !== undefined;
     this.#keyThere = asLink === undefined || isTaken ? referenceNumbers(refThere!) : asLink;
     this.apply(event);
   }
