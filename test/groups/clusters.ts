@@ -13,6 +13,7 @@ export class Clusters {
   readonly #nodes = new Map<string, string[]>();
   readonly #beams: Beam[] = [];
   readonly #bridges: Bridge[] = [];
+  readonly #options = new WeakMap<Bridge, BridgeOptions["clusters"]>();
   #count = 0;
 
   /** Starts a node of a cluster, which keeps errors and worse in the collector `reports`. */
@@ -71,6 +72,7 @@ export class Clusters {
       ...options,
     });
     this.#bridges.push(bridge);
+    this.#options.set(bridge, Object.fromEntries(entries));
     const isConnected = ({
       id,
       connected,
@@ -80,6 +82,11 @@ export class Clusters {
     }) => !clusters.includes(id) || connected.length >= this.#running(id);
     await until(() => bridge.status().clusters.every(isConnected), `the bridge ${name} is connected`);
     return bridge;
+  }
+
+  /** The options of the bridge's clusters at this site, for a reload. */
+  optionsOf(bridge: Bridge): BridgeOptions["clusters"] {
+    return this.#options.get(bridge)!;
   }
 
   /** What nodes reported, by their names; of none of them anything is expected. */

@@ -46,7 +46,7 @@ export type { AdvisedDenial } from "./policy/advise.ts";
 export type { RuleCount } from "./policy/policy.ts";
 export { checkOptions } from "./policy/warnings.ts";
 export type { PoolClusterStatus } from "./pool/cluster-list.ts";
-export type { PoolStatus } from "./pool/pool.ts";
+export type { LeftOutNode, PoolStatus } from "./pool/pool.ts";
 export {
   NODE_STATES,
   type NodeState,

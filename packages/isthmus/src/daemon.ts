@@ -231,7 +231,7 @@ class RunningDaemon implements Daemon {
     new HeapRoom(config.file).require(config.routes.length * RUNNING_ROUTE_BYTES);
     try {
       await this.#serve(config.admin);
-      await this.#bridge?.reload(bridgeOptions(config));
+      await this.#bridge?.reload(bridgeOptions(config), config.shutdown.drainSeconds * 1000);
     } catch (error) {
       await this.#serve(before.admin);
       throw error;

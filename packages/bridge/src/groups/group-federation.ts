@@ -15,7 +15,7 @@ import { ScopeShare } from "./scope-share.ts";
 export interface GroupFederationOptions {
   readonly router: (cluster: string) => Router;
   readonly context: Pick<RouterContext, "policy" | "audit">;
-  readonly pool?: Pick<Pool, "in">;
+  readonly pool?: Pick<Pool, "in" | "addSubscribers">;
   /** Whether a cluster belongs to another site. */
   readonly isRemote: (cluster: string) => boolean;
   readonly logger: Logger;
@@ -142,13 +142,17 @@ export class GroupFederation {
     const there = this.#scope(to, scope);
     const isFromSite = isRemote(toId) && !isRemote(fromId);
     const list = this.#options.pool?.in(from);
-    const seats = list?.addSeats({ to, there, here, hides: (peer, member) => isDirect(from, peer, member) });
+    const subscribers = this.#options.pool?.addSubscribers(from, to, scope);
+    const seats =
+      subscribers &&
+      list?.addSeats({ to, there, here, subscribers, hides: (peer, member) => isDirect(from, peer, member) });
     const share = new ScopeShare({
       from,
       here: seats?.scope ?? here,
       to,
       there,
       isFromSite,
+      subscribers,
       context,
       logger,
     });

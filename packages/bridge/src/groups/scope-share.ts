@@ -3,6 +3,7 @@ import { type Atom, encode, inspectTerm, type Pid, type Term, TermWriter } from 
 import { internWeakly, TermCopier } from "@isthmus/etf/raw";
 import { isIsthmusError, type Logger } from "@isthmus/wire";
 import { VERDICT } from "../policy/decision.ts";
+import type { Subscribers } from "../pool/subscribers.ts";
 import type { RouterContext } from "../router/context.ts";
 import { ANY_TARGET } from "../router/copied-term.ts";
 import type { Router } from "../router/router.ts";
@@ -26,6 +27,8 @@ export interface ScopeShareOptions {
   readonly there: PgScope;
   /** Whether `to` is at another site, whose bridge announces the members on behalf of its nodes. */
   readonly isFromSite: boolean;
+  /** Counts the exported members for the pool. */
+  readonly subscribers?: Subscribers | undefined;
   readonly context: Pick<RouterContext, "policy" | "audit">;
   readonly logger: Logger;
 }
@@ -82,6 +85,7 @@ export class ScopeShare {
     this.#monitor.close();
     this.#unsubscribe();
     for (const [group, shared] of this.#groups) this.#stop(group, shared);
+    this.#options.subscribers?.close();
   }
 
   #changed({ type, group, pids, node }: PgEvent): void {
@@ -123,8 +127,8 @@ export class ScopeShare {
   #share(group: Term, entry: GroupEntry, [first]: readonly Pid[]): SharedGroup | undefined {
     const known = this.#groups.get(group);
     if (known !== undefined || first === undefined || !this.#mayName(entry, group, first.node)) return known;
-    const { from, here: scope, to } = this.#options;
-    const shared = new SharedGroup({ entry, from, scope, to, group });
+    const { from, here: scope, to, subscribers } = this.#options;
+    const shared = new SharedGroup({ entry, from, scope, to, group, subscribers });
     this.#groups.set(group, shared);
     return shared;
   }

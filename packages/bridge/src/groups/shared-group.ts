@@ -1,5 +1,6 @@
 import type { PgScope } from "@isthmus/core";
 import type { Atom, Pid, Term } from "@isthmus/etf";
+import type { Subscribers } from "../pool/subscribers.ts";
 import type { Router } from "../router/router.ts";
 import { ExportedMembers } from "./exported-members.ts";
 import { FanOut } from "./fan-out.ts";
@@ -23,6 +24,7 @@ export interface SharedGroupOptions {
   /** The cluster that has the members. */
   readonly to: Router;
   readonly group: Term;
+  readonly subscribers: Subscribers | undefined;
 }
 
 /**
@@ -32,12 +34,14 @@ export interface SharedGroupOptions {
 export class SharedGroup {
   readonly entry: GroupEntry;
   readonly #members = new MemberList();
+  readonly #subscribers: Subscribers | undefined;
   readonly #exported: ExportedMembers | undefined;
   readonly #fanOut: FanOut | undefined;
 
   constructor(options: SharedGroupOptions) {
     const { entry } = options;
     this.entry = entry;
+    this.#subscribers = options.subscribers;
     entry.groups++;
     const { mode = "members", named = false } = entry.options;
     const members = this.#members;
@@ -60,6 +64,7 @@ export class SharedGroup {
     const added = fitting.slice(0, entry.admit(size, fitting.length));
     for (const pid of added) this.#members.add(pid);
     entry.members += added.length;
+    this.#subscribers?.count(added, 1);
     this.#exported?.add(added);
     this.#fanOut?.changed();
   }
@@ -68,6 +73,7 @@ export class SharedGroup {
   remove(pids: readonly Pid[]): void {
     const removed = pids.filter((pid) => this.#members.remove(pid));
     this.entry.members -= removed.length;
+    this.#subscribers?.count(removed, -1);
     this.#exported?.remove(removed);
     this.#fanOut?.changed();
   }

@@ -106,6 +106,8 @@ export type AnyRouteOptions = RouteOptions | FunctionRouteOptions;
 export interface PoolOptions {
   /** The pool's name, which separates pools that serve the same nodes. Up to 64 letters, digits, `_`, `-` and `.`. @default "default" */
   readonly name?: string;
+  /** Whether the bridge is unready while it reaches or serves less than another bridge of the pool. @default true */
+  readonly rolloutCheck?: boolean;
 }
 
 /** The default of {@link PoolOptions.name}. */

@@ -1,19 +1,28 @@
-import { type PgScope, type Process, startPg } from "@isthmus/core";
+import type { Process } from "@isthmus/core";
 import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
-import { type Clock, type Logger, silentLogger } from "@isthmus/wire";
+import type { Clock, Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
-import { BRIDGES, badge, isSilentMember, LIST_SCOPE, poolGroup } from "./list-terms.ts";
+import type { BridgeState } from "./list-terms.ts";
 import { ListedNode, type ListedNodeContext } from "./listed-node.ts";
-import { nodeView } from "./node-view.ts";
+import { LostBridges } from "./lost-bridges.ts";
+import { Publisher } from "./publisher.ts";
 import { type SeatedGroups, Seats } from "./seats.ts";
-import { type ListEntry, ServiceList } from "./service-list.ts";
+import type { Offer } from "./services.ts";
+import { shortfall } from "./shortfall.ts";
+import type { Published } from "./standing.ts";
+
+export const NOT_LISTED = "is not listed on any node yet";
 
 /** The pool's state in one cluster of this site. */
 export interface PoolClusterStatus {
   readonly cluster: string;
   /** The node names of the pool's other bridges, excluding bridges that are stopping. */
   readonly others: readonly string[];
+  /** The bridges that have disappeared from this cluster in the last ten minutes without an orderly stop. */
+  readonly lost?: readonly string[];
+  /** How many exported names and functions this bridge leaves to bridges that serve them better. */
+  readonly withheld?: number;
   /** The number of nodes that list this bridge. */
   readonly listedOn: number;
   /**
@@ -30,7 +39,11 @@ export interface ClusterListContext {
   readonly pool: string;
   readonly logger: Logger;
   readonly clock: Clock;
-  isStopping(): boolean;
+  /** Whether the bridge is about to stop its node in a cluster. */
+  isLeaving(cluster: Router): boolean;
+  /** Whether the bridge has yet to become ready for the first time. */
+  isNew(): boolean;
+  checksRollout(): boolean;
   /** Schedules a call to {@link ClusterList.update}. */
   onChange(): void;
   onEvicted(): void;
@@ -45,14 +58,10 @@ export class ClusterList {
   readonly #nodeContext: ListedNodeContext;
   readonly #nodes = new Map<Atom, ListedNode>();
   readonly #process: Process;
-  readonly #scope: PgScope;
-  readonly #list: ServiceList;
+  readonly #publisher: Publisher;
+  readonly #lost: LostBridges;
   readonly #unsubscribe: () => void;
-  /**
-   * The nodes for which another bridge can serve more names than we can (see `BridgeState.score`). If all servers of a
-   * name have stopped answering us, we hide that name from these nodes.
-   */
-  readonly #outrankedOn = new Set<Atom>();
+  #compared: readonly Published[] = [];
   /** The nodes that do not run OTP, such as Node.js programs and C nodes. */
   readonly #others = new Set<Atom>();
   #score = 0;
@@ -63,19 +72,12 @@ export class ClusterList {
     this.#router = router;
     this.#context = context;
     this.#process = node.spawn({ trapExit: true, onMessage: () => undefined });
-    const view = nodeView(node, (peer) => this.#nodes.get(peer)?.kind === "otp");
-    this.#scope = startPg(view, {
-      scope: LIST_SCOPE,
-      hides: (peer, member) => isSilentMember(member) && this.#outrankedOn.has(peer),
-      // We do not need to track the groups that the nodes themselves join.
-      maxMembersPerNode: 0,
-      plainNames: true,
-      logger: silentLogger,
-      clock: context.clock,
-    });
-    this.#list = new ServiceList(node, this.#scope);
-    const onScope = (peer: Atom): void => this.#scope.refresh(peer);
-    this.#nodeContext = { ...context, node, process: this.#process, onScope };
+    this.#publisher = new Publisher(node, context.pool, this.#nodes, context.clock);
+    this.#lost = new LostBridges(context.clock, (bridge) =>
+      context.logger.warn({ cluster: router.id, bridge }, "pool bridge lost"),
+    );
+    const onScope = (peer: Atom): void => this.#publisher.scope.refresh(peer);
+    this.#nodeContext = { ...context, node, process: this.#process, onScope, compared: () => this.#compared };
     this.#unsubscribe = node.onNodeEvent((event) => this.#nodeChanged(event.node));
     for (const connected of node.nodes()) this.#nodeChanged(connected.node);
   }
@@ -89,51 +91,88 @@ export class ClusterList {
   }
 
   addSeats(groups: SeatedGroups): Seats {
-    const isOutranked = (node: ListedNode): boolean => this.#outrankedOn.has(node.name);
+    const isOutscored = (node: ListedNode): boolean => node.isOutscored(this.#score);
     const seats = new Seats(groups, {
       ...this.#context,
       router: this.#router,
       nodes: this.#nodes,
-      isOutranked,
+      isOutscored,
     });
     this.seats.add(seats);
     this.#context.onChange();
     return seats;
   }
 
-  /** @param isComplete whether the bridge is connected to all its clusters */
-  update(served: readonly ListEntry[], isComplete: boolean): void {
-    const isStopping = this.#context.isStopping();
+  /** Whether some node lists us, so that we can see the other bridges. */
+  get isListed(): boolean {
+    return this.#listed().length > 0;
+  }
+
+  /** Whether another bridge has left a list to a better bridge, which may be us. */
+  get isReliedOn(): boolean {
+    return this.#otherBridges().some(([, { withholds }]) => withholds);
+  }
+
+  /** Whether another bridge does something better than we do, on some node. */
+  isBeaten(offer: Offer): boolean {
+    return this.#listed().some(({ standing }) => standing.rivals(offer).length > 0);
+  }
+
+  update(offers: readonly Offer[], state: Pick<BridgeState, "isComplete" | "reachesAll">): void {
     const seats = this.#openSeats();
     this.#score =
-      served.filter(({ silent }) => !silent).length +
+      offers.filter(({ isBroad, isSilent, cost }) => isBroad && !isSilent && cost !== undefined).length +
       seats.filter(({ delivery }) => delivery === "possible").length;
-    for (const node of this.#nodes.values()) this.#review(node);
-    const member = badge(this.#router.node, { score: this.#score, isComplete, isStopping });
-    const running = isStopping ? [] : [...served, { group: BRIDGES }];
-    this.#list.publish([...running, { group: poolGroup(this.#context.pool), member }]);
+    for (const node of this.#nodes.values()) this.#noteKind(node);
+    const isStopping = this.#context.isLeaving(this.#router);
+    const all = [...offers, ...seats.flatMap((one) => one.offer() ?? [])];
+    this.#publisher.publish(all, { ...state, score: this.#score, isStopping });
+    // What we cannot do at all matters only for becoming ready.
+    const isNew = this.#context.isNew();
+    this.#compared = this.#publisher.offers.filter(({ cost }) => (cost === undefined ? isNew : cost > 0));
     for (const one of seats) one.update(false);
   }
 
   round(): void {
     for (const node of this.#nodes.values()) node.round();
     for (const one of this.#openSeats()) one.update(true);
+    this.#lost.round(this.#listed().flatMap(({ own, bridges }) => (own === undefined ? [] : [bridges])));
+  }
+
+  /** Why a rolling upgrade must not stop the next bridge yet, or undefined if it may. */
+  unready(): string | undefined {
+    const listed = this.#listed();
+    if (this.#context.isNew()) {
+      // Nodes that dial us are not waited for, or any caller could hold up a rollout.
+      const isAwaited = ({ kind, name }: ListedNode): boolean =>
+        kind !== "other" && this.#router.dials(name.text);
+      const compared = listed.filter(({ standing }) =>
+        this.#compared.every((offer) => standing.knows(offer)),
+      );
+      if (compared.length === 0 && [...this.#nodes.values()].some(isAwaited)) return NOT_LISTED;
+      const reason = this.#context.checksRollout() ? shortfall(this.#compared, compared) : undefined;
+      if (reason !== undefined) return reason;
+    }
+    const reachesLess =
+      this.#otherBridges().some(([, other]) => other.reachesAll) &&
+      listed.some(({ own }) => own !== undefined) &&
+      !listed.some(({ own }) => own?.reachesAll);
+    return reachesLess && this.#context.checksRollout()
+      ? "is not connected to all of its clusters, although another bridge of the pool is"
+      : undefined;
   }
 
   status(): PoolClusterStatus {
-    const nodes = [...this.#nodes.values()].filter(({ kind }) => kind !== "other");
-    const listed = nodes.filter(({ own }) => own !== undefined);
-    const others = nodes.flatMap(({ bridges }) => [...bridges].filter(([, other]) => !other.isStopping));
-    let unready: string | undefined;
-    if (nodes.length > 0 && listed.length === 0) unready = "is not listed on any node yet";
-    else if (others.some(([, other]) => other.isComplete) && !listed.some(({ own }) => own?.isComplete))
-      unready = "is not connected to all of its clusters, although another bridge of the pool is";
     return {
       cluster: this.#router.id,
-      others: [...new Set(others.map(([{ text }]) => text))].sort(),
-      listedOn: listed.length,
+      others: [...new Set(this.#otherBridges().map(([{ text }]) => text))].sort(),
+      lost: this.#lost.names(),
+      withheld: this.#compared.filter(
+        (one) => one.isPublic && !one.isSum && one.cost !== undefined && this.isBeaten(one),
+      ).length,
+      listedOn: this.#listed().length,
       seats: this.#openSeats().reduce((sum, { held }) => sum + held, 0),
-      unready,
+      unready: this.unready(),
     };
   }
 
@@ -141,7 +180,7 @@ export class ClusterList {
     this.#unsubscribe();
     for (const node of this.#nodes.values()) node.close();
     for (const one of this.seats) one.close();
-    this.#list.close();
+    this.#publisher.close();
     if (this.#process.alive) this.#process.exit();
   }
 
@@ -150,13 +189,19 @@ export class ClusterList {
     return [...this.seats];
   }
 
-  /** Recomputes which members are hidden from a node, and refreshes the affected scopes. */
-  #review(node: ListedNode): void {
+  #listed(): ListedNode[] {
+    return [...this.#nodes.values()].filter(({ listsUs }) => listsUs);
+  }
+
+  /** The other bridges that accept new work, once for each node that lists them. */
+  #otherBridges(): [Atom, BridgeState][] {
+    // The list of a silent node is out of date.
+    const answering = [...this.#nodes.values()].filter(({ name }) => !this.#router.health.silent.has(name));
+    return answering.flatMap(({ bridges }) => [...bridges].filter(([, other]) => !other.isStopping));
+  }
+
+  #noteKind(node: ListedNode): void {
     const { name } = node;
-    if (node.isOutranked(this.#score) !== this.#outrankedOn.has(name)) {
-      if (!this.#outrankedOn.delete(name)) this.#outrankedOn.add(name);
-      this.#scope.refresh(name);
-    }
     if (node.kind === "other" && !this.#others.has(name)) {
       this.#others.add(name);
       for (const { groups } of this.seats) groups.here.refresh(name);
@@ -166,7 +211,7 @@ export class ClusterList {
   #nodeChanged(text: string): void {
     const name = internWeakly(text);
     if (this.#nodes.get(name)?.isOpen) return;
-    for (const known of [this.#nodes, this.#outrankedOn, this.#others]) known.delete(name);
+    for (const known of [this.#nodes, this.#others]) known.delete(name);
     const connection = this.#router.node.connection(name);
     if (connection !== undefined) {
       const node = new ListedNode(connection, this.#nodeContext);

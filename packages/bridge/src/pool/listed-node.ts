@@ -6,11 +6,15 @@
 // node, and asks the node how many packets it has read from the next bridge in name order. If that count stops growing,
 // we tell the node to disconnect that bridge. A ping would not work, because it queues behind calls, and a bridge that
 // is merely overloaded would be evicted.
+//
+// This file decides what to ask and what the answers mean. The questions themselves are in `node-questions.ts`.
 
 import type { Connection, HiddenNode, Process } from "@isthmus/core";
-import { type Atom, atom, Pid, type Term, Tuple } from "@isthmus/etf";
+import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
 import { type Clock, isIsthmusError, type Logger } from "@isthmus/wire";
 import { type BridgeState, LIST_SCOPE, poolGroup, readBadge } from "./list-terms.ts";
+import { hiddenNodes, membersOf, msSinceData, NO_NODE_INFO, packetsFrom } from "./node-questions.ts";
+import { type Published, Standing } from "./standing.ts";
 
 export const ROUND_MS = 250;
 /** A bridge is evicted when the node reports in this many rounds in a row that it has read nothing from that bridge. */
@@ -36,6 +40,8 @@ export interface ListedNodeContext {
    * Called when the `pg` scope on the node has been started or restarted. The new scope does not know our members yet.
    */
   onScope(node: Atom): void;
+  /** The entries that we want to compare with those of the other bridges. */
+  compared(): readonly Published[];
   /** Called when one of the node's public fields has changed. */
   onChange(): void;
   onEvicted(): void;
@@ -50,6 +56,9 @@ export class ListedNode {
   bridges: ReadonlyMap<Atom, BridgeState> = new Map();
   /** This bridge's own entry in the node's list. Undefined until the node lists us. */
   own: BridgeState | undefined;
+  /** Whether other processes have joined the pool's group so often that we cannot read it. */
+  isCrowded = false;
+  readonly standing: Standing;
   readonly #connection: Connection;
   readonly #context: ListedNodeContext;
   #hasScope = false;
@@ -58,6 +67,8 @@ export class ListedNode {
   #hasNodeInfo = true;
   /** The list of bridges that was last read, stored as a string so that changes are easy to detect. */
   #seen = "";
+  /** The node's hidden nodes, and the names that were listed when we last asked for them. */
+  #hidden: { readonly listed: string; readonly nodes: readonly Term[] } = { listed: "", nodes: [] };
   /** The last packet count of each watched bridge, and for how many rounds it has not changed. */
   #counts = new Map<Atom, { readonly packets: Term; readonly still: number }>();
   /** No bridge is evicted before this time. */
@@ -68,18 +79,23 @@ export class ListedNode {
     this.kind = connection.isBeam && !connection.peerIsBridge ? "unknown" : "other";
     this.#connection = connection;
     this.#context = context;
+    this.standing = new Standing(context.pool, (group) => membersOf(this, group));
   }
 
   get isOpen(): boolean {
     return !this.#isClosed && this.#connection.closeReason === undefined;
   }
 
-  /**
-   * Whether another bridge has a higher score than ours. If so, we hide our unresponsive names from this node, and its
-   * callers use the other bridge. A name is unresponsive when every node that has it has stopped answering us.
-   */
-  isOutranked(score: number): boolean {
-    return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
+  /** Whether callers on this node can choose us, as far as we can tell. */
+  get listsUs(): boolean {
+    return this.own !== undefined || this.isCrowded;
+  }
+
+  /** Whether a bridge of release 0.3, which publishes nothing but its score, can serve more than we can. */
+  isOutscored(score: number): boolean {
+    return [...this.bridges.values()].some(
+      (other) => other.revision === 0 && !other.isStopping && other.score > score,
+    );
   }
 
   /** Calls an OTP function on the node, with no timeout. It rejects if the node disconnects. */
@@ -126,7 +142,7 @@ export class ListedNode {
     const askedAt = clock.now();
     const watched = this.#watched();
     const [members, ...counts] = await Promise.all([
-      this.call("pg", "get_members", [LIST_SCOPE, poolGroup(pool)]),
+      membersOf(this, poolGroup(pool)),
       ...watched.map((bridge) => this.#packetsFrom(bridge)),
     ]);
     // After a network outage, TCP resumes each connection at a different time. The delay can be as long as the outage
@@ -134,6 +150,15 @@ export class ListedNode {
     const took = clock.now() - askedAt;
     if (took > 2 * ROUND_MS) this.#graceUntil = Math.max(this.#graceUntil, clock.now() + took);
     await this.#read(members);
+    await this.#judge(watched, counts);
+    const revision = this.isCrowded ? Infinity : (this.own?.revision ?? 0);
+    if (await this.standing.compare(this.#context.compared(), revision, this.bridges))
+      this.#context.onChange();
+  }
+
+  /** Evicts the watched bridges from which the node has stopped receiving data. */
+  async #judge(watched: readonly Atom[], counts: readonly (Term | undefined)[]): Promise<void> {
+    const { clock } = this.#context;
     const before = this.#counts;
     this.#counts = new Map();
     if (clock.now() < this.#graceUntil) return;
@@ -141,7 +166,10 @@ export class ListedNode {
       const packets = counts[index];
       if (packets === undefined || !this.bridges.has(bridge)) continue;
       const last = before.get(bridge);
-      const still = last?.packets === packets ? last.still + 1 : 0;
+      let still = last?.packets === packets ? last.still + 1 : 0;
+      // A large message can be a single packet, which the node counts only when it is complete. Checking for that one
+      // round early keeps the extra questions from delaying an eviction.
+      if (still === STILL_ROUNDS - 1 && (await msSinceData(this, bridge)) < 2 * ROUND_MS) still = 0;
       if (still < STILL_ROUNDS) this.#counts.set(bridge, { packets, still });
       else this.#evict(bridge);
     }
@@ -159,44 +187,43 @@ export class ListedNode {
     return next === undefined ? [] : [next];
   }
 
-  /**
-   * Asks how many packets the node has read from a bridge. `net_kernel:node_info/2` is undocumented, so a future OTP
-   * may remove it.
-   */
   async #packetsFrom(bridge: Atom): Promise<Term | undefined> {
-    try {
-      const answer = await this.call("net_kernel", "node_info", [bridge, atom("in")]);
-      const [tag, packets] = answer instanceof Tuple ? answer.elements : [];
-      return tag === OK && (typeof packets === "number" || typeof packets === "bigint") ? packets : undefined;
-    } catch (error) {
-      const reason = isIsthmusError(error) ? error.context["reason"] : undefined;
-      if (reason !== atom("undef")) throw error;
-      if (this.#hasNodeInfo) this.#context.logger.warn({ node: this.name.text }, "pool relies on tick time");
-      this.#hasNodeInfo = false;
-      return undefined;
-    }
+    const packets = await packetsFrom(this, bridge);
+    if (packets !== NO_NODE_INFO) return packets;
+    if (this.#hasNodeInfo) this.#context.logger.warn({ node: this.name.text }, "pool relies on tick time");
+    this.#hasNodeInfo = false;
+    return undefined;
   }
 
   /**
    * Reads the pool's members. Any node can join the group, so only a hidden node with a badge (see `list-terms.ts`)
    * counts as a bridge.
    */
-  async #read(members: Term | undefined): Promise<void> {
+  async #read(members: readonly Pid[] | undefined): Promise<void> {
     const listed = new Map<Atom, BridgeState>();
-    for (const member of Array.isArray(members) ? (members as readonly Term[]) : []) {
-      if (!(member instanceof Pid) || listed.size > MAX_BRIDGES) continue;
+    for (const member of members ?? []) {
       const state = readBadge(member);
-      if (state !== undefined) listed.set(member.node, state);
+      // A bridge joins with its new badge before it leaves with the old one.
+      if (state === undefined || state.revision < (listed.get(member.node)?.revision ?? 0)) continue;
+      if (listed.size <= MAX_BRIDGES) listed.set(member.node, state);
     }
-    const text = JSON.stringify(Array.from(listed, ([{ text }, state]) => [text, state]));
+    const text = JSON.stringify([
+      members === undefined,
+      Array.from(listed, ([{ text }, state]) => [text, state]),
+    ]);
     if (text === this.#seen) return;
-    const hidden = await this.call("erlang", "nodes", [atom("hidden")]);
+    const names = Array.from(listed.keys(), ({ text }) => text)
+      .sort()
+      .join(" ");
+    if (names !== this.#hidden.listed) this.#hidden = { listed: names, nodes: await hiddenNodes(this) };
     const self = atom(this.#context.node.name);
     this.#seen = text;
+    this.isCrowded = members === undefined;
     this.own = listed.get(self);
     this.bridges = new Map(
-      [...listed].filter(([node]) => node !== self && Array.isArray(hidden) && hidden.includes(node)),
+      [...listed].filter(([node]) => node !== self && this.#hidden.nodes.includes(node)),
     );
+    this.standing.invalidate();
     this.#context.onChange();
   }
 

@@ -3,6 +3,8 @@
 //
 //   the list    Each bridge joins one `pg` group per name that it can serve, and callers pick a bridge from that
 //               group (`cluster-list.ts`).
+//   offers      A bridge leaves a group while another bridge serves that name better, and a new bridge is not ready
+//               while it is worse than another (`services.ts`, `standing.ts`, `publisher.ts`, `shortfall.ts`).
 //   eviction    A bridge tells the node to disconnect another bridge that has frozen (`listed-node.ts`).
 //   seats       Only the bridge that holds a node's seat announces process groups to it (`seat.ts`).
 //
@@ -10,12 +12,18 @@
 // stops, its list becomes empty. Our bridge then also withdraws those names and hands over its seats.
 
 import type { HiddenNode } from "@isthmus/core";
+import { atom } from "@isthmus/etf";
 import { type Clock, type Logger, pause, type Timer } from "@isthmus/wire";
+import type { BridgedCluster } from "../router/cluster.ts";
 import type { Router } from "../router/router.ts";
-import { ClusterList, type PoolClusterStatus } from "./cluster-list.ts";
-import { BRIDGES, SEATED } from "./list-terms.ts";
+import type { NodeTraffic } from "../traffic/traffic.ts";
+import { ClusterList, NOT_LISTED, type PoolClusterStatus } from "./cluster-list.ts";
+import { BRIDGES, bridgeGroup, gradedMember, SEATED } from "./list-terms.ts";
 import { ROUND_MS } from "./listed-node.ts";
+import { isReachable, Offers } from "./offers.ts";
+import { COST } from "./services.ts";
 import { SiteList } from "./site-list.ts";
+import { Subscribers } from "./subscribers.ts";
 
 /** How long changes are batched. They come in bursts, for example when a node with many names connects. */
 const GATHER_MS = 5;
@@ -25,17 +33,41 @@ const GATHER_MS = 5;
  */
 const QUIET_MS = 200;
 const POLL_MS = 20;
+/** How long the other bridges need to read a change of our badge, and to list again what they had left to us. */
+const NOTICE_MS = ROUND_MS + 100;
+const RELIST_MS = 3 * ROUND_MS;
 /** The maximum time that a shutdown waits for a node or a site that does not answer. */
 const MAX_WAIT_MS = 1300;
 
 /** The pool as this bridge sees it. */
 export interface PoolStatus {
   readonly name: string;
-  /** The number of bridges that accept new work, including this one. */
+  /** The number of bridges that accept new work, including this one, in the cluster that lists the fewest. */
   readonly size: number;
   /** How many times this bridge has told a node to disconnect a frozen bridge. */
   readonly evictions: number;
   readonly clusters: readonly PoolClusterStatus[];
+  /** The nodes that miss the broadcasts that this bridge forwards. No other bridge reaches more subscribing nodes. */
+  readonly leftOut?: readonly LeftOutNode[];
+}
+
+/** A node of the cluster `to` that does not get the broadcasts of the cluster `from`. */
+export interface LeftOutNode {
+  readonly from: string;
+  readonly to: string;
+  readonly node: string;
+}
+
+export interface PoolSettings {
+  /** The pool's name, or undefined if the bridge is not in one. */
+  readonly name: string | undefined;
+  readonly rolloutCheck: boolean;
+  /** The clusters whose nodes are running. */
+  readonly routers: readonly Router[];
+  /** The clusters that the bridge should be connected to at all times. */
+  readonly dialled: ReadonlySet<BridgedCluster>;
+  /** The nodes that discovery names in a cluster. */
+  discovered(cluster: Router): readonly string[];
 }
 
 /** The list for one cluster. It is replaced when the bridge's node in that cluster restarts. */
@@ -49,10 +81,19 @@ export class Pool {
   readonly #logger: Logger;
   readonly #clock: Clock;
   readonly #lists = new Map<Router, Listed>();
-  #routers: readonly Router[] = [];
+  readonly #subscribers = new Set<Subscribers>();
+  #settings: PoolSettings = {
+    name: undefined,
+    rolloutCheck: true,
+    routers: [],
+    dialled: new Set(),
+    discovered: () => [],
+  };
   #unsubscribes: (() => void)[] = [];
-  #name: string | undefined;
+  /** The clusters in which the bridge's node is about to stop, with the cost that this adds to their offers. */
+  readonly #leaving = new Map<BridgedCluster, number | undefined>();
   #isStopping = false;
+  #isNew = true;
   #evictions = 0;
   #roundTimer: Timer | undefined;
   #updateTimer: Timer | undefined;
@@ -62,20 +103,21 @@ export class Pool {
     this.#clock = clock;
   }
 
-  /**
-   * Must be called before groups are configured, and before a cluster's node stops.
-   * @param name the pool's name, or undefined if the bridge is not in one
-   * @param routers the clusters whose nodes are running
-   */
-  configure(name: string | undefined, routers: readonly Router[]): void {
+  /** Must be called before groups are configured, and before a cluster's node stops. */
+  configure(settings: PoolSettings): void {
+    const { name, routers } = settings;
     for (const [router, { node, list }] of this.#lists) {
-      if (routers.includes(router) && router.node === node && (router.isRemote || name === this.#name))
+      if (
+        routers.includes(router) &&
+        router.node === node &&
+        (router.isRemote || name === this.#settings.name)
+      )
         continue;
       this.#lists.delete(router);
       list.close();
     }
-    this.#name = name;
-    this.#routers = routers;
+    this.#settings = settings;
+    if (!this.#isStopping) this.#leaving.clear();
     for (const router of routers) {
       const list = this.#lists.has(router) ? undefined : this.#start(router);
       if (list !== undefined) this.#lists.set(router, { node: router.node, list });
@@ -98,12 +140,38 @@ export class Pool {
     return list instanceof ClusterList ? list : undefined;
   }
 
+  /** Starts counting the nodes that subscribe to the groups that `to` exports to `from`. */
+  addSubscribers(from: Router, to: Router, scope: string): Subscribers {
+    const subscribers: Subscribers = new Subscribers({
+      from,
+      to,
+      scope,
+      discovered: () => this.#settings.discovered(to),
+      remoteReach: () => this.#site(to)?.reach(scope),
+      onChange: this.#changed,
+      onClose: () => this.#subscribers.delete(subscribers),
+    });
+    this.#subscribers.add(subscribers);
+    return subscribers;
+  }
+
   /** @returns undefined without a pool */
   status(): PoolStatus | undefined {
-    if (this.#name === undefined) return undefined;
-    const clusters = this.#clusters().map((list) => list.status());
-    const size = Math.max(0, ...clusters.map(({ others }) => others.length)) + (this.#isStopping ? 0 : 1);
-    return { name: this.#name, size, evictions: this.#evictions, clusters };
+    const { name } = this.#settings;
+    if (name === undefined) return undefined;
+    const isBlind = this.#isBlind();
+    const clusters = this.#clusters()
+      .map((list) => list.status())
+      .map((one) => (isBlind ? { ...one, unready: NOT_LISTED } : one));
+    // A cluster that the bridges do not dial lists only those that its nodes happen to have called.
+    const dialled = new Set(Array.from(this.#settings.dialled, ({ id }) => id));
+    const listed = clusters.filter(({ listedOn }) => listedOn > 0);
+    const counted = listed.some(({ cluster }) => dialled.has(cluster))
+      ? listed.filter(({ cluster }) => dialled.has(cluster))
+      : listed;
+    const others = counted.length === 0 ? 0 : Math.min(...counted.map(({ others }) => others.length));
+    const size = others + (this.#isStopping ? 0 : 1);
+    return { name, size, evictions: this.#evictions, clusters, leftOut: this.#leftOut() };
   }
 
   /**
@@ -111,53 +179,121 @@ export class Pool {
    * choosing it. The bridge must keep serving normally in the meantime.
    */
   async leave(ms: number): Promise<void> {
-    const clock = this.#clock;
     this.#isStopping = true;
-    this.#update();
-    if (this.#name === undefined) return;
+    const { routers } = this.#settings;
+    await this.#withdraw(routers, ms, () => routers.reduce((sum, { routes }) => sum + routes.addressed, 0));
+  }
+
+  /**
+   * Like {@link Pool.leave}, but only for what needs the bridge's node in one of `clusters`, and also waits for those
+   * calls to end. The next {@link Pool.configure} ends this state.
+   */
+  async handOver(clusters: readonly Router[], ms: number): Promise<void> {
+    const deadline = this.#clock.now() + ms;
+    const stopping = new Set<BridgedCluster>(clusters);
+    const traffic = this.#settings.routers.flatMap((from) =>
+      from.routes
+        .served()
+        .flatMap(({ target }) => (stopping.has(from) || stopping.has(target.cluster) ? [target.calls] : [])),
+    );
+    const nodes = (): NodeTraffic[] => traffic.flatMap((calls) => [...calls.nodes.values()]);
+    const activity = (): number =>
+      traffic.reduce((sum, { messages }) => sum + messages, 0) +
+      nodes().reduce((sum, { answered }) => sum + answered, 0);
+    // Without another bridge, callers have nowhere to go.
+    if (!this.#clusters().some((list) => list.status().others.length > 0)) return;
+    await this.#withdraw(clusters, ms, activity);
+    while (this.#clock.now() < deadline && nodes().some(({ inFlight }) => inFlight > 0))
+      await pause(this.#clock, POLL_MS);
+    const left = Math.max(0, deadline - this.#clock.now());
+    // Ignore errors here, because a failed flush has already been logged.
+    await Promise.allSettled(clusters.map(({ node }) => node.flushed(left)));
+    this.#isNew = true;
+  }
+
+  close(): void {
+    this.configure({ ...this.#settings, routers: [] });
+  }
+
+  /** @param activity a number that changes whenever a caller uses what is being withdrawn */
+  async #withdraw(clusters: readonly Router[], ms: number, activity: () => number): Promise<void> {
+    const clock = this.#clock;
     const deadline = clock.now() + ms;
+    const isWaiting = (): boolean => clock.now() < deadline && this.#lists.size > 0;
+    const charge = (cost: number | undefined): void => {
+      for (const cluster of clusters) this.#leaving.set(cluster, cost);
+      this.#update();
+    };
+    // Bridges that have left a list to us must return to it before we go, or it would be empty.
+    const isReliedOn = (): boolean => this.#clusters().some((list) => list.isReliedOn);
+    if (isReliedOn()) charge(COST.LEAVING);
+    for (let waited = 0; waited < RELIST_MS && isWaiting() && isReliedOn(); waited += POLL_MS)
+      await pause(clock, POLL_MS);
+    charge(undefined);
+    if (this.#settings.name === undefined) return;
     let isSettled = false;
-    void Promise.all(this.#routers.map((router) => router.settled())).then(() => (isSettled = true));
-    let addressed = -1;
+    void Promise.all(this.#settings.routers.map((router) => router.settled())).then(() => (isSettled = true));
+    const isUsedBySite = (): boolean => clusters.some((one) => this.#site(one)?.has(SEATED) === true);
+    const isSeated = (): boolean =>
+      this.#clusters().some(({ seats }) =>
+        [...seats].some((one) => one.isInUse && one.delivery === "impossible"),
+      );
+    let last = -1;
     let busyAt = 0;
     // Count polls instead of reading the clock. If the event loop was blocked, the clock would suggest that no calls
     // had arrived, although calls are waiting in the sockets.
-    for (let waited = 0; clock.now() < deadline && this.#lists.size > 0; waited += POLL_MS) {
+    for (let waited = 0; isWaiting(); waited += POLL_MS) {
       const mayWait = waited < MAX_WAIT_MS;
-      const total = this.#routers.reduce((sum, { routes }) => sum + routes.addressed, 0);
-      if (total !== addressed || (mayWait && (!isSettled || this.#isUsedBySite()))) busyAt = waited;
-      addressed = total;
-      const isSeated = this.#clusters().some(({ seats }) => [...seats].some(({ isInUse }) => isInUse));
-      if (waited >= busyAt + QUIET_MS && !(mayWait && isSeated)) return;
+      const total = activity();
+      if (total !== last || (mayWait && (!isSettled || isUsedBySite()))) busyAt = waited;
+      last = total;
+      if (waited >= Math.max(NOTICE_MS, busyAt + QUIET_MS) && !(mayWait && isSeated())) return;
       await pause(clock, POLL_MS);
     }
   }
 
-  close(): void {
-    this.configure(this.#name, []);
-  }
-
   #start(router: Router): ClusterList | SiteList | undefined {
     if (router.isRemote) return new SiteList(router, this.#logger, this.#clock);
-    if (this.#name === undefined) return undefined;
+    const { name } = this.#settings;
+    if (name === undefined) return undefined;
     return new ClusterList(router, {
-      pool: this.#name,
+      pool: name,
       logger: this.#logger,
       clock: this.#clock,
-      isStopping: () => this.#isStopping,
+      isLeaving: (cluster) => this.#isStopping || this.#leaving.has(cluster),
+      isNew: () => this.#isNew,
+      checksRollout: () => this.#settings.rolloutCheck,
       onChange: this.#changed,
       onEvicted: () => this.#evictions++,
     });
   }
 
   #clusters(): ClusterList[] {
-    return this.#routers.flatMap((router) => this.in(router) ?? []);
+    return this.#settings.routers.flatMap((router) => this.in(router) ?? []);
   }
 
-  #isUsedBySite(): boolean {
-    return [...this.#lists.values()].some(
-      ({ list }) => list instanceof SiteList && list.has(SEATED) === true,
-    );
+  #site(router: Router): SiteList | undefined {
+    const list = this.#lists.get(router)?.list;
+    return list instanceof SiteList ? list : undefined;
+  }
+
+  /** Whether a new bridge has reached none of the nodes on which it could compare itself with the others. */
+  #isBlind(): boolean {
+    const own = this.#settings.routers.filter((one) => !one.isRemote && this.#settings.dialled.has(one));
+    const isDialling = (one: Router): boolean => one.node.nodes().some(({ node }) => one.dials(node));
+    return this.#isNew && own.length > 0 && !own.some(isDialling);
+  }
+
+  #leftOut(): LeftOutNode[] {
+    const seats = this.#clusters().flatMap((list) => [...list.seats]);
+    const found = [...this.#subscribers].flatMap((subscribers) => {
+      const { from, to } = subscribers.options;
+      const isForwarding =
+        this.#site(from)?.has(SEATED) ??
+        seats.some(({ groups, held }) => groups.subscribers === subscribers && held > 0);
+      return isForwarding ? subscribers.leftOut().map((node) => ({ from: from.id, to: to.id, node })) : [];
+    });
+    return [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
   }
 
   #round(): void {
@@ -172,21 +308,38 @@ export class Pool {
   #update(): void {
     this.#updateTimer?.cancel();
     this.#updateTimer = undefined;
-    const isComplete = this.#routers.every(isReachable);
-    for (const router of this.#routers) this.in(router)?.update(router.routes.served(), isComplete);
-    const isRunning = !this.#isStopping && this.#routers.some((one) => !one.isRemote && isReachable(one));
-    const seats = this.#clusters().flatMap((list) => [...list.seats]);
-    for (const [router, { list }] of this.#lists) {
-      if (!(list instanceof SiteList)) continue;
-      const isSeated = seats.some(({ groups, isInUse }) => groups.to === router && isInUse);
-      list.publish([
-        ...(isRunning ? [...router.routes.served(), { group: BRIDGES }] : []),
-        ...(isSeated ? [{ group: SEATED }] : []),
-      ]);
-    }
+    const { routers, dialled } = this.#settings;
+    const offers = new Offers(routers, dialled, (cluster) =>
+      this.#leaving.has(cluster) ? this.#leaving.get(cluster) : 0,
+    );
+    const lists = this.#clusters();
+    const state = { isComplete: routers.every(isReachable), reachesAll: offers.reachesAll };
+    for (const router of routers) this.in(router)?.update(offers.listedIn(router), state);
+    if (this.#isNew && !this.#isBlind() && lists.some((list) => list.isListed))
+      this.#isNew = lists.some((list) => list.unready() !== undefined);
+    for (const router of routers) this.#updateSite(router, offers);
   }
-}
 
-function isReachable({ node, health }: Router): boolean {
-  return node.nodes().length > 0 && health.remoteList.has(BRIDGES) !== false;
+  #updateSite(site: Router, offers: Offers): void {
+    const list = this.#site(site);
+    if (list === undefined) return;
+    const lists = this.#clusters();
+    const isServing = (one: Router): boolean => !one.isRemote && !this.#leaving.has(one) && isReachable(one);
+    const isRunning = !this.#leaving.has(site) && this.#settings.routers.some(isServing);
+    const isSeated = lists.some(({ seats }) =>
+      [...seats].some(({ groups, isInUse }) => groups.to === site && isInUse),
+    );
+    // What another bridge of our pool serves better is marked as silent, so that the other site's pool avoids our partner.
+    const served = offers.forSite(site, (offer) => lists.some((one) => one.isBeaten(offer)));
+    const reaches = [...this.#subscribers]
+      .filter(({ options }) => options.from === site)
+      .map(({ options: { scope }, reach = 0 }) => ({
+        group: bridgeGroup("reach", atom(scope)),
+        member: gradedMember(site.node, 0, { cost: reach, isGuest: false }),
+      }));
+    list.publish([
+      ...(isRunning ? [...served, ...reaches, { group: BRIDGES }] : []),
+      ...(isSeated ? [{ group: SEATED }] : []),
+    ]);
+  }
 }

@@ -42,7 +42,7 @@ export interface SeatContext {
   readonly scope: PgScope;
   readonly clock: Clock;
   spawnSleeper(node: Atom, onExit: () => void): Promise<Pid>;
-  wants(node: ListedNode): boolean;
+  wants(node: ListedNode, isHeld: boolean): boolean;
   onChange(): void;
 }
 
@@ -97,10 +97,10 @@ export class Seat {
   /** Claims the seat or hands it over, depending on whether we want it now. */
   update(): void {
     if (!this.#isOpen) return;
-    const isWanted = this.#context.wants(this.#node);
+    const isWanted = this.#context.wants(this.#node, this.#state === "held");
     // After a handover, first read the node's list of bridges. We need the list to verify that the previous holder is a
     // real bridge.
-    const isPrepared = this.#predecessor === undefined || this.#node.own !== undefined;
+    const isPrepared = this.#predecessor === undefined || this.#node.listsUs;
     if (this.#state === "held" && !isWanted) void this.#handOver();
     else if (this.#state === "free" && isWanted && isPrepared && this.#claims++ < CLAIMS_PER_ROUND)
       void this.#claim();

@@ -3,18 +3,23 @@ import { type PgOptions, type PgScope, type Process, startPg } from "@isthmus/co
 import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
 import { type Clock, silentLogger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
-import { BRIDGES } from "./list-terms.ts";
+import { BRIDGES, bridgeGroup } from "./list-terms.ts";
 import type { ListedNode } from "./listed-node.ts";
 import { nodeView } from "./node-view.ts";
 import { Seat, type SeatContext } from "./seat.ts";
+import { type Offer, offer } from "./services.ts";
+import type { Subscribers } from "./subscribers.ts";
 
 const MAX_ATOM_LENGTH = 255;
+/** The cost of a bridge that reaches no subscribing node. Each node that it reaches lowers the cost by one. */
+const NO_REACH = 2 ** 20;
 
 /** The groups of one `pg` scope that one cluster exports to another. */
 export interface SeatedGroups {
   /** The cluster that has the members, and the bridge's scope there. */
   readonly to: Router;
   readonly there: PgScope;
+  readonly subscribers: Subscribers;
   /**
    * The bridge's registered scope in the cluster that the groups are exported to. This scope must hide its members from
    * OTP nodes.
@@ -30,8 +35,9 @@ export interface SeatsContext {
   readonly router: Router;
   readonly nodes: ReadonlyMap<Atom, ListedNode>;
   readonly clock: Clock;
-  isStopping(): boolean;
-  isOutranked(node: ListedNode): boolean;
+  /** Whether the bridge is about to stop its node in this cluster. */
+  isLeaving(cluster: Router): boolean;
+  isOutscored(node: ListedNode): boolean;
   onChange(): void;
 }
 
@@ -47,6 +53,7 @@ export class Seats {
   readonly #process: Process;
   readonly #seatContext: SeatContext;
   readonly #seats = new Map<ListedNode, Seat>();
+  #offer: Offer | undefined;
   /** Stops copying the groups to the registered scope. That scope announces them to the nodes that do not run OTP. */
   #stopCopying: (() => void) | undefined;
 
@@ -73,7 +80,7 @@ export class Seats {
       scope: this.scope,
       clock,
       onChange,
-      wants: (listed) => this.#wants(listed),
+      wants: (listed, isHeld) => this.#wants(listed, isHeld),
       spawnSleeper: async (peer, monitor) => {
         const options = { as: process, link: true, monitor, timeoutMs: Infinity };
         return (await node.processes.spawnOn(peer, "timer", "sleep", [atom("infinity")], options)).pid;
@@ -97,14 +104,25 @@ export class Seats {
 
   /**
    * Whether a broadcast would reach the members' cluster. `silent` means that all of the scope's nodes there have
-   * stopped answering. `impossible` means that the scope has no nodes there, or that the cluster is at another site
-   * whose bridge is stopping.
+   * stopped answering. `impossible` means that the scope has no nodes there, or that this bridge or the other site's
+   * bridge is stopping.
    */
   get delivery(): "possible" | "silent" | "impossible" {
     const { to, there } = this.groups;
     const peers = there.nodes();
+    if (this.#context.isLeaving(to) || this.#context.isLeaving(this.#context.router)) return "impossible";
     if (peers.length === 0 || to.health.remoteList.has(BRIDGES) === false) return "impossible";
     return peers.every((peer) => to.health.silent.has(atom(peer))) ? "silent" : "possible";
+  }
+
+  /** Tells the other bridges how many subscribing nodes we reach. Call it before {@link Seats.update}. */
+  offer(): Offer | undefined {
+    const { to, here, subscribers } = this.groups;
+    const { reach } = subscribers;
+    const group = bridgeGroup("reach", Buffer.from(to.id), atom(here.scope));
+    const cost = NO_REACH - Math.min(reach ?? 0, NO_REACH - 1);
+    this.#offer = reach === undefined || this.delivery === "impossible" ? undefined : offer(group, { cost });
+    return this.#offer;
   }
 
   /** @param isRound whether this is the periodic update, which retries failed claims */
@@ -140,11 +158,13 @@ export class Seats {
     return node !== undefined && this.#seats.get(node)?.isHeld === true;
   }
 
-  #wants(node: ListedNode): boolean {
-    const { isStopping, isOutranked } = this.#context;
-    if (isStopping()) return false;
+  #wants(node: ListedNode, isHeld: boolean): boolean {
     const { delivery } = this;
-    return delivery === "possible" || (delivery === "silent" && !isOutranked(node));
+    if (delivery === "impossible" || (delivery === "silent" && this.#context.isOutscored(node))) return false;
+    const readings = this.#offer === undefined ? 0 : node.standing.timesBeaten(this.#offer);
+    // Bridges learn of a new subscriber at slightly different times, which is no reason to move a seat.
+    const isDoubtful = isHeld && readings === 1 && this.groups.subscribers.leftOut().length === 0;
+    return readings === 0 || isDoubtful;
   }
 
   /**

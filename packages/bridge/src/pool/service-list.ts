@@ -6,7 +6,7 @@ import { silentMember } from "./list-terms.ts";
 /** One group that the bridge joins. */
 export interface ListEntry {
   readonly group: Term;
-  /** Whether all nodes that could serve this entry have stopped answering. */
+  /** Whether to list a {@link silentMember}. */
   readonly silent?: boolean;
   /** The pid to list. @default a process of the bridge */
   readonly member?: Pid;

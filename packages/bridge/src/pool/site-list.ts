@@ -3,7 +3,7 @@ import { Atom, atom, type Term, Tuple } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Clock, Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
-import { greetingPid, isSilentMember } from "./list-terms.ts";
+import { bridgeGroup, greetingPid, isSilentMember, readGrade } from "./list-terms.ts";
 import { nodeView } from "./node-view.ts";
 import { type ListEntry, ServiceList } from "./service-list.ts";
 
@@ -58,6 +58,13 @@ export class SiteList {
   /** Whether the other site can serve this name or module only through nodes that have stopped answering. */
   isSilent(group: Term): boolean {
     return this.#listing(group) === "silent";
+  }
+
+  /** How many subscribing nodes the other site's bridge reaches in a scope. Undefined if that bridge does not say. */
+  reach(scope: string): number | undefined {
+    const members = this.#scope.members(bridgeGroup("reach", atom(scope)));
+    const member = members.find(({ node }) => node !== this.#router.self);
+    return member && readGrade(member).cost;
   }
 
   publish(entries: readonly ListEntry[]): void {

@@ -66,6 +66,7 @@ export async function startBridge(options: AnyBridgeOptions): Promise<Bridge> {
 }
 
 const START = Symbol("start");
+const RELOAD_DRAIN_MS = 10_000;
 
 /** Copies the pairs, which a reload may keep, so that mutating the options later cannot change who is trusted. */
 function kept(options: AnyBridgeOptions): AnyBridgeOptions {
@@ -208,10 +209,11 @@ export class Bridge implements AsyncDisposable {
    * and pids stay valid, but the rules' rate limits and counters are reset. The bridge's node in a cluster restarts
    * only if its name, address or epmd changes. If the reload fails, the previous options apply again. Wait for one
    * reload to finish before you start the next.
+   * @param drainMs in a pool, how long to wait for calls in flight before the bridge's node in a cluster stops
    * @throws IsthmusError any error that {@link startBridge} throws, or `NAME_TAKEN` if a `pg` scope's name is already
    * registered on the bridge's node
    */
-  async reload(changes: ReloadOptions<AnyRouteOptions>): Promise<void> {
+  async reload(changes: ReloadOptions<AnyRouteOptions>, drainMs = RELOAD_DRAIN_MS): Promise<void> {
     const before = this.#plan;
     const removed = { mirrors: [], groups: [], policy: [], policyMode: "enforce" } as const;
     const clusters = changes.clusters ?? this.#given.clusters;
@@ -219,7 +221,15 @@ export class Bridge implements AsyncDisposable {
     requireValid(options);
     if (this.#closing) return;
     try {
-      await this.#apply(before, compilePlan(withPeople(options)));
+      const next = compilePlan(withPeople(options));
+      const stays = keptClusters(before, next);
+      const stopping = [...this.#members.keys()].filter((id) => !stays.has(id));
+      if (before.pool !== undefined && stopping.length > 0)
+        await this.#pool.handOver(
+          stopping.map((id) => this.router(id)),
+          drainMs,
+        );
+      await this.#apply(before, next);
       this.#given = kept(options);
     } catch (error) {
       await this.#apply(this.#plan, before);
@@ -322,7 +332,25 @@ export class Bridge implements AsyncDisposable {
 
   #configurePool(): void {
     const routers = Array.from(this.#members.keys(), (id) => this.router(id));
-    this.#pool.configure(this.#plan.pool?.name, routers);
+    const { pool, options } = this.#plan;
+    this.#pool.configure({
+      name: pool?.name,
+      rolloutCheck: options.pool?.rolloutCheck !== false,
+      routers,
+      dialled: new Set(routers.filter(({ id }) => this.#isDialled(id))),
+      discovered: ({ id }) =>
+        this.#members
+          .get(id)
+          ?.topologies()
+          .flatMap(({ nodes }) => nodes.map(({ node }) => node)) ?? [],
+    });
+  }
+
+  /** Whether the bridge is meant to be connected to a cluster at all times, rather than when a client comes. */
+  #isDialled(id: string): boolean {
+    const cluster = this.#plan.options.clusters[id]!;
+    if (isRemote(cluster)) return true;
+    return this.#hosts(id).length > 0 || Object.keys(cluster.discovery ?? {}).length > 0;
   }
 
   async #configureMembers(): Promise<void> {

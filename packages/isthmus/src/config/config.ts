@@ -132,7 +132,7 @@ async function readBridge(
     policyMode: file.policy_mode,
     ...withoutUndefined({
       people: file.people && readPeople(reader, file.people, file.trunk?.listen, hasFolder),
-      pool: file.pool && withoutUndefined(file.pool),
+      pool: file.pool && withoutUndefined({ name: file.pool.name, rolloutCheck: file.pool.rollout_check }),
       silentAfterMs: file.silent_after_ms,
     }),
   };

@@ -49,6 +49,10 @@ const pool = map({
     `Bridges with the same name form one pool. Give each pool its own name if several pools serve one cluster. Default: \`${DEFAULT_POOL_NAME}\`.`,
     v.optional(name("a name for the pool")),
   ),
+  rollout_check: about(
+    "Keeps a new bridge unready while another bridge of the pool serves one of its routes and it cannot, or only at a worse priority. Set it to `false` for a rollout that is meant to do that. Default: `true`.",
+    v.optional(flag),
+  ),
 });
 
 const limits = map(

@@ -1,7 +1,8 @@
-// Lists the names and functions that a bridge can serve to one cluster right now. Each bridge of a pool publishes this
-// list on the cluster's nodes, and every bridge sends it to the other sites.
+// Describes how well a bridge can serve each name and function that it exports to one cluster. A pool publishes this on
+// the cluster's nodes, and every bridge sends it to the other sites (see `pool/services.ts`).
 
 import { atom, type Term, tuple } from "@isthmus/etf";
+import { validFunctionPattern } from "../../plan/mfa.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { OPERATION } from "../../policy/operation.ts";
 import { deniedEverywhere } from "../../policy/outcomes.ts";
@@ -9,37 +10,58 @@ import type { BridgedCluster } from "../cluster.ts";
 import { RANK, type Target } from "./target.ts";
 
 const USES = [OPERATION.CALL, OPERATION.CAST, OPERATION.INFO, OPERATION.SPAWN];
+const ISTHMUS = atom("isthmus");
+const ANY = atom("*");
 
-/** One entry of the list. */
+/** One target of a name or function that the policy lets the cluster use. */
 export interface Served {
-  /** An exported name, `{module, Module}` for functions, or `{cluster, Id}` for patterns. */
+  readonly target: Target;
+  /** An exported name, `{isthmus, function, Module, Function, Arity}` or `{isthmus, pattern, Pattern, Cluster}`. */
   readonly group: Term;
-  /** Whether all nodes that serve this entry have stopped answering. */
-  readonly silent: boolean;
+  /** The group that all releases publish: the name, `{module, Module}` or `{cluster, Id}`. */
+  readonly broadGroup: Term;
+  /** `silent` means that all nodes that serve the target have stopped answering. */
+  readonly state: "up" | "silent" | "missing";
 }
 
 export function served(plan: Plan, cluster: BridgedCluster, targets: readonly Target[]): Served[] {
-  const found = new Map<string, Served>();
-  for (const target of targets) {
-    const { kind, planned, as } = target.parts;
+  return targets.flatMap((target) => {
     // Never pass one site's entries on to another site. Two sites could otherwise keep each other's stale entries alive
     // forever.
-    if (cluster.isRemote && planned.isRemote) continue;
+    if (cluster.isRemote && target.parts.planned.isRemote) return [];
+    if (!described.has(target))
+      described.set(target, isAllowed(plan, cluster.id, target) ? groupsOf(target) : undefined);
+    const groups = described.get(target);
+    if (groups === undefined) return [];
     const rank = target.bestRank();
-    if (rank < RANK.HAS || !isAllowed(plan, cluster.id, target)) continue;
-    const name = kind === "pattern" ? atom(planned.to) : as;
-    const group = kind === "name" ? name : tuple(atom(kind === "pattern" ? "cluster" : "module"), name);
-    const key = `${kind} ${name.text}`;
-    found.set(key, { group, silent: (rank & RANK.ANSWERS) === 0 && found.get(key)?.silent !== false });
-  }
-  return [...found.values()];
+    const state = rank < RANK.HAS ? "missing" : (rank & RANK.ANSWERS) === 0 ? "silent" : "up";
+    return [{ target, ...groups, state }];
+  });
 }
 
+type Groups = Pick<Served, "group" | "broadGroup">;
+
 /**
- * Caches `isAllowed`, because the list is rebuilt whenever a node changes. A reload creates new targets, which clears
- * the cache.
+ * Caches the groups of each target, or undefined if the policy denies it, because the list is rebuilt whenever a node
+ * changes. A reload creates new targets, which clears the cache.
  */
-const allowed = new WeakMap<Target, boolean>();
+const described = new WeakMap<Target, Groups | undefined>();
+
+function groupsOf({ parts: { kind, planned, as }, calls }: Target): Groups {
+  if (kind === "name") return { group: as, broadGroup: as };
+  if (kind === "pattern") {
+    const to = atom(planned.to);
+    const group = tuple(ISTHMUS, atom("pattern"), Buffer.from(as.text), to);
+    return { group, broadGroup: tuple(atom("cluster"), to) };
+  }
+  // The helpers in `deploy/pool` look up literal names and `*` directly, and search for the binaries.
+  const { function: name, arity = ANY } = validFunctionPattern(calls.name);
+  const written = name.literal || name.text === ANY.text ? atom(name.text) : Buffer.from(name.text);
+  return {
+    group: tuple(ISTHMUS, atom("function"), as, written, arity),
+    broadGroup: tuple(atom("module"), as),
+  };
+}
 
 /** Whether the policy lets at least one node of the cluster use the target. */
 function isAllowed(plan: Plan, from: string, target: Target): boolean {
@@ -52,6 +74,5 @@ function isAllowed(plan: Plan, from: string, target: Target): boolean {
   } as const;
   const isUsable = (operation: number): boolean =>
     planned.nodes.some((toNode) => deniedEverywhere(plan, { ...question, toNode, operation }) === undefined);
-  if (!allowed.has(target)) allowed.set(target, plan.options.policyMode === "log" || USES.some(isUsable));
-  return allowed.get(target)!;
+  return plan.options.policyMode === "log" || USES.some(isUsable);
 }

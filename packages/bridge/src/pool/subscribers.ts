@@ -1,0 +1,56 @@
+import { type Atom, atom, type Pid } from "@isthmus/etf";
+import type { Router } from "../router/router.ts";
+
+/** The groups of one `pg` scope that `to` exports to `from`, and the parts of the pool that are needed here. */
+export interface SubscribersOptions {
+  readonly from: Router;
+  readonly to: Router;
+  readonly scope: string;
+  /** The nodes that discovery names in `to`. */
+  discovered(): readonly string[];
+  /** The reach of the other site's bridge, if `to` is at that site. */
+  remoteReach(): number | undefined;
+  onChange(): void;
+  onClose(): void;
+}
+
+/** Knows which nodes have members in a set of exported groups, and so which nodes a broadcast through us reaches. */
+export class Subscribers {
+  readonly options: SubscribersOptions;
+  readonly #members = new Map<Atom, number>();
+
+  constructor(options: SubscribersOptions) {
+    this.options = options;
+  }
+
+  /** The number of subscribing nodes that answer, or undefined if they are behind a bridge that does not say. */
+  get reach(): number | undefined {
+    const { to, remoteReach } = this.options;
+    const answering = [...this.#members.keys()].filter((node) => !to.health.silent.has(node)).length;
+    if (!to.isRemote) return answering;
+    const remote = remoteReach();
+    return remote === undefined || answering > 0 ? remote : 0;
+  }
+
+  /** The subscribing nodes that are silent, and the nodes that may be subscribing but are not connected. */
+  leftOut(): string[] {
+    const { to, discovered } = this.options;
+    const silent = [...this.#members.keys()].filter((node) => to.health.silent.has(node));
+    const away = to.isRemote ? [] : discovered().filter((node) => !to.connected.has(atom(node)));
+    return [...new Set([...silent.map(({ text }) => text), ...away])].sort();
+  }
+
+  count(pids: readonly Pid[], change: 1 | -1): void {
+    const before = this.#members.size;
+    for (const { node } of pids) {
+      const count = (this.#members.get(node) ?? 0) + change;
+      if (count === 0) this.#members.delete(node);
+      else this.#members.set(node, count);
+    }
+    if (this.#members.size !== before) this.options.onChange();
+  }
+
+  close(): void {
+    this.options.onClose();
+  }
+}
