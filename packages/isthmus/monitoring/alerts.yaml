@@ -26,7 +26,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is not ready"
-          description: No cluster can be reached. /readyz says why.
+          description: It reaches no cluster, or does worse than another bridge of its pool. /readyz says why.
       - alert: IsthmusClusterAway
         expr: sum by (instance, cluster) (isthmus_cluster_connections) == 0
         for: 5m
@@ -193,6 +193,43 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is the only bridge of the pool {{ $labels.pool }}"
           description: Calls will fail when it stops or is upgraded. Start another bridge.
+      - alert: IsthmusPoolBridgeLost
+        expr: max by (job, pool, cluster, bridge) (isthmus_pool_lost_bridge) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.cluster }} has lost the bridge {{ $labels.bridge }}"
+          description: The bridge has crashed, has frozen, or cannot reach this cluster. The other bridges have taken over its calls.
+      - alert: IsthmusPoolEvictions
+        expr: sum by (job, pool) (increase(isthmus_pool_evictions_total[10m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The pool {{ $labels.pool }} has evicted a bridge"
+          description: A bridge sent nothing for a second, and its calls in flight failed. The log names it. Check its CPU and its network.
+      - alert: IsthmusPoolBridgeAvoided
+        expr: isthmus_pool_withheld_routes > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "Callers in {{ $labels.cluster }} avoid {{ $labels.instance }}"
+          description: This bridge reaches only a standby or silent nodes for some routes, while another bridge does better.
+      - alert: IsthmusPoolDiffers
+        expr: |
+          count by (job, pool) (
+            count by (job, pool, sha256) (isthmus_config_info * on (job, instance) group_left (pool) isthmus_pool_bridges)
+          ) > 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The bridges of the pool {{ $labels.pool }} have different configurations"
+          description: A rollout has probably stopped. Run isthmus status with a --url for each bridge.
+      - alert: IsthmusBroadcastsLeftOut
+        expr: max by (job, from, to, node) (isthmus_pool_left_out_node) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node }} gets no broadcasts from {{ $labels.from }}"
+          description: The bridge that forwards them cannot reach this node, and no other bridge of the pool reaches more nodes.
       - alert: IsthmusBusy
         expr: nodejs_eventloop_lag_p99_seconds > 0.2 and on (job, instance) isthmus_build_info
         for: 5m

@@ -80,6 +80,18 @@ export function isLongHost(host: string): boolean {
   return host.includes(".") || host.includes(":");
 }
 
+/**
+ * Explains why a BEAM never connects to a node with this otherwise valid name, or returns undefined if it does. The
+ * caller puts the name in front of the explanation.
+ */
+export function refusedByBeam(full: string): string | undefined {
+  const [character] = /[^\w-]/u.exec(full.slice(0, full.indexOf("@"))) ?? [];
+  return (
+    character &&
+    `has "${character}" before the @, so Erlang and Elixir nodes refuse to connect. Use only letters, digits, _ and - there. A host name with dots can go after the @.`
+  );
+}
+
 /** Whether `host` is a loopback name or address. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);

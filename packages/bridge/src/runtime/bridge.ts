@@ -8,7 +8,9 @@ import {
   type Logger,
   silentLogger,
   systemClock,
+  type Timeout,
 } from "@isthmus/wire";
+import { millisecondsOf } from "@isthmus/wire/internal";
 import { clusterLogger } from "../connections/cluster-logger.ts";
 import { dialledNodes } from "../connections/dialled-nodes.ts";
 import { IsolationWatch } from "../connections/isolation-watch.ts";
@@ -32,7 +34,6 @@ import { compilePlan, type Plan } from "../plan/plan.ts";
 import { Policy } from "../policy/policy.ts";
 import { Pool } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
-import { MissingProcesses } from "../router/relations/missing-processes.ts";
 import { Router } from "../router/router.ts";
 import { People } from "../sites/people.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
@@ -118,8 +119,6 @@ export class Bridge implements AsyncDisposable {
       calls: this.#calls,
       policy: new Policy(this.#plan, clock),
       cluster: router,
-      states: new Map(),
-      missing: new MissingProcesses(clock),
       limits: DEFAULT_BRIDGE_LIMITS,
       clock,
     };
@@ -238,10 +237,11 @@ export class Bridge implements AsyncDisposable {
   }
 
   /**
-   * Deregisters from epmd and stops listening and dialling. It then waits up to `ms` milliseconds for all
+   * Deregisters from epmd and stops listening and dialling. It then waits up to `timeout` for all
    * links, monitors and calls between clusters to end. Call {@link Bridge.close} afterwards.
    */
-  async drain(ms: number): Promise<void> {
+  async drain(timeout: Timeout): Promise<void> {
+    const ms = millisecondsOf(timeout);
     this.#closing = true;
     const deadline = this.#clock.now() + ms;
     // In a pool, the other bridges take over first.

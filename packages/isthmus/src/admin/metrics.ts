@@ -51,7 +51,13 @@ export const METRICS = {
   isthmus_spans_exported_total: "Spans that the collector has accepted.",
   isthmus_spans_lost_total:
     "Spans that were lost because the queue was full, or the collector was unreachable or refused them.",
-  isthmus_pool_bridges: "Bridges in the pool that accept new work, including this bridge.",
+  isthmus_pool_bridges:
+    "Bridges in the pool that accept new work, including this bridge, in the cluster that lists the fewest.",
+  isthmus_pool_lost_bridge:
+    "1 for each bridge that has disappeared from the cluster in the last ten minutes without an orderly stop.",
+  isthmus_pool_withheld_routes:
+    "Routes for which the cluster's callers avoid this bridge, because another bridge serves them better.",
+  isthmus_pool_left_out_node: "1 for each node that misses the broadcasts that this bridge forwards.",
   isthmus_pool_evictions_total:
     "How often this bridge has told a node to disconnect another bridge that had stopped responding.",
   isthmus_pool_listed_nodes: "The cluster's nodes that have this bridge in their list of the pool's bridges.",
@@ -200,10 +206,13 @@ export class Metrics {
     }
   }
 
-  #pool({ name: pool, size, evictions, clusters }: NonNullable<BridgeStatus["pool"]>): void {
+  #pool({ name: pool, size, evictions, clusters, leftOut = [] }: NonNullable<BridgeStatus["pool"]>): void {
     this.#add("isthmus_pool_bridges", size, { pool });
     this.#add("isthmus_pool_evictions_total", evictions, { pool });
-    for (const { cluster, listedOn, seats } of clusters) {
+    for (const { from, to, node } of leftOut) this.#add("isthmus_pool_left_out_node", 1, { from, to, node });
+    for (const { cluster, listedOn, seats, lost = [], withheld = 0 } of clusters) {
+      for (const bridge of lost) this.#add("isthmus_pool_lost_bridge", 1, { pool, cluster, bridge });
+      this.#add("isthmus_pool_withheld_routes", withheld, { cluster });
       this.#add("isthmus_pool_listed_nodes", listedOn, { cluster });
       this.#add("isthmus_pool_seats", seats, { cluster });
     }

@@ -1,4 +1,4 @@
-import type { BridgeStatus, RouteNameStatus } from "@isthmus/bridge";
+import type { BridgeStatus, PoolStatus, RouteNameStatus } from "@isthmus/bridge";
 import { writtenName } from "@isthmus/wire";
 import { counted, routeNodes } from "../../console/rates.js";
 import type { DaemonStatus } from "./status.ts";
@@ -27,6 +27,7 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
     if (silent.length > 0)
       problems.push(`Connected in ${id}, but not answering: ${silent.slice(0, MAX_NAMES).join(", ")}.`);
   }
+  if (bridge?.pool !== undefined) problems.push(...poolProblems(bridge.pool));
   const { refused, file } = configuration;
   if (refused !== undefined)
     problems.push(
@@ -45,6 +46,24 @@ export function problemsOf(status: Omit<DaemonStatus, "problems">, now: number):
   if (bridge?.tracing?.problem !== undefined)
     problems.push(`Spans are not being exported: ${bridge.tracing.problem}.`);
   if (lostLogLines > 0) problems.push(`${counted(lostLogLines, "line")} of the log could not be written.`);
+  return problems;
+}
+
+function poolProblems({ clusters, leftOut = [] }: PoolStatus): string[] {
+  const problems = leftOut
+    .slice(0, MAX_NAMES)
+    .map(
+      ({ from, to, node }) =>
+        `${node} of ${to} gets no broadcasts from ${from}: this bridge cannot reach it, and no other bridge reaches more nodes.`,
+    );
+  for (const { cluster, lost = [], withheld = 0 } of clusters) {
+    if (lost.length > 0)
+      problems.push(`The pool has lost ${lost.slice(0, MAX_NAMES).join(", ")} in ${cluster}.`);
+    if (withheld > 0)
+      problems.push(
+        `Callers in ${cluster} avoid this bridge for ${counted(withheld, "route")} that another bridge serves better.`,
+      );
+  }
   return problems;
 }
 

@@ -7,6 +7,9 @@ import { COMPLETIONS } from "./completion.ts";
 import { EXIT, exitStatus } from "./exit-status.ts";
 import { exitSoon } from "./shutdown-signal.ts";
 
+const LOCAL_ADMIN = "http://127.0.0.1:4390";
+const ONLY_LOCAL: readonly string[] = [LOCAL_ADMIN];
+
 const EXAMPLES = `
 Examples:
   isthmus init shop1@10.0.0.11 billing1@10.1.0.11
@@ -94,17 +97,25 @@ export async function main(args: readonly string[]): Promise<number> {
   program
     .command("status")
     .description("show the state of a running bridge (its configuration must enable admin)")
-    .addOption(adminUrl())
+    .addOption(
+      new Option(
+        "--url <url>",
+        "address of the bridge's admin server; repeat it to compare the bridges of a pool",
+      )
+        .argParser((text, before: readonly string[]) => [...(before === ONLY_LOCAL ? [] : before), url(text)])
+        .default(ONLY_LOCAL, JSON.stringify(LOCAL_ADMIN)),
+    )
     .addOption(
       new Option("--live", "only check that the process responds, for health checks").conflicts("json"),
     )
     .option("--json", "print JSON")
-    .action((options: { readonly live?: boolean }) =>
-      runs(async () =>
-        options.live
-          ? (await import("./commands/live.ts")).checkLiveness
-          : (await import("./commands/status.ts")).showStatus,
-      )(options),
+    .action(
+      (options: { readonly url: readonly string[]; readonly live?: boolean; readonly json?: boolean }) =>
+        runs(async () => async ({ url: urls, live, json = false }: typeof options) => {
+          if (live) return (await import("./commands/live.ts")).checkLiveness(urls);
+          const { showPool, showStatus } = await import("./commands/status.ts");
+          return urls.length > 1 ? showPool(urls, json) : showStatus({ url: urls[0]!, json });
+        })(options),
     );
   program
     .command("top")
@@ -317,7 +328,7 @@ function nodePort(): Option {
 function adminUrl(): Option {
   return new Option("--url <url>", "address of the bridge's admin server")
     .argParser(url)
-    .default("http://127.0.0.1:4390");
+    .default(LOCAL_ADMIN);
 }
 
 function epmdPort(): Option {

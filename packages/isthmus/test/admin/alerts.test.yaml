@@ -198,6 +198,35 @@ tests:
           - { labels: '{alertname="IsthmusNodeSilent"}', value: 1 }
           - { labels: '{alertname="IsthmusNodeMissing"}', value: 1 }
           - { labels: '{alertname="IsthmusRouteDegraded"}', value: 1 }
+  - name: a pool whose bridges are only partly healthy
+    interval: 15s
+    input_series:
+      - { series: 'isthmus_build_info{job="isthmus", instance="a", version="1"}', values: "1x80" }
+      - { series: 'isthmus_pool_bridges{job="isthmus", instance="a", pool="default"}', values: "2x80" }
+      - { series: 'isthmus_pool_bridges{job="isthmus", instance="b", pool="default"}', values: "2x80" }
+      - { series: 'isthmus_config_info{job="isthmus", instance="a", sha256="1"}', values: "1x80" }
+      - { series: 'isthmus_config_info{job="isthmus", instance="b", sha256="2"}', values: "1x80" }
+      - {
+          series: 'isthmus_pool_evictions_total{job="isthmus", instance="a", pool="default"}',
+          values: "0 1x8",
+        }
+      - { series: 'isthmus_pool_withheld_routes{job="isthmus", instance="a", cluster="shop"}', values: "1x8" }
+      - series: 'isthmus_pool_lost_bridge{job="isthmus", instance="a", pool="default", cluster="shop", bridge="c@h"}'
+        values: "1x8"
+      - series: 'isthmus_pool_left_out_node{job="isthmus", instance="a", from="shop", to="billing", node="billing2@h"}'
+        values: "1x8"
+    promql_expr_test:
+      - expr: count by (alertname, bridge, node) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { labels: '{alertname="IsthmusPoolBridgeLost", bridge="c@h"}', value: 1 }
+          - { labels: '{alertname="IsthmusPoolEvictions"}', value: 1 }
+          - { labels: '{alertname="IsthmusPoolBridgeAvoided"}', value: 1 }
+          - { labels: '{alertname="IsthmusBroadcastsLeftOut", node="billing2@h"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="IsthmusPoolDiffers"}', value: 1 }
   - name: every bridge is dead, whatever its job is called
     interval: 1m
     input_series:

@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { silentLogger } from "@isthmus/wire";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Readiness } from "../../src/admin/readiness.ts";
 import { type Admin, startAdmin } from "../../src/admin/server.ts";
 import type { DaemonStatus } from "../../src/admin/status.ts";
-import { showStatus } from "../../src/cli/commands/status.ts";
+import { showPool, showStatus } from "../../src/cli/commands/status.ts";
 import { RUNNING } from "./sample.ts";
 
 const READY: Readiness = { ready: true, state: "running", reasons: [] };
@@ -255,6 +255,32 @@ between clusters
     const { text } = await said(() => showStatus({ url }));
     expect(text).not.toContain("\u001b");
     expect(text).toContain("\\u001b[2J");
+  });
+
+  it("compares several bridges in one table", async () => {
+    const closed = await start();
+    const stopped = admin!;
+    const first = await start();
+    const running = admin!;
+    onTestFinished(() => running.close());
+    const configuration = { ...RUNNING.configuration, digest: "0123456789" };
+    const second = await start(UNREADY, { ...RUNNING, version: "1.3.0", configuration, problems: [] });
+    await stopped.close();
+    const { status, text } = await said(() => showPool([first, second, closed], false));
+    expect(status).toBe(1);
+    expect(text.split("\n").map((line) => line.split(/ {2,}/))).toEqual([
+      ["bridge", "state", "version", "configuration", "pool", "nodes", "seats"],
+      [first, "ready", "1.2.3", "9f86d081", "default, sees 2", "shop 2, billing 0", "2"],
+      [second, "not ready", "1.3.0", "01234567", "default, sees 2", "shop 2, billing 0", "2"],
+      [closed, "no answer"],
+      [""],
+      ["The versions differ: 1.2.3 (1 bridge), 1.3.0 (1 bridge)."],
+      ["The configurations differ: 9f86d081 (1 bridge), 01234567 (1 bridge)."],
+      [`${first}: shop cannot reach stock of billing.`],
+      [`${second}: shop: is connected to no node`],
+      [expect.stringContaining(`does not answer at ${closed}`)],
+    ]);
+    expect((await said(() => showPool([first, first], true))).status).toBe(0);
   });
 
   it("reports a bridge that does not answer", async () => {

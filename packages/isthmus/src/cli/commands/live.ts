@@ -9,7 +9,13 @@ const ANSWER_MS = 5_000;
  * this command frequently, so this file imports as little code as possible.
  * @throws IsthmusError `STATUS_UNREACHABLE`
  */
-export async function checkLiveness({ url }: { readonly url: string }): Promise<number> {
+export async function checkLiveness(urls: readonly string[]): Promise<number> {
+  await Promise.all(urls.map(ask));
+  console.log("lives");
+  return EXIT.OK;
+}
+
+async function ask(url: string): Promise<void> {
   try {
     const status = await new Promise<number | undefined>((resolve, reject) => {
       const signal = AbortSignal.timeout(ANSWER_MS);
@@ -19,8 +25,6 @@ export async function checkLiveness({ url }: { readonly url: string }): Promise<
       }).on("error", reject);
     });
     if (status !== 200) throw new Error(`it answered with status ${status}`);
-    console.log("lives");
-    return EXIT.OK;
   } catch (cause) {
     const { unreachable } = await import("./status.ts");
     throw unreachable(url, (cause as Error).message, cause);

@@ -2,6 +2,7 @@ import { type IsthmusError, isIsthmusError } from "@isthmus/wire";
 import type { Readiness } from "../../admin/readiness.ts";
 import type { DaemonStatus } from "../../admin/status.ts";
 import { isthmusError } from "../../errors.ts";
+import { type BridgeAnswer, describeBridges } from "../describe-bridges.ts";
 import { describeStatus } from "../describe-status.ts";
 import { EXIT } from "../exit-status.ts";
 
@@ -23,6 +24,23 @@ export async function showStatus({ url, json = false }: StatusOptions): Promise<
   const [status, readiness] = await askState(url);
   console.log(json ? JSON.stringify({ ...status, readiness }, null, 2) : describeStatus(status, readiness));
   return readiness.ready ? EXIT.OK : EXIT.FAILED;
+}
+
+/**
+ * `isthmus status` with several `--url`s: prints one table for all bridges. The exit status is 1 unless all of them answer
+ * and are ready.
+ */
+export async function showPool(urls: readonly string[], json: boolean): Promise<number> {
+  const answers = await Promise.all(
+    urls.map((url) =>
+      askState(url).then(
+        ([status, readiness]): BridgeAnswer => ({ url, ...status, readiness }),
+        (error: IsthmusError): BridgeAnswer => ({ url, error: error.message }),
+      ),
+    ),
+  );
+  console.log(json ? JSON.stringify(answers, null, 2) : describeBridges(answers));
+  return answers.every((one) => "readiness" in one && one.readiness.ready) ? EXIT.OK : EXIT.FAILED;
 }
 
 /** Asks the admin server of a bridge for its state. @throws IsthmusError `STATUS_UNREACHABLE` */

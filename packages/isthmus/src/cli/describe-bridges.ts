@@ -1,0 +1,63 @@
+import { counted } from "../../console/rates.js";
+import type { Readiness } from "../admin/readiness.ts";
+import type { DaemonStatus } from "../admin/status.ts";
+import { printable } from "../log.ts";
+
+type Answered = DaemonStatus & { readonly url: string; readonly readiness: Readiness };
+
+/** The state of one bridge, or why it could not be read. */
+export type BridgeAnswer = Answered | { readonly url: string; readonly error: string };
+
+const HEADER = ["bridge", "state", "version", "configuration", "pool", "nodes", "seats"];
+/** What all bridges of a pool should have in common. A bridge of an older version may not report all of it. */
+const SHARED = {
+  versions: ({ version }: Answered) => version,
+  configurations: ({ configuration }: Answered) => configuration?.digest.slice(0, 8) ?? "unknown",
+  pools: ({ bridge }: Answered) => bridge?.pool?.name ?? "none",
+};
+
+/** The text of `isthmus status` for several bridges. The state comes from other processes, so it is escaped. */
+export function describeBridges(answers: readonly BridgeAnswer[]): string {
+  const rows = [HEADER, ...answers.map(rowOf)].map((row) => row.map(printable));
+  const widths = HEADER.map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)));
+  const table = rows.map((row) =>
+    row
+      .map((cell, i) => cell.padEnd(widths[i]!))
+      .join("  ")
+      .trimEnd(),
+  );
+  const answered = answers.filter((one) => "readiness" in one);
+  const differences = Object.entries(SHARED).flatMap(([what, read]) => {
+    const values = [...new Set(answered.map(read))];
+    const counts = values.map(
+      (value) => `${value} (${counted(answered.filter((one) => read(one) === value).length, "bridge")})`,
+    );
+    return values.length > 1 ? [`The ${what} differ: ${counts.join(", ")}.`] : [];
+  });
+  const notes = [...differences, ...answers.flatMap(notesOf)].map(printable);
+  return [...table, ...(notes.length > 0 ? ["", ...notes] : [])].join("\n");
+}
+
+function rowOf(answer: BridgeAnswer): string[] {
+  if (!("readiness" in answer)) return [answer.url, "no answer"];
+  const { url, state, readiness, bridge } = answer;
+  const pool = bridge?.pool;
+  return [
+    url,
+    state !== "running" ? state : readiness.ready ? "ready" : "not ready",
+    SHARED.versions(answer),
+    SHARED.configurations(answer),
+    pool === undefined ? "none" : `${pool.name}, sees ${pool.size}`,
+    (bridge?.clusters ?? []).map(({ id, connected }) => `${id} ${connected.length}`).join(", "),
+    String(pool?.clusters.reduce((sum, { seats }) => sum + seats, 0) ?? ""),
+  ];
+}
+
+function notesOf(answer: BridgeAnswer): string[] {
+  if (!("readiness" in answer)) return [answer.error];
+  const { url, readiness, problems = [] } = answer;
+  const reasons = readiness.reasons.map(({ cluster, reason }) =>
+    cluster === undefined ? reason : `${cluster}: ${reason}`,
+  );
+  return [...reasons, ...problems.flatMap((text) => text.split("\n"))].map((text) => `${url}: ${text}`);
+}
