@@ -36,6 +36,8 @@ export class PoolWorld extends World {
     if (this.history.violations.length > 0) return;
     // A stopping bridge would wait for the links and monitors of the first part.
     for (const worker of this.workers) if (worker.process.isAlive) worker.letGo();
+    // A bridge takes up to a second to notice that a living process has lost its name.
+    if (this.history.faults.some(({ kind }) => kind === "unregister")) await runFor(1500);
     await this.#untilReady();
     // The promised times assume a network without delays of its own.
     network.jitter = 0;

@@ -19,14 +19,21 @@ interface Probe {
 
 /** Tries every route from every node through every bridge, and a broadcast, until they all succeed. */
 export async function demandRecovery(world: World): Promise<void> {
-  let probes = [...world.beams.values()].flatMap((beam) => probesOf(world, new Worker(world, beam.spawn())));
-  for (let ms = 200, end = now + RECOVERY_MS; probes.length > 0 && now < end; ms = Math.min(ms * 2, 2000)) {
-    const attempts = probes.map(({ start }) => start());
-    await runFor(ms, () => attempts.every((hasWorked) => hasWorked()));
-    probes = probes.filter((_, i) => !attempts[i]());
+  const probes = [...world.beams.values()].flatMap((beam) =>
+    probesOf(world, new Worker(world, beam.spawn())),
+  );
+  const attempts = probes.map(({ start }) => start());
+  const end = now + RECOVERY_MS;
+  await runFor(200, () => attempts.every((hasWorked) => hasWorked()));
+  // All probes at once can exceed a low `max_waiting_bytes`, so those that failed are repeated one at a time.
+  for (const [i, { what, by, start }] of probes.entries()) {
+    let hasWorked = attempts[i];
+    for (let ms = 200; !hasWorked() && now < end; ms = Math.min(ms * 2, 2000)) {
+      hasWorked = start();
+      await runFor(ms, hasWorked);
+    }
+    if (!hasWorked()) world.history.violate("recovery", `${by.label}'s ${what} keeps failing`, by);
   }
-  for (const { what, by } of probes)
-    world.history.violate("recovery", `${by.label}'s ${what} keeps failing`, by);
 }
 
 function probesOf(world: World, by: Worker): Probe[] {

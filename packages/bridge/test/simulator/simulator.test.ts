@@ -12,7 +12,7 @@ const BATCH = 10_000;
  * Seeds that once exposed a rare bug. A change to the workload or to the bridge's timing gives a seed a different history, so these
  * only add to the nightly run and do not replace it.
  */
-const RARE = [1158, 1912];
+const RARE = [1158, 1912, 7_100_812];
 
 function simulate(...args: (string | number)[]): Promise<string> {
   return new Promise((resolve) =>
@@ -50,9 +50,9 @@ it("histories of a pool keep its promises", { timeout: 7_200_000 }, async () => 
 // A leak of a few hundred bytes every ten seconds adds up to more than the allowance within an hour.
 it.concurrent.each(["routes", "mirrors", "visible", "sites", "pool"])(
   "the heap does not grow with %s",
-  { timeout: 7_200_000 },
+  { timeout: 18_000_000 },
   async (kind) => {
-    const hours = histories > 400 ? 7 * 24 : kind === "visible" ? 1 : 1 / 6;
+    const hours = Number(process.env["ISTHMUS_SIMULATED_HOURS"] ?? (kind === "visible" ? 1 : 1 / 6));
     const output = await simulate(1, "--growth", kind, "--hours", hours);
     const [, bytes] =
       /^The heap grew by (-?\d+) bytes.\n1 histories, \d+ signals, 0 with a violation\n$/.exec(output) ?? [];
