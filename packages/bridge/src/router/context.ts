@@ -38,8 +38,6 @@ export interface RouterContext {
   readonly calls: CallObserver;
   policy: Policy;
   readonly cluster: (id: string) => BridgedCluster;
-  readonly states?: unknown;
-  readonly missing?: unknown;
   limits: BridgeLimits;
   readonly clock: Clock;
 }

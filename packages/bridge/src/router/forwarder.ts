@@ -247,6 +247,11 @@ export class Forwarder {
     const needsPid = kind !== SIGNAL.SEND && kind !== SIGNAL.MONITOR && kind !== SIGNAL.SPAWN_REQUEST;
     const isPriority = kind === SIGNAL.EXIT2 && this.#isPriority(delivery, target);
     const exists = to instanceof Atom || target.hasCreation(to.creation);
+    // The node has restarted, and this mirror has not noticed yet. The receiver is alive, so this is a loss.
+    if (!exists && direction.to.node.connection(target.peer)?.hasCreation(to.creation) === true) {
+      this.#parts.failed.unreachable(delivery);
+      return false;
+    }
     if ((!isOwn && from !== undefined) || !exists || (needsPid && !isPriority && !(to instanceof Pid))) {
       this.#parts.failed.answer(delivery, NOPROC, "noproc");
       return false;

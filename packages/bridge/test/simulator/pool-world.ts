@@ -68,7 +68,9 @@ export class PoolWorld extends World {
     const chosen = event === "scale down" && this.topology.size > 2 ? [replica, neighbour] : [replica];
     this.history.fault(event === "freeze" ? event : "bridge", `${event}: ${replica.label}`);
     if (event === "crash") {
-      this.#excused.push([now - 200, now + 250]);
+      // A trunk waits for its other end to come back, so to the callers' site a crash at the far site looks like a freeze.
+      const isFar = !replica.clusters.includes("shop");
+      this.#excused.push([now - 200, now + (isFar ? 1500 : 250)]);
       await complete(replica.crash());
     } else if (event === "freeze") {
       this.#excused.push([now - 200, now + 1500]);
