@@ -95,13 +95,12 @@ function nodeSettings({ tickTimeSeconds }: OwnClusterOptions): Pick<NodeOptions,
 }
 
 /** The part of {@link MembershipOptions} that can change. */
-export type NodeConfiguration = Pick<MembershipOptions, "cluster" | "maxMessageBytes">;
+export type NodeConfiguration = Pick<MembershipOptions, "cluster">;
 
 /** The cluster to join, and the parts of the bridge that {@link startMembership} uses. */
 export interface MembershipOptions {
   readonly cluster: OwnClusterOptions;
   readonly router: Router;
-  readonly maxMessageBytes: number;
   /** Whether a mirror stops when a real node with the same name connects. If not, the real node is refused. */
   readonly givesWay: (mirror: string) => boolean;
   /** See {@link ClusterMembersContext}. */

@@ -6,7 +6,6 @@ import { type Clock, isIsthmusError, isNodeName, type Logger, parseNodeName } fr
 import { BRIDGE_FLAGS, nodeOptions } from "../connections/membership.ts";
 import { bridgeError } from "../errors.ts";
 import {
-  type BridgeLimits,
   DEFAULT_MAX_MIRRORS,
   type MirrorOptions,
   OWN_NAMES,
@@ -48,7 +47,6 @@ export interface MirrorEntryContext {
   readonly hosts: () => readonly string[];
   /** See `PairOptions.visible`. */
   readonly visible: boolean;
-  readonly limits: () => BridgeLimits;
   readonly names: MirrorNames;
   /** Called when a node of `from` has connected to a mirror of the entry. */
   readonly onNode: (connection: Connection) => void;

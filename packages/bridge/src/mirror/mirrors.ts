@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "@isthmus/wire";
 import { clusterLogger } from "../connections/cluster-logger.ts";
-import { type BridgeLimits, type ClusterOptions, isRemote, type MirrorOptions } from "../plan/options.ts";
+import { type ClusterOptions, isRemote, type MirrorOptions } from "../plan/options.ts";
 import type { Router } from "../router/router.ts";
 import type { SiteNodes } from "../sites/site-nodes.ts";
 import { MirrorEntry, type MirrorStatus } from "./mirror-entry.ts";
@@ -16,7 +16,6 @@ export interface MirrorsOptions {
   readonly hosts: (cluster: string) => readonly string[];
   /** See `PairOptions.visible`. */
   readonly isVisible: (one: string, other: string) => boolean;
-  readonly limits: () => BridgeLimits;
   readonly logger: Logger;
   readonly clock: Clock;
 }
@@ -83,7 +82,7 @@ export class Mirrors {
   }
 
   #entry(options: MirrorOptions): MirrorEntry {
-    const { cluster, router, siteNodes, hosts, isVisible, limits, logger, clock } = this.#options;
+    const { cluster, router, siteNodes, hosts, isVisible, logger, clock } = this.#options;
     return new MirrorEntry(options, {
       from: router(options.from),
       to: router(options.to),
@@ -94,7 +93,6 @@ export class Mirrors {
       siteNodes: siteNodes(options.from) ?? siteNodes(options.to),
       hosts: () => hosts(options.from),
       visible: isVisible(options.from, options.to),
-      limits,
       names: this.#names,
       onNode: (connection) => {
         for (const back of this.#entries.values())

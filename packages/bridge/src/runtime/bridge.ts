@@ -127,7 +127,6 @@ export class Bridge implements AsyncDisposable {
       logger,
       clock,
       cluster: (id) => this.#plan.options.clusters[id]!,
-      limits: () => this.#context.limits,
       hosts: (id) => this.#hosts(id),
       siteNodes: (id) => this.#remotes().find(({ joined }) => joined.id === id)?.nodes,
       isVisible: (one, other) =>
@@ -354,13 +353,11 @@ export class Bridge implements AsyncDisposable {
   }
 
   async #configureMembers(): Promise<void> {
-    const { options, limits } = this.#plan;
-    const { maxMessageBytes } = limits;
+    const { options } = this.#plan;
     for (const [id, member] of this.#members) {
       const cluster = options.clusters[id]!;
       const hasVisible = Object.keys(options.clusters).some((other) => this.#wantsVisible(id, other));
-      if (!isRemote(cluster))
-        await member.configure({ cluster, maxMessageBytes }, this.#hosts(id), hasVisible);
+      if (!isRemote(cluster)) await member.configure({ cluster }, this.#hosts(id), hasVisible);
     }
   }
 
@@ -472,9 +469,8 @@ export class Bridge implements AsyncDisposable {
   }
 
   async #startMember(id: string, cluster: ClusterOptions): Promise<Member> {
-    const { maxMessageBytes } = this.#context.limits;
     const logger = clusterLogger(this.#logger, id);
-    const common = { router: this.router(id), maxMessageBytes, logger, clock: this.#clock };
+    const common = { router: this.router(id), logger, clock: this.#clock };
     try {
       return isRemote(cluster)
         ? await startRemoteCluster({ ...common, joined: this.#joinedAs(id)! })
