@@ -86,7 +86,7 @@ function* downIsLast({ sent, relations, faults }: History, { topology }: World) 
     );
     const isHalt = ({ kind, node }) => kind === "restart" && node === nodeOf(target);
     if (causes.length === 0 || !causes.every(isHalt) || step > causes[0].step) continue;
-    const index = Number(/^to_\D+(\d)/.exec(to.node.text)?.[1] ?? 0);
+    const index = Number(/^to_[a-z]+(\d)@/.exec(to.node.text)?.[1] ?? 0);
     const path = topology.mirrorOf(nodeOf(owner)) ?? bridgeName(clusterOf(nodeOf(target)), index);
     for (const { id, from, arrivals, connection } of sent) {
       const late = from === target && arrivals.find((one) => one.by === owner && one.step > end.step);
