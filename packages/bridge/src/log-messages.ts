@@ -64,6 +64,15 @@ export const BRIDGE_LOG = {
   "node answers again": {
     meaning: "`node` had stopped answering and has now recovered. The bridge routes calls to it again.",
   },
+  "node failing": {
+    meaning:
+      "`percent` of the recent calls to `name` have failed on `node`, which is far more than on the route's other nodes.",
+    cure: "Read that node's log. To send its calls to the other nodes meanwhile, set `eject_failing: true` on the route.",
+  },
+  "node no longer failing": {
+    meaning:
+      "Calls to `name` no longer fail far more often on `node` than on the route's other nodes, or the node has disconnected.",
+  },
   "node silent": {
     meaning:
       "`node` has not answered for `silent_after_ms`. It stays connected, but new calls go to other nodes if there are any.",

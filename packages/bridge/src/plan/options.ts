@@ -71,6 +71,8 @@ export interface CommonRouteOptions {
   readonly nodes?: readonly string[];
   /** @default "first_up" */
   readonly balance?: Balance;
+  /** Whether to avoid a node whose calls fail far more often than those of the route's other nodes. @default false */
+  readonly ejectFailing?: boolean;
   /** A node gets calls only while this name is registered on it, which shows that the node is ready. @default none */
   readonly ready?: string;
   /** If several routes export the same name or function, the available route with the lowest number is used. @default 0 */

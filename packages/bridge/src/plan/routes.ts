@@ -20,6 +20,7 @@ export interface Target {
   /** Node names and patterns, in order of preference. */
   readonly nodes: readonly string[];
   readonly balance: Balance;
+  readonly ejectFailing: boolean;
   readonly weight: number;
   readonly priority: number;
   /** The registered name that a node must have to get calls. */
@@ -165,7 +166,7 @@ function ruleExports(from: string, rule: PolicyRule, i: number, bridges: RemoteB
 
 function targetOf(
   id: string,
-  entry: Pick<AnyRouteOptions, "to" | "nodes" | "balance" | "weight" | "priority" | "ready">,
+  entry: Pick<AnyRouteOptions, "to" | "nodes" | "balance" | "ejectFailing" | "weight" | "priority" | "ready">,
   bridges: RemoteBridges,
 ): Target {
   const { to, nodes = [], balance = "first_up", weight = 1, priority = 0, ready } = entry;
@@ -176,6 +177,7 @@ function targetOf(
     isRemote: bridge !== undefined,
     nodes: bridge === undefined ? [...nodes] : [bridge],
     balance,
+    ejectFailing: entry.ejectFailing === true,
     weight,
     priority,
     ready: ready === undefined ? undefined : registeredName(ready),

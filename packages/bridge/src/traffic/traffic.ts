@@ -38,7 +38,13 @@ export interface NodeTraffic {
   answered: number;
   failures: number;
   durationMs: number;
+  /** The calls that have ended and those that have failed, counted so that about the last twenty matter. */
+  recent: number;
+  recentFailures: number;
 }
+
+/** With each call that ends, the earlier calls to its node keep this share of their weight. */
+const DECAY = 0.95;
 
 /** The counters of one name in one direction. */
 export class Traffic {
@@ -63,7 +69,7 @@ export class Traffic {
   started(name: Atom): NodeTraffic {
     let node = this.nodes.get(name);
     if (node === undefined) {
-      node = { inFlight: 0, answered: 0, failures: 0, durationMs: 0 };
+      node = { inFlight: 0, answered: 0, failures: 0, durationMs: 0, recent: 0, recentFailures: 0 };
       this.nodes.set(name, node);
     }
     node.inFlight++;
@@ -77,7 +83,7 @@ export class Traffic {
     this.#durationMs += ms;
     this.#answerBytes += bytes;
     if (node === undefined) return;
-    node.inFlight--;
+    ended(node, 0);
     node.answered++;
     node.durationMs += ms;
   }
@@ -85,7 +91,7 @@ export class Traffic {
   failed(node: NodeTraffic | undefined): void {
     this.failures++;
     if (node === undefined) return;
-    node.inFlight--;
+    ended(node, 1);
     node.failures++;
   }
 
@@ -94,6 +100,12 @@ export class Traffic {
     const [answerBytes, durations, durationMs] = [this.#answerBytes, [...this.#durations], this.#durationMs];
     return { from, to, name, messages, bytes, answerBytes, failures, durations, durationMs };
   }
+}
+
+function ended(node: NodeTraffic, failures: 0 | 1): void {
+  node.inFlight--;
+  node.recent = node.recent * DECAY + 1;
+  node.recentFailures = node.recentFailures * DECAY + failures;
 }
 
 /** The counters of a direction for traffic that has no route. */

@@ -121,9 +121,19 @@ function describeTarget({ from, to, name, priority, weight, nodes }: TargetStatu
   const note = options.length === 0 ? "" : ` (${options.join(", ")})`;
   // Nodes without the process are not listed, because a server often runs on only one of many nodes.
   const shown = nodes.filter(({ state }) => state !== "missing");
-  const places = shown.map(({ node, state }) => (state === "up" ? node : `${node} (${state})`));
+  const places = shown.map(describeTargetNode);
   const isNowhere = shown.every(({ state }) => state === "disconnected");
   return `  route       ${from} -> ${to} ${name}${note}: ${isNowhere ? "on no connected node" : listed(places)}`;
+}
+
+function describeTargetNode(one: TargetStatus["nodes"][number]): string {
+  const { node, state, failing, ejected, failures, answered } = one;
+  const notes = [
+    ...(state === "up" ? [] : [state]),
+    ...(failing ? [`FAILING, ${failures} of ${failures + answered} calls failed`] : []),
+    ...(ejected ? ["ejected"] : []),
+  ];
+  return notes.length === 0 ? node : `${node} (${notes.join(", ")})`;
 }
 
 /** Lists the nodes on which a name is registered. */

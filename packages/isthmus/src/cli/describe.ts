@@ -209,11 +209,12 @@ function describeUse(
     : lines;
 }
 
-function describeChoice({ ready, priority, weight }: AnyRouteOptions): string {
+function describeChoice({ ready, priority, weight, ejectFailing }: AnyRouteOptions): string {
   return [
     ready === undefined ? "" : `, while ${ready} is registered`,
     priority === undefined ? "" : `, with priority ${priority}`,
     weight === undefined ? "" : `, with weight ${weight}`,
+    ejectFailing === true ? ", avoiding nodes whose calls fail" : "",
   ].join("");
 }
 

@@ -47,6 +47,10 @@ export const routeSchema = map({
     "How a node is chosen: `first_up` takes the first node that can answer, `round_robin` takes each node in turn, and `least_busy` takes the node with the fewest calls in flight. Default: `first_up`.",
     balance,
   ),
+  eject_failing: about(
+    "Whether to avoid a node whose calls fail far more often than those of the route's other nodes. The node is tried again after a growing pause. At most half of the nodes are avoided. Default: `false`.",
+    v.optional(flag),
+  ),
   ready: about(
     "Nodes on which this name is registered get the calls. A function is never called on another node. Use the name of the last child in your supervision tree. Without `ready`, function routes prefer nodes that have finished booting. Default: none.",
     v.optional(name(NAME)),
@@ -232,9 +236,9 @@ export const pairSchema = map({
 });
 
 export function routeOptions(route: v.InferOutput<typeof routeSchema>): AnyRouteOptions {
-  const { node, nodes = node === undefined ? undefined : [node], ...same } = route;
+  const { node, nodes = node === undefined ? undefined : [node], eject_failing, ...same } = route;
   // `checkOptions` refuses a route that has both `name` and `function`, or neither
-  return withoutUndefined({ ...same, nodes }) as object as AnyRouteOptions;
+  return withoutUndefined({ ...same, nodes, ejectFailing: eject_failing }) as object as AnyRouteOptions;
 }
 
 export function mirrorOptions(mirror: v.InferOutput<typeof mirrorSchema>): MirrorOptions {

@@ -10,7 +10,16 @@ export interface NodeRanking {
   /** No node has a higher rank than this. */
   readonly topRank: number;
   inFlight(node: Atom): number;
+  readonly failing: {
+    /** Whether the node's recent calls have failed more often than those of another node. */
+    isSuspect(node: Atom): boolean;
+    avoids(node: Atom): boolean;
+  };
 }
+
+/** These are added to a node's calls in flight, so that it is chosen only if no equally ranked node is left. */
+const OUT_OF_TURN = 2 ** 28;
+const EJECTED = 2 ** 29;
 
 /**
  * Chooses a node according to a route's or rule's `nodes` and `balance`. A node given by name is dialed when needed. A
@@ -26,6 +35,7 @@ export class NodeChoice {
   #nodes: readonly Atom[] = [];
   #version = -1;
   #turn = 0;
+  #picks = 0;
 
   /** @param nodes names and patterns */
   constructor(nodes: readonly string[], balance: Balance, among: ConnectedNodes) {
@@ -57,7 +67,7 @@ export class NodeChoice {
   /** Chooses among the nodes with the highest rank, according to `balance`. Undefined if there is no node. */
   pick(ranking: NodeRanking): Atom | undefined {
     const { nodes } = this;
-    const countsCalls = this.#balance === "least_busy";
+    this.#picks++;
     // Start after the last chosen node, so that equally good nodes take turns.
     const start = this.#balance === "first_up" ? 0 : this.#turn;
     let best = -1;
@@ -67,7 +77,7 @@ export class NodeChoice {
       const at = (start + i) % nodes.length;
       const rank = ranking.rank(nodes[at]!);
       if (rank < 0 || rank < bestRank) continue;
-      const calls = countsCalls ? ranking.inFlight(nodes[at]!) : 0;
+      const calls = this.#load(ranking, nodes, at);
       if (rank === bestRank && calls >= fewest) continue;
       best = at;
       bestRank = rank;
@@ -79,6 +89,15 @@ export class NodeChoice {
     // share of calls.
     this.#turn = best + 1;
     return nodes[best];
+  }
+
+  #load(ranking: NodeRanking, nodes: readonly Atom[], at: number): number {
+    const node = nodes[at]!;
+    if (ranking.failing.avoids(node)) return EJECTED;
+    if (this.#balance !== "least_busy") return 0;
+    // A node that fails fast always looks idle, so it may take only the calls that `round_robin` would give it.
+    const isOutOfTurn = ranking.failing.isSuspect(node) && this.#picks % nodes.length !== at;
+    return ranking.inFlight(node) + (isOutOfTurn ? OUT_OF_TURN : 0);
   }
 
   #matching(): Atom[] {

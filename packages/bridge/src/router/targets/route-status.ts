@@ -41,6 +41,10 @@ export interface TargetNodeStatus {
   readonly failures: number;
   /** The total duration of the answered calls, in milliseconds. */
   readonly durationMs: number;
+  /** Whether the node's recent calls have failed far more often than those of the route's other nodes. */
+  readonly failing?: boolean;
+  /** Whether the route avoids this failing node, because it sets `ejectFailing`. */
+  readonly ejected?: boolean;
 }
 
 /** One route, or one function of an `rpc` rule, with the state of its nodes. */
@@ -67,11 +71,13 @@ export function nameStatus(targets: readonly Target[]): RouteNameStatus[] {
 }
 
 export function targetStatus(target: Target): TargetStatus {
-  const { planned, kind, choice, calls } = target.parts;
+  const { planned, kind, choice, calls, failing } = target.parts;
   const { id, balance, priority, weight } = planned;
+  failing.review(choice.nodes, target);
   const nodes = choice.nodes.map((node) => {
     const { inFlight = 0, answered = 0, failures = 0, durationMs = 0 } = calls.nodes.get(node) ?? {};
-    return { node: node.text, state: stateOf(target, node), inFlight, answered, failures, durationMs };
+    const state = stateOf(target, node);
+    return { node: node.text, state, inFlight, answered, failures, durationMs, ...failing.status(node) };
   });
   return { id, from: calls.from, to: calls.to, name: calls.name, kind, balance, priority, weight, nodes };
 }

@@ -14,6 +14,7 @@ import { Bindings } from "./bindings.ts";
 import { seedOf } from "./choose-target.ts";
 import type { Destination } from "./destination.ts";
 import { ExportedName, type NameTable } from "./exported-name.ts";
+import { FailingNodes } from "./failing-nodes.ts";
 import { NodeChoice } from "./node-choice.ts";
 import { RegisteredName } from "./registered-name.ts";
 import { Target, type TargetParts } from "./target.ts";
@@ -193,7 +194,8 @@ export class RouteTable implements NameTable {
     const position = targets.filter(({ to }) => to === planned.to).indexOf(planned);
     const seed = seedOf(`${planned.to} ${position}`);
     const calls = context.traffic.of(this.cluster.id, planned.to, label);
-    const target = new Target({ ...given, planned, cluster, choice, calls, seed, ready });
+    const failing = new FailingNodes(planned, calls, context);
+    const target = new Target({ ...given, planned, cluster, choice, calls, failing, seed, ready });
     this.targets.push(target);
     return target;
   }

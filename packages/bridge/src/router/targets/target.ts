@@ -8,6 +8,7 @@ import type { ViaName } from "../../plan/via-name.ts";
 import type { Traffic } from "../../traffic/traffic.ts";
 import type { BridgedCluster } from "../cluster.ts";
 import { Destination, type DestinationOwner } from "./destination.ts";
+import type { FailingNodes } from "./failing-nodes.ts";
 import type { NodeChoice, NodeRanking } from "./node-choice.ts";
 import type { RegisteredName } from "./registered-name.ts";
 
@@ -31,6 +32,7 @@ export interface TargetParts {
   readonly cluster: BridgedCluster;
   readonly choice: NodeChoice;
   readonly calls: Traffic;
+  readonly failing: FailingNodes;
   readonly kind: "name" | "pattern" | "function";
   readonly isRule: boolean;
   /** `as` is the exported name, and `name` is the name in `cluster`. For a function, both fields hold the module. */
@@ -54,6 +56,7 @@ export class Target implements NodeRanking {
   readonly name: Atom;
   readonly identity: string;
   readonly calls: Traffic;
+  readonly failing: FailingNodes;
   readonly isRule: boolean;
   readonly topRank = RANK.HAS | RANK.ANSWERS | RANK.READY | RANK.CONNECTED;
   owner: DestinationOwner | undefined;
@@ -74,6 +77,7 @@ export class Target implements NodeRanking {
     this.name = name;
     this.identity = via === undefined ? name.text : `${via.module.text} ${encode(via.name).toString("hex")}`;
     this.calls = parts.calls;
+    this.failing = parts.failing;
     this.isRule = parts.isRule;
     this.#group = kind === "function" ? tuple(atom("module"), name) : name;
     const isFixed = !choice.chooses && via === undefined && ready === undefined;
@@ -118,6 +122,7 @@ export class Target implements NodeRanking {
   pick(allows?: Allows): Destination {
     if (this.#only !== undefined) return this.#only;
     const { choice, via } = this.parts;
+    this.failing.review(choice.nodes, this);
     this.#allows = allows;
     const node = choice.pick(this);
     this.#allows = undefined;
