@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} of {{ $labels.cluster }} is connected but does not answer"
           description: The node is frozen, or the network to it is down. New calls go to other nodes if there are any.
+      - alert: IsthmusNodeFailing
+        expr: max by (job, from, to, name, node) (isthmus_node_failing) > 0
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: "Calls to {{ $labels.name }} fail on {{ $labels.node }}"
+          description: The route's other nodes do far better. Read that node's log. The route option eject_failing avoids such a node.
       - alert: IsthmusNodeMissing
         expr: isthmus_discovery_nodes{connected="false"} > 0
         for: 10m

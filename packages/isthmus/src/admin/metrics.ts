@@ -39,6 +39,9 @@ export const METRICS = {
   isthmus_node_silent: "1 while a connected node has not answered for silent_after_ms.",
   isthmus_node_calls_in_flight:
     "Calls that were forwarded to the node by a route or rpc rule and are still unanswered.",
+  isthmus_node_call_failures_total: "The failed calls of each node that a route or rpc rule has used.",
+  isthmus_node_failing:
+    "1 for each node on which a route's calls fail far more often than on the route's other nodes.",
   isthmus_rule_decisions_total: "Signals that a rule has allowed or denied since the policy was loaded.",
   isthmus_denied_total: "Signals that were denied.",
   isthmus_would_be_denied_total:
@@ -201,8 +204,11 @@ export class Metrics {
         const count = nodes.filter((node) => node.state === state).length;
         this.#add("isthmus_route_nodes", count, { from, to, name, kind, state });
       }
-      for (const { node, inFlight } of nodes)
+      for (const { node, inFlight, failures, failing } of nodes) {
         this.#add("isthmus_node_calls_in_flight", inFlight, { cluster: to, node });
+        this.#add("isthmus_node_call_failures_total", failures, { cluster: to, node });
+        if (failing) this.#add("isthmus_node_failing", 1, { from, to, name, node });
+      }
     }
   }
 

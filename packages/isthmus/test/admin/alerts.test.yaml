@@ -262,3 +262,12 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="IsthmusBusy", instance="a"}', value: 1 }]
+  - name: a failing node is named once, however many bridges report it
+    interval: 1m
+    input_series:
+      - { series: 'isthmus_node_failing{instance="a", name="orders", node="b2@h"}', values: "1x5" }
+      - { series: 'isthmus_node_failing{instance="b", name="orders", node="b2@h"}', values: "1x5" }
+    promql_expr_test:
+      - expr: count by (alertname, node) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{alertname="IsthmusNodeFailing", node="b2@h"}', value: 1 }]

@@ -30,6 +30,8 @@ describe("the metrics", () => {
       'isthmus_name_nodes{from="shop",to="billing",name="stock",state="registered"} 0',
       'isthmus_route_nodes{from="shop",to="billing",name="Billing.Api.*",kind="function",state="starting"} 1',
       'isthmus_node_calls_in_flight{cluster="billing",node="billing1@h"} 4',
+      'isthmus_node_call_failures_total{cluster="billing",node="billing1@h"} 7',
+      'isthmus_node_failing{from="shop",to="billing",name="orders",node="billing1@h"} 1',
       'isthmus_node_silent{cluster="shop",node="shop1@10.0.0.11"} 0',
       'isthmus_pool_bridges{pool="default"} 2',
       'isthmus_pool_seats{cluster="shop"} 2',

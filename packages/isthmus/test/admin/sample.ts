@@ -122,7 +122,7 @@ export const RUNNING: DaemonStatus = {
       { from: "shop", to: "billing", name: "stock", nodes: [], unknown: [], nowhereMs: 90_000 },
     ],
     targets: [
-      { ...TARGET, name: "orders", nodes: [{ ...NODE, inFlight: 2 }] },
+      { ...TARGET, name: "orders", nodes: [{ ...NODE, inFlight: 2, failures: 7, failing: true }] },
       { ...TARGET, name: "stock", nodes: [{ ...NODE, state: "missing" }] },
       {
         ...TARGET,
