@@ -23,7 +23,10 @@ function run(command, args, { lastSignal = "SIGKILL", ...options } = {}) {
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (program.output += text));
   const kill = () => child.kill(lastSignal);
   children.add(kill);
-  const exited = once(child, "exit").then(() => children.delete(kill));
+  const exited = once(child, "exit").then(() => {
+    children.delete(kill);
+    program.hasEnded = true;
+  });
   program.end = (signal = lastSignal) => child.kill(signal) && exited;
   return program;
 }
@@ -33,16 +36,24 @@ export async function until(what, isTrue) {
     if (Date.now() > end) throw new Error(`Timed out while waiting until ${what}.`);
 }
 
+const usedPorts = new Set();
+
+/** A port is free again as soon as it has been picked, so the system may offer it twice. */
 async function freePort() {
   const server = createServer().listen(0, HOST);
   await once(server, "listening");
   const { port } = server.address();
   await once(server.close(), "close");
+  if (usedPorts.has(port)) return freePort();
+  usedPorts.add(port);
   return port;
 }
 
-/** A TCP proxy that adds a round-trip time. While a connection's `until` is in the future, it holds back all its bytes. */
-async function delayed(port, rttMs) {
+/**
+ * A TCP proxy that adds a round-trip time, and carries at most `bitsPerSecond` in each direction. While a connection's
+ * `until` is in the future, it holds back all its bytes.
+ */
+async function delayed(port, rttMs, bitsPerSecond = Infinity) {
   const connections = new Set();
   const server = createServer({ noDelay: true, allowHalfOpen: true }, (near) => {
     const far = connect({ port, host: HOST, noDelay: true, allowHalfOpen: true });
@@ -53,15 +64,17 @@ async function delayed(port, rttMs) {
       [far, near],
     ]) {
       let last = Promise.resolve();
-      const later = (act) => {
-        const due = performance.now() + rttMs / 2;
+      let sentAt = 0;
+      const later = (act, bytes = 0) => {
+        sentAt = Math.max(sentAt, performance.now()) + (bytes * 8000) / bitsPerSecond;
+        const due = sentAt + rttMs / 2;
         last = last.then(async () => {
           const ms = Math.max(due, connection.until) - performance.now();
           if (ms > 0) await sleep(ms);
           act();
         });
       };
-      from.on("data", (bytes) => later(() => to.write(bytes)));
+      from.on("data", (bytes) => later(() => to.write(bytes), bytes.length));
       for (const event of ["end", "error"]) from.on(event, () => later(() => to.end()));
       from.on("close", () => connections.delete(connection));
     }
@@ -72,8 +85,8 @@ async function delayed(port, rttMs) {
 
 let scenes = 0;
 
-async function startNode(id, rttMs) {
-  const [name, port] = [`${id}${scenes}@${HOST}`, await freePort()];
+async function startNode(id, { rttMs, bitsPerSecond, size }, number = 1) {
+  const [name, port] = [`${id}${scenes}_${number}@${HOST}`, await freePort()];
   const kernel = {
     inet_dist_use_interface: "{127,0,0,1}",
     inet_dist_listen_min: port,
@@ -88,15 +101,22 @@ async function startNode(id, rttMs) {
     "pool_load",
     "console",
   ]);
-  const wire = rttMs === undefined ? undefined : await delayed(port, rttMs);
-  const cluster = (suffix) => ({
+  // Each bridge has its own wire to the node, so that it can be cut off alone.
+  const count = rttMs === undefined ? 0 : size;
+  const wires = await Promise.all(Array.from({ length: count }, () => delayed(port, rttMs, bitsPerSecond)));
+  return { id, name, port, wires, pid: beam.pid, stop: beam.stop, ask: (text) => beam.ask(`${text}.`) };
+}
+
+/** The entry of `clusters` for the bridge with this index. */
+function clusterOf(nodes, index, suffix) {
+  const ports = Object.fromEntries(nodes.map(({ name, port, wires }) => [name, wires[index]?.port ?? port]));
+  return {
     node: `bridge${suffix}@${HOST}`,
-    cookie: `cookie_${id}`,
+    cookie: `cookie_${nodes[0].id}`,
     listen: { host: HOST },
     epmd: { register: false },
-    discovery: { hosts: [name], ports: { [name]: wire?.port ?? port } },
-  });
-  return { name, wire, cluster, pid: beam.pid, stop: beam.stop, ask: (text) => beam.ask(`${text}.`) };
+    discovery: { hosts: Object.keys(ports), ports },
+  };
 }
 
 /** A real PostgreSQL server. It refuses to run as root. */
@@ -127,21 +147,28 @@ async function startPostgres() {
   return postgres;
 }
 
-/** A bridge that can be started again after it has ended. */
-async function bridgeOf(name, configuration) {
+/** A bridge that can be started again after it has ended. It first runs the code of `checkout`. */
+async function bridgeOf(name, configuration, checkout = path("")) {
   const [file, port] = [join(folder, `${name}.yaml`), await freePort()];
-  writeFileSync(file, JSON.stringify({ ...configuration, admin: { listen: { port } } }), { mode: 0o600 });
-  const isReady = () =>
-    fetch(`http://${HOST}:${port}/readyz`).then(
-      ({ ok }) => ok,
-      () => false,
-    );
   const bridge = {
-    async start() {
-      bridge.program = run(process.execPath, [path("packages/isthmus/bin/isthmus.js"), "run", file]);
-      await until(`${name} is ready`, isReady).catch((error) => {
-        throw new Error(`${error.message}\n${bridge.program.output}`);
-      });
+    isReady: () =>
+      fetch(`http://${HOST}:${port}/readyz`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    /** @param change returns the routes to use instead of the original ones */
+    launch(change = (routes) => routes) {
+      const changed = { ...configuration, routes: change(configuration.routes), admin: { listen: { port } } };
+      writeFileSync(file, JSON.stringify(changed), { mode: 0o600 });
+      const from = bridge.program === undefined ? checkout : path("");
+      bridge.program = run(process.execPath, [join(from, "packages/isthmus/bin/isthmus.js"), "run", file]);
+    },
+    async start(change) {
+      bridge.launch(change);
+      await until(`${name} is ready`, () => bridge.program.hasEnded || bridge.isReady()).catch(
+        () => undefined,
+      );
+      if (!(await bridge.isReady())) throw new Error(`${name} is not ready.\n${bridge.program.output}`);
     },
   };
   return bridge;
@@ -152,12 +179,33 @@ async function bridgeOf(name, configuration) {
  * @param rttMs the round-trip time between a bridge and each node, and on a trunk. Leave it out for direct connections.
  * @param sites whether each node has its own pool, with trunks between them
  * @param ttlSeconds makes the bridges share a lease in PostgreSQL instead of forming a pool
+ * @param servers the number of nodes in billing
+ * @param hasStandby adds a cluster that serves the same routes with `priority: 1`
+ * @param route further keys for the routes to billing
+ * @param checkout another built checkout, whose code the bridges run until they are restarted
  */
-export async function startScene({ size = 3, rttMs, sites = false, ttlSeconds }) {
+export async function startScene(options) {
+  const {
+    size = 3,
+    rttMs,
+    bitsPerSecond,
+    sites = false,
+    ttlSeconds,
+    servers = 1,
+    hasStandby,
+    route,
+    checkout,
+  } = options;
   scenes++;
-  const [shop, billing] = await Promise.all([startNode("shop", rttMs), startNode("billing", rttMs)]);
+  const network = { rttMs, bitsPerSecond, size };
+  const [shop, standby, ...billings] = await Promise.all([
+    startNode("shop", network),
+    hasStandby && startNode("standby", network),
+    ...Array.from({ length: servers }, (_, i) => startNode("billing", network, i + 1)),
+  ]);
+  const nodes = [shop, ...billings, ...(standby ? [standby] : [])];
   await shop.ask("pg:start(pg)");
-  await billing.ask("pool_load:serve(), pool_load:subscribe()");
+  for (const node of nodes.slice(1)) await node.ask("pool_load:serve(), pool_load:subscribe()");
   const postgres = ttlSeconds && (await startPostgres());
   const lease = postgres && {
     lease: "postgres",
@@ -175,13 +223,15 @@ export async function startScene({ size = 3, rttMs, sites = false, ttlSeconds })
     })),
     groups: [{ from: "shop", to: "billing", groups: ["news"], mode: "fan_out" }],
   });
-  const here = exported({ nodes: [billing.name] });
-  const [near, far, wires] = [[], [], [shop.wire, billing.wire]];
+  const here = exported({ nodes: billings.map(({ name }) => name), ...route });
+  if (standby) here.routes.push(...exported({ to: "standby", nodes: [standby.name], priority: 1 }).routes);
+  const [near, far, wires] = [[], [], nodes.flatMap((node) => node.wires)];
   for (let i = 0; i < size; i++) {
     const suffix = lease ? "" : i;
-    const clusters = { shop: shop.cluster(suffix), billing: billing.cluster(suffix) };
+    const clusters = { shop: clusterOf([shop], i, suffix), billing: clusterOf(billings, i, suffix) };
+    if (standby) clusters.standby = clusterOf([standby], i, suffix);
     if (!sites) {
-      near.push(await bridgeOf(`bridge${i}`, { ...here, clusters }));
+      near.push(await bridgeOf(`bridge${i}`, { ...here, clusters }, checkout));
       continue;
     }
     const [port, secret] = [await freePort(), "the secret of both sites"];
@@ -190,18 +240,26 @@ export async function startScene({ size = 3, rttMs, sites = false, ttlSeconds })
     const north = { site: "north", sites: { south: { secret, connect: `ws://${HOST}:${wire.port}/trunk` } } };
     const south = { site: "south", listen: { host: HOST, port }, sites: { north: { secret } } };
     near.push(
-      await bridgeOf(`north${i}`, {
-        ...exported({}),
-        trunk: north,
-        clusters: { ...clusters, billing: { site: "south" } },
-      }),
+      await bridgeOf(
+        `north${i}`,
+        {
+          ...exported({}),
+          trunk: north,
+          clusters: { ...clusters, billing: { site: "south" } },
+        },
+        checkout,
+      ),
     );
     far.push(
-      await bridgeOf(`south${i}`, {
-        ...here,
-        trunk: south,
-        clusters: { ...clusters, shop: { site: "north" } },
-      }),
+      await bridgeOf(
+        `south${i}`,
+        {
+          ...here,
+          trunk: south,
+          clusters: { ...clusters, shop: { site: "north" } },
+        },
+        checkout,
+      ),
     );
   }
   const bridges = [...near, ...far];
@@ -212,9 +270,9 @@ export async function startScene({ size = 3, rttMs, sites = false, ttlSeconds })
   await until("the group is exported", async () => (await shop.ask("length(pg:get_members(news))")) === "1");
   async function stop() {
     await Promise.all(bridges.map(({ program }) => program.end()));
-    for (const wire of wires) wire?.close();
-    for (const node of [shop, billing]) node.stop();
+    for (const wire of wires) wire.close();
+    for (const node of nodes) node.stop();
     await postgres?.stop();
   }
-  return { shop, billing, bridges, postgres, listed, stop };
+  return { shop, billing: billings[0], billings, standby, bridges, postgres, listed, stop };
 }

@@ -1,9 +1,10 @@
 // Measures what callers see while the bridges of a pool are upgraded, crash or freeze, and how much CPU time a pool needs.
 // It also measures takeovers with a lease in a real PostgreSQL. Build first. The nodes run on the `erl` in PATH.
 //
-//   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--write]
+//   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--from CHECKOUT] [--write]
 //
 // --write replaces the measured rows in docs/high-availability.md.
+// --from names a built checkout of an earlier release. The bridges run its code until they are restarted.
 // --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone hides races.
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,7 +14,12 @@ import { startScene, until } from "./pool-scene.mjs";
 import { digits, disturbance, table, writeTable } from "./table.mjs";
 
 const { values } = parseArgs({
-  options: { only: { type: "string" }, rtt: { type: "string", default: "20" }, write: { type: "boolean" } },
+  options: {
+    only: { type: "string" },
+    rtt: { type: "string", default: "20" },
+    from: { type: "string" },
+    write: { type: "boolean" },
+  },
 });
 const rttMs = Number(values.rtt);
 const count = (number) => Number(number).toLocaleString("en");
@@ -77,13 +83,97 @@ const disturb =
   };
 let outAfterMs;
 
+const evicted = ({ bridges }) =>
+  `${bridges.filter(({ program }) => program.output.includes("pool bridge evicted")).length} bridges evicted`;
+
 const evictions = (event) => async (scene) => {
   const { failed, sent } = await underLoad(scene, "name", 100, () => event(scene));
-  const evicted = scene.bridges.filter(({ program }) =>
-    program.output.includes("pool bridge evicted"),
-  ).length;
-  return `${count(failed)} of ${count(sent)} calls failed; ${evicted} bridges evicted`;
+  return `${count(failed)} of ${count(sent)} calls failed; ${evicted(scene)}`;
 };
+
+/** Replaces one bridge after another as long as the new one becomes ready. */
+async function rollOutTypo(scene) {
+  let replaced = 0;
+  const result = await calls(100, async ({ bridges }) => {
+    for (const bridge of bridges) {
+      await bridge.program.end("SIGTERM");
+      bridge.launch((routes) => routes.map((route) => ({ ...route, nodes: ["biling*"] })));
+      replaced++;
+      await until("the bridge runs", () => bridge.program.output.includes("node connected"));
+      let isReady = false;
+      for (let i = 0; i < 500 && !isReady; i++) [isReady] = await Promise.all([bridge.isReady(), sleep(10)]);
+      if (!isReady) return;
+    }
+  })(scene);
+  return `the rollout ended after ${replaced} of 3 bridges; ${result}`;
+}
+
+/** Lets nothing pass between one bridge and one node for four seconds. */
+async function cutWire(node, bridge) {
+  const at = Date.now();
+  for (const connection of node.wires[bridge].connections) connection.until = performance.now() + 4000;
+  await sleep(3400);
+  return at;
+}
+
+async function losePrimary(scene) {
+  let at;
+  const { sent, failed } = await underLoad(
+    scene,
+    "both",
+    100,
+    async () => (at = await cutWire(scene.billing, 0)),
+  );
+  const [served, lastAt] = JSON.parse(await scene.standby.ask("pool_load:served()"));
+  const late = served === 0 ? "" : `, the last one ${lastAt - at} ms after the cut`;
+  return `${served} of ${count(sent)} calls went to the standby${late}; ${failed} failed`;
+}
+
+async function loseSubscriber(scene) {
+  const { shop, billings } = scene;
+  const [, holder] = /bridge(\d+)/.exec(await shop.ask("node(hd(pg:get_members(news)))"));
+  await shop.ask("pool_load:start(broadcast, 100)");
+  await sleep(500);
+  await cutWire(billings[1], holder);
+  // Count before the wire delivers what it has held back, as if it had been cut for good.
+  const sent = await shop.ask("hd(pool_load:stop())");
+  await sleep(200);
+  const [other, cut] = await Promise.all(
+    billings.map(async (node) => JSON.parse(await node.ask(`pool_load:received(${sent})`))),
+  );
+  return `that node missed ${cut[0]} of ${sent} broadcasts and the other node ${other[0]}; ${cut[1] + other[1]} duplicated`;
+}
+
+/** One node raises at once, as when its database is gone. The others need 100 ms. */
+async function failFast(scene) {
+  for (const [i, node] of scene.billings.entries())
+    await node.ask(`persistent_term:put(work_ms, ${i === 0 ? "broken" : 100})`);
+  const { sent, failed } = await underLoad(scene, "function", 100, () => sleep(19_000));
+  return `${count(failed)} of ${count(sent)} calls failed (${Math.round((100 * failed) / sent)} %)`;
+}
+
+/** Callers start to use the new function as soon as the first bridge has it. */
+async function addFunction(scene) {
+  const add = async (bridge) => {
+    await bridge.program.end("SIGTERM");
+    await bridge.start((routes) => [...routes, { ...routes[1], function: "pool_load:added/1" }]);
+    await sleep(1000);
+  };
+  await add(scene.bridges[0]);
+  const { sent, failed } = await underLoad(scene, "added", 100, async () => {
+    for (const bridge of scene.bridges.slice(1)) await add(bridge);
+  });
+  return `${count(failed)} of ${count(sent)} calls failed`;
+}
+
+async function largeReply(scene) {
+  const call = "byte_size(gen_server:call(isthmus_pool:via_bridge(orders), {bytes, 20000000}, 20000))";
+  let outcome;
+  const others = await evictions(async () => {
+    outcome = await scene.shop.ask(`catch ${call}`);
+  })(scene);
+  return `the reply ${outcome === "20000000" ? "arrived" : "was lost"}; ${others}`;
+}
 
 /** One bridge gets far more calls than it can forward. */
 async function overload({ shop }) {
@@ -93,7 +183,7 @@ async function overload({ shop }) {
 
 /** TCP doubles its retransmission delay, so after a cut of 3 s the connections resume up to 3 s apart. */
 async function cutOff({ shop }) {
-  for (const [i, connection] of [...shop.wire.connections].entries())
+  for (const [i, connection] of shop.wires.flatMap(({ connections }) => [...connections]).entries())
     connection.until = performance.now() + 3000 + i * 1400;
   await sleep(7500);
 }
@@ -178,6 +268,25 @@ const ROWS = {
   "broadcasts-crash": ["one bridge crashes, 100 broadcasts a second", broadcasts(100, disturb("SIGKILL"))],
   overload: ["one bridge is overloaded for 4 s", evictions(overload), { rttMs: undefined }],
   cut: ["the callers are cut off from all bridges for 3 s", evictions(cutOff)],
+  typo: ["rollout of a file with a typo in `nodes`", rollOutTypo],
+  primary: ["one bridge loses the primary cluster, 100 calls a second", losePrimary, { hasStandby: true }],
+  subscriber: [
+    "the broadcasting bridge loses one node, 100 broadcasts a second",
+    loseSubscriber,
+    { servers: 2 },
+  ],
+  "fail-fast": [
+    "one of three nodes fails fast, with `least_busy`",
+    failFast,
+    { servers: 3, route: { balance: "least_busy" } },
+  ],
+  "fail-fast-eject": [
+    "the same with `eject_failing`",
+    failFast,
+    { servers: 3, route: { balance: "least_busy", eject_failing: true } },
+  ],
+  "add-function": ["a function is added to one bridge after another", addFunction],
+  "large-reply": ["a 20 MB reply at 50 Mbit/s", largeReply, { bitsPerSecond: 50e6 }],
   share: ["how 30,000 callers are spread over the bridges", share],
   cpu: ["CPU time per call, at 1,000 calls a second per bridge", bySize([1, 3], cpuPerCall), null],
   idle: ["CPU load of an idle BEAM node", bySize([3, 10], idleCost), null],
@@ -197,7 +306,7 @@ const lines = [];
 for (const id of ids) {
   const [title, measure, options] = ROWS[id];
   [slowestStopMs, outAfterMs] = [0, undefined];
-  const scene = options === null ? undefined : await startScene({ rttMs, ...options });
+  const scene = options === null ? undefined : await startScene({ rttMs, checkout: values.from, ...options });
   const results = [await measure(scene)];
   if (slowestStopMs > 0) results.push(`each bridge stopped within ${digits(slowestStopMs / 1000)} s`);
   if (outAfterMs !== undefined) results.push(`callers stopped using it after ${digits(outAfterMs / 1000)} s`);

@@ -1,15 +1,28 @@
 %% A steady load through a pool, for the tests and for bench/pool.mjs. It uses the callers' file from deploy/pool.
 -module(pool_load).
--export([serve/0, work/1, subscribe/0, received/1, forget/0, start/2, stop/0, bridges/0, spread/1, console/0]).
+-export([serve/0, work/1, added/1, served/0, subscribe/0, received/1, forget/0, start/2, stop/0, bridges/0, spread/1, console/0]).
 
 %% The server side: the name `orders' and the function work/1 both answer after 5 ms.
 serve() ->
+    persistent_term:put(served, atomics:new(2, [])),
     register(orders, spawn(fun Loop() ->
         receive {'$gen_call', From, N} -> spawn(fun() -> gen_server:reply(From, work(N)) end) end,
         Loop()
     end)).
 
-work(N) -> timer:sleep(5), N.
+work({bytes, Count}) -> binary:copy(<<0>>, Count);
+work(N) ->
+    Served = persistent_term:get(served),
+    atomics:add(Served, 1, 1),
+    atomics:put(Served, 2, os:system_time(millisecond)),
+    %% Anything but a number makes this node fail at once.
+    timer:sleep(persistent_term:get(work_ms, 5)),
+    N.
+
+added(N) -> work(N).
+
+%% Returns [Calls, the system time in ms of the last one].
+served() -> [atomics:get(persistent_term:get(served), I) || I <- [1, 2]].
 
 %% Joins the group `news' and keeps the numbers that arrive.
 subscribe() ->
@@ -73,6 +86,7 @@ run(Kind, N) ->
 
 call(both, N) -> call(element(N rem 2 + 1, {name, function}), N);
 call(name, N) -> gen_server:call(isthmus_pool:via_bridge(orders), N, 25000);
+call(added, N) -> isthmus_pool:call(?MODULE, added, [N], 25000);
 call(function, N) -> erpc:call(isthmus_pool:bridge({module, ?MODULE}), ?MODULE, work, [N], 25000).
 
 cause({erpc, Reason}) -> Reason;
