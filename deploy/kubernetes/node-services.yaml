@@ -16,3 +16,26 @@ spec:
   # lets the bridge connect while a node is still booting
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: billing }
+---
+# A pool watches these Services through the API. The other setups use DNS, and do not need the Roles.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: isthmus-discovery, namespace: shop }
+rules: [{ apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch] }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: isthmus-discovery, namespace: shop }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: isthmus-discovery }
+subjects: [{ kind: ServiceAccount, name: isthmus, namespace: bridge }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: isthmus-discovery, namespace: billing }
+rules: [{ apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch] }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: isthmus-discovery, namespace: billing }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: isthmus-discovery }
+subjects: [{ kind: ServiceAccount, name: isthmus, namespace: bridge }]

@@ -30,6 +30,12 @@ const services = [
     optional: true,
   },
   {
+    name: "helm",
+    program: "bin/helm",
+    make: "micromamba create -y -p FOLDER -c conda-forge kubernetes-helm=3".split(" "),
+    optional: true,
+  },
+  {
     name: "nomad",
     program: "bin/nomad",
     make: "micromamba create -y -p FOLDER -c conda-forge nomad=1.11".split(" "),

@@ -246,7 +246,7 @@ zone:
       project(overlay, at);
       const account = join(at, "account/secrets/kubernetes.io/serviceaccount");
       mkdirSync(account, { recursive: true });
-      const token = ["one-bridge", "pool", "form"].includes(overlay)
+      const token = ["one-bridge", "form"].includes(overlay)
         ? ""
         : await kubernetes.tokenOf(namespace, "isthmus");
       for (const [name, text] of Object.entries({ token, namespace, "ca.crt": kubernetes.ca }))
@@ -306,6 +306,13 @@ zone:
     });
 
     it("a pool: the pods share one file, become ready, and find each other", async () => {
+      // A controller would make them.
+      for (const name of ["shop", "billing"])
+        await kubernetes.request("POST", `/apis/discovery.k8s.io/v1/namespaces/${name}/endpointslices`, {
+          metadata: { name, labels: { "kubernetes.io/service-name": `${name}-nodes` } },
+          addressType: "IPv4",
+          endpoints: [{ addresses: [nodes], conditions: { ready: false } }],
+        });
       const pool = await Promise.all(pods.slice(0, 2).map((pod) => startPod("pool", pod)));
       const get = (path: string) =>
         clusters.run("curl", "-sf", `http://${pods[0]!.address}:4390${path}`).catch(String);

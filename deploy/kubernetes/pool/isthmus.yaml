@@ -7,20 +7,22 @@ clusters:
     epmd: { register: false }
     cookie: { file: shop, check_permissions: false }
     discovery:
-      strategy: dns-poll
-      config: { query: shop-nodes.shop.svc.cluster.local, node_basename: shop }
+      # The API reports a new pod at once, while a DNS cache can keep its calls failing for half a minute.
+      strategy: kubernetes
+      config: { namespace: shop, selector: kubernetes.io/service-name=shop-nodes, node_basename: shop, condition: any }
   billing:
     node: "to_shop_${HOSTNAME}@isthmus.bridge.svc"
     listen: { host: 127.0.0.1 }
     epmd: { register: false }
     cookie: { file: billing, check_permissions: false }
     discovery:
-      strategy: dns-poll
-      config: { query: billing-nodes.billing.svc.cluster.local, node_basename: billing }
+      strategy: kubernetes
+      config: { namespace: billing, selector: kubernetes.io/service-name=billing-nodes, node_basename: billing, condition: any }
 routes:
   - { from: shop, to: billing, name: Elixir.MyApp.Orders, nodes: ["billing@*"] }
 admin:
   listen: { host: 0.0.0.0 }
   accept_warnings: open_admin_port # the kubelet's probes need it, and the network policy guards the port
   hosts: [isthmus-admin.bridge.svc, isthmus-admin.bridge.svc.cluster.local]
+# for cookies and certificates; a change to this file starts a rollout
 watch_config: true

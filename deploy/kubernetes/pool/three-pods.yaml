@@ -1,14 +1,16 @@
-# An update replaces one pod at a time, and continues once callers can use the new bridge.
+# An old bridge stops only after a new one has become ready, so a bad rollout stops at its first pod.
 apiVersion: apps/v1
-kind: StatefulSet
+kind: Deployment
 metadata: { name: isthmus }
 spec:
   replicas: 3
-  updateStrategy: { type: RollingUpdate }
+  strategy: { rollingUpdate: { maxUnavailable: 0, maxSurge: 1 } }
   # gives discovery time to find every node
   minReadySeconds: 10
   template:
     spec:
+      serviceAccountName: isthmus
+      automountServiceAccountToken: true
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
