@@ -6,7 +6,7 @@ export { type CopyingStream, copiesWrites } from "./copying-stream.ts";
 export { detached, nextTurn } from "./event-loop.ts";
 export { codesOf, type ErrorFact, type ErrorFacts, type LogFacts, WIRE_ERRORS } from "./facts.ts";
 export { WIRE_LOG } from "./log-messages.ts";
-export { plainNodeName } from "./node-name.ts";
+export { plainNodeName, refusedByBeam } from "./node-name.ts";
 export { backoffDelays, type RetryDelays } from "./retry-delays.ts";
 export { isNodeJs } from "./run-time.ts";
 export { limitAdvice, warnOfLimits } from "./system-limits.ts";

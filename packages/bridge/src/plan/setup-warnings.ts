@@ -2,6 +2,7 @@
 import type { Hash } from "node:crypto";
 import type { Cookie } from "@isthmus/dist-handshake";
 import { isLoopback, type OptionPath } from "@isthmus/wire";
+import { refusedByBeam } from "@isthmus/wire/internal";
 import { isRemote, type OwnClusterOptions } from "./options.ts";
 import type { AnyCheckedOptions, Warn } from "./problems.ts";
 
@@ -17,6 +18,7 @@ export function warnAboutSetup(options: AnyCheckedOptions, warn: Warn): void {
   const own = Object.entries(options.clusters).flatMap(([id, one]) =>
     isRemote(one) ? [] : [[id, one] as const],
   );
+  checkNames(own, warn);
   checkCookies(own, warn);
   checkPorts(options, own, warn);
   checkExposure(options, own, warn);
@@ -41,6 +43,14 @@ function checkVisiblePairs({ pairs = [] }: AnyCheckedOptions, warn: Warn): void 
       break;
     }
   });
+}
+
+/** This is not an error, because Node.js and C nodes accept such a name. */
+function checkNames(own: OwnClusters, warn: Warn): void {
+  for (const [id, { node }] of own) {
+    const refused = refusedByBeam(node);
+    if (refused !== undefined) warn(["clusters", id, "node"], refused, "unusable_node_name");
+  }
 }
 
 function checkCookies(own: OwnClusters, warn: Warn): void {

@@ -11,6 +11,7 @@
 import { type AcceptDecision, simultaneousDecision } from "@isthmus/dist-handshake";
 import type { Atom } from "@isthmus/etf";
 import { type Clock, IsthmusError, type Logger, pause, type Timer } from "@isthmus/wire";
+import { refusedByBeam } from "@isthmus/wire/internal";
 
 /** The delay before we dial again after the peer has answered that its own attempt has priority. */
 const PRIORITY_RETRY_MS = 500;
@@ -117,7 +118,12 @@ export class SimultaneousConnects {
    */
   blockedBy(peer: string, cause: IsthmusError): IsthmusError {
     const { name, listens, logger } = this.#options();
-    const reason = `${name} and ${peer} are trying to connect to each other at the same time. The attempt from ${peer} has priority because that name sorts last, but it never arrives. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
+    // A BEAM gives the same answer to a name that it cannot use.
+    const refused = refusedByBeam(name);
+    const reason =
+      refused !== undefined
+        ? `${name} ${refused}`
+        : `${name} and ${peer} are trying to connect to each other at the same time. The attempt from ${peer} has priority because that name sorts last, but it never arrives. Give ${name} a name that sorts after ${peer}, or make the firewall between them reject connections instead of dropping them.`;
     if (this.#warned.size >= MAX_WARNED) this.#warned.clear();
     if (!this.#warned.has(peer)) logger.warn({ node: name, peer, reason }, "peer cannot connect back");
     this.#warned.add(peer);
