@@ -1,12 +1,14 @@
 // Pools in which one bridge is only partly healthy, or has another configuration than the others.
 import { execFileSync } from "node:child_process";
-import type { Bridge, BridgeOptions } from "@isthmus/bridge";
+import { type Bridge, type BridgeOptions, checkOptions } from "@isthmus/bridge";
+import { startNode } from "@isthmus/core";
+import { staticResolver } from "@isthmus/epmd-client";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
 import { Clusters, SOON } from "../groups/clusters.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
-import { eventually, exported, formed, path, poolNode, recorder, stop } from "./scene.ts";
+import { eventually, exported, formed, path, poolNode, recorder, stop, undisturbed } from "./scene.ts";
 
 const OPTIONS = exported(["billing*"]);
 const ORDERS = { from: "shop", to: "billing", name: "orders", nodes: ["billing*"] };
@@ -236,3 +238,45 @@ it.each(["isthmus_pool", "'Elixir.Isthmus.Pool'"])(
     ).toBe("{3,4}");
   },
 );
+
+it("moves from one bridge to a pool without a failed call or a duplicated broadcast", async () => {
+  const [shop, fixed, publisher, billing] = await Promise.all([
+    ...[1, 2, 3].map(() => poolNode(clusters, "shop")),
+    server(),
+  ]);
+  await publisher!.eval("element(1, pg:start(pg))");
+  const { pool, ...alone } = OPTIONS;
+  const single = await clusters.bridge(["shop", "billing"], alone, { name: "single" });
+  await fixed!.eval("pool_load:start({through, 'single@127.0.0.1'}, 100)");
+  await single.reload({ ...alone, pool });
+  await formed([single, await bridge("a", OPTIONS), await bridge("b", OPTIONS)]);
+  await eventually(publisher!, "length(pg:get_members(news))", 1);
+  await eventually(shop!, "pool_load:bridges()", 3);
+  await undisturbed(shop!, publisher!, billing!, async () => {
+    expect(await fixed!.eval("pool_load:stop()")).toMatch(/^\[\d+,0,0,\[\]\]$/);
+    await stop(single);
+  });
+});
+
+it("warns of a node name that a BEAM refuses, and gives that as the reason when it does", async () => {
+  const shop = await poolNode(clusters, "shop");
+  const cluster = (node: string) => ({ node, cookie: `a long cookie for ${node}` });
+  const problems = checkOptions({
+    clusters: { shop: cluster("to_ip-10.ec2@h.x"), billing: cluster("to_shop-1@h.x") },
+    routes: [],
+  });
+  expect(problems).toMatchObject([{ path: ["clusters", "shop", "node"], name: "unusable_node_name" }]);
+  const port = Number(await shop.eval('{ok, Names} = net_adm:names("127.0.0.1"), element(2, hd(Names))'));
+  await using node = await startNode({
+    ...{
+      name: "to_ip-10.ec2@127.0.0.1",
+      cookie: "cookie_of_shop",
+      listen: false,
+      epmd: false,
+      setupTimeoutMs: 2000,
+    },
+    ...{ resolver: staticResolver({ [shop.node]: { port } }), logger: recorder().logger },
+  });
+  await expect(node.connect(shop.node)).rejects.toThrow('has "." before the @');
+  await shop.stop();
+});

@@ -86,6 +86,7 @@ run(Kind, N) ->
 
 call(both, N) -> call(element(N rem 2 + 1, {name, function}), N);
 call(name, N) -> gen_server:call(isthmus_pool:via_bridge(orders), N, 25000);
+call({through, Bridge}, N) -> gen_server:call({orders, Bridge}, N, 25000);
 call(added, N) -> isthmus_pool:call(?MODULE, added, [N], 25000);
 call(function, N) -> erpc:call(isthmus_pool:bridge({module, ?MODULE}), ?MODULE, work, [N], 25000).
 

@@ -130,6 +130,8 @@ export class ClusterList {
     // What we cannot do at all matters only for becoming ready.
     const isNew = this.#context.isNew();
     this.#compared = this.#publisher.offers.filter(({ cost }) => (cost === undefined ? isNew : cost > 0));
+    for (const node of this.#listed())
+      if (!this.#compared.every((offer) => node.standing.knows(offer))) node.compare();
     for (const one of seats) one.update(false);
   }
 

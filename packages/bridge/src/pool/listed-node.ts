@@ -63,6 +63,10 @@ export class ListedNode {
   readonly #context: ListedNodeContext;
   #hasScope = false;
   #isAsking = false;
+  #mustCompare = false;
+  #chunksRead = 0;
+  /** For how many rounds we have waited for an answer without receiving a byte. */
+  #deafRounds = 0;
   #isClosed = false;
   #hasNodeInfo = true;
   /** The list of bridges that was last read, stored as a string so that changes are easy to detect. */
@@ -106,19 +110,38 @@ export class ListedNode {
 
   round(): void {
     if (this.kind === "other" || !this.isOpen) return;
-    // Send the heartbeat even if the previous round has no answer yet. The answer may be late only because backpressure
-    // has paused the connection.
-    this.#context.process.send({ name: HEARTBEAT, node: this.name }, OK);
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    (this.#hasScope ? this.#inspect() : this.#startScope())
-      // The node is shutting down or gave an invalid answer. It is asked again in the next round.
-      .catch(() => undefined)
-      .finally(() => (this.#isAsking = false));
+    // Send the heartbeat even if the previous round has no answer yet, because backpressure may have paused the
+    // connection. But if nothing arrives although we read, the link may work in one direction only. We then stop, so that
+    // another bridge evicts us.
+    const { chunksRead, isReading } = this.#connection;
+    this.#deafRounds =
+      this.#isAsking && isReading && chunksRead === this.#chunksRead ? this.#deafRounds + 1 : 0;
+    this.#chunksRead = chunksRead;
+    if (this.#deafRounds < STILL_ROUNDS) this.#context.process.send({ name: HEARTBEAT, node: this.name }, OK);
+    this.#ask(true);
+  }
+
+  /** Compares our changed offers without waiting for the next round, because callers are using the worse bridge until then. */
+  compare(): void {
+    this.#mustCompare = this.#hasScope && this.isOpen;
+    if (this.#mustCompare) this.#ask(false);
   }
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  #ask(isRound: boolean): void {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    this.#mustCompare = false;
+    (this.#hasScope ? this.#inspect(isRound) : this.#startScope())
+      // The node is shutting down or gave an invalid answer. It is asked again in the next round.
+      .catch(() => undefined)
+      .finally(() => {
+        this.#isAsking = false;
+        if (this.#mustCompare) this.compare();
+      });
   }
 
   async #startScope(): Promise<void> {
@@ -137,10 +160,10 @@ export class ListedNode {
     onScope(this.name);
   }
 
-  async #inspect(): Promise<void> {
+  async #inspect(isRound: boolean): Promise<void> {
     const { clock, pool } = this.#context;
     const askedAt = clock.now();
-    const watched = this.#watched();
+    const watched = isRound ? this.#watched() : [];
     const [members, ...counts] = await Promise.all([
       membersOf(this, poolGroup(pool)),
       ...watched.map((bridge) => this.#packetsFrom(bridge)),
@@ -150,7 +173,7 @@ export class ListedNode {
     const took = clock.now() - askedAt;
     if (took > 2 * ROUND_MS) this.#graceUntil = Math.max(this.#graceUntil, clock.now() + took);
     await this.#read(members);
-    await this.#judge(watched, counts);
+    if (isRound) await this.#judge(watched, counts);
     const revision = this.isCrowded ? Infinity : (this.own?.revision ?? 0);
     if (await this.standing.compare(this.#context.compared(), revision, this.bridges))
       this.#context.onChange();

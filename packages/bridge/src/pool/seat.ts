@@ -107,16 +107,23 @@ export class Seat {
   }
 
   #watch(): void {
-    const { name, process, clock } = this.#context;
     this.#state = "watching";
     if (!this.#isOpen) return;
     this.#startSleeper().catch(() => undefined);
+    this.#monitor(() => {
+      this.#state = "free";
+      this.update();
+    });
+  }
+
+  /** Notes who hands the seat over next. */
+  #monitor(onFree?: () => void): void {
+    const { name, process, clock } = this.#context;
     const onDown = ({ reason }: { readonly reason: Term }): void => {
       const [tag, pid] = reason instanceof Tuple ? reason.elements : [];
       if (tag === HANDOVER && pid instanceof Pid)
         this.#predecessor = { pid, until: clock.now() + PREDECESSOR_MS };
-      this.#state = "free";
-      this.update();
+      onFree?.();
     };
     process.monitor({ name, node: this.#node.name }, { onDown });
   }
@@ -171,6 +178,8 @@ export class Seat {
       if (sleeper === undefined || !this.#isOpen) return;
       process.exitOther(sleeper, tuple(HANDOVER, scope.process.pid));
       await this.#successor(sleeper).catch(() => undefined);
+      // The next holder may hand the seat back before we are done.
+      if (this.#isOpen) this.#monitor();
       // Give the next holder time to replace our members. Many short timers are used instead of one long timer, so
       // that time during which our event loop is blocked does not count.
       for (let waited = 0; waited < SWAP_MS; waited += CHECK_MS) await pause(clock, CHECK_MS);
