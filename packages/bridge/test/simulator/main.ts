@@ -7,6 +7,7 @@ import { THRESHOLDS } from "../../src/router/flow/thresholds.ts";
 import { check } from "./checker.ts";
 import { measureGrowth, worldOf } from "./growth.ts";
 import { History, type Violation } from "./history.ts";
+import { PartialWorld } from "./partial-world.ts";
 import { PoolWorld } from "./pool-world.ts";
 import { random, seedRandom } from "./random.ts";
 import { demandIdle } from "./recovery.ts";
@@ -22,6 +23,7 @@ const { values, positionals } = parseArgs({
     trace: { type: "boolean" },
     digest: { type: "boolean" },
     pool: { type: "boolean" },
+    partial: { type: "boolean" },
     growth: { type: "string" },
     hours: { type: "string" },
   },
@@ -47,7 +49,7 @@ Object.assign(THRESHOLDS, {
 });
 Object.assign(THRESHOLDS, { chunkBytes: 1000, nodeReadBytes: 1000, siteReadBytes: 1000 });
 
-let world: World;
+let world: World | PartialWorld;
 const crashed = (error: Error) => world.history.violate("no crash", error.stack);
 process.on("uncaughtException", crashed).on("unhandledRejection", crashed);
 // Without this, a reader that has gone away would be reported as a crash, again and again.
@@ -64,15 +66,28 @@ function report(seed: number, { rule, text, about, step }: Violation): void {
   for (const line of lines) print(`  ${line.at.toFixed(1).padStart(7)} ms  ${line.text()}`);
 }
 
+/** @returns the violations that the checker finds afterwards */
+async function runWorkload(): Promise<Violation[]> {
+  const own = values.growth ? worldOf(values.growth) : values.pool ? new PoolWorld() : new World();
+  world = own;
+  if (values.growth) print(`The heap grew by ${await measureGrowth(own, Number(values.hours))} bytes.`);
+  else await own.run().catch(crashed);
+  const judged = own.history.violations.some(({ rule }) => rule === "no crash") ? [] : check(own);
+  if (judged.length + own.history.violations.length === 0) await demandIdle(own, random.pick(CLUSTERS));
+  return judged;
+}
+
+async function runPartial(): Promise<Violation[]> {
+  world = new PartialWorld();
+  await world.run().catch(crashed);
+  return [];
+}
+
 const seedsByRule = new Map<string, number[]>();
 let [failed, signals] = [0, 0];
 for (const seed of seeds) {
   seedRandom(seed);
-  world = values.growth ? worldOf(values.growth) : values.pool ? new PoolWorld() : new World();
-  if (values.growth) print(`The heap grew by ${await measureGrowth(world, Number(values.hours))} bytes.`);
-  else await world.run().catch(crashed);
-  const judged = world.history.violations.some(({ rule }) => rule === "no crash") ? [] : check(world);
-  if (judged.length + world.history.violations.length === 0) await demandIdle(world, random.pick(CLUSTERS));
+  const judged = values.partial ? await runPartial() : await runWorkload();
   await world.stop().catch(crashed);
   const violations = [...world.history.violations, ...judged];
   for (const rule of new Set(violations.map((one) => one.rule))) {

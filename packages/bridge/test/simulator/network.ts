@@ -37,6 +37,8 @@ export class Socket extends Duplex {
   other: Socket;
   /** Nothing is delivered to the other end before this time. */
   stalledUntil = 0;
+  /** A further delay of each delivery, as on a slow link. */
+  slowMs = 0;
   readonly #latency = random.pick([0.1, 0.1, 1, 6]);
   #inFlight: Buffer[] = [];
   #bytes = 0;
@@ -95,7 +97,7 @@ export class Socket extends Duplex {
   #schedule(): void {
     if (this.#isScheduled || this.other === undefined || (this.#bytes === 0 && !this.#hasEnded)) return;
     this.#isScheduled = true;
-    after(delay(this.#latency), () => this.#deliver());
+    after(this.slowMs + delay(this.#latency), () => this.#deliver());
   }
 
   #deliver(): void {

@@ -60,6 +60,11 @@ it.concurrent.each(["routes", "mirrors", "visible", "sites", "pool"])(
   },
 );
 
+it("a partly healthy pool serves what any of its bridges can", { timeout: 7_200_000 }, async () => {
+  const output = await simulate(firstSeed, firstSeed - 1 + Math.max(15, histories / 80), "--partial");
+  expect(/^\d+ histories, [1-9]\d* signals, 0 with a violation\n$/.test(output), output).toBe(true);
+});
+
 it("a seed gives the same history alone as after others", async () => {
   const digests = (output: string) =>
     output.split("\n").filter((line) => /^(1[0-9]|20) [0-9a-f]{64}$/.test(line));
