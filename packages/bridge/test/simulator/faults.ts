@@ -11,7 +11,7 @@ type Fault = (world: World) => void;
 
 const anyNode = ({ beams }: World) => random.pick([...beams.values()].filter(({ isAlive }) => isAlive));
 
-/** One of a node's connections. In a pool it is all of them, because the bridges do not route around a partial failure. */
+/** One of a node's connections. In a pool it is all of them, because partial-world.ts covers the failure of single links. */
 function someConnections({ topology }: World, node) {
   const open = [...(node?.connections.values() ?? [])].filter(({ socket }) => socket);
   return topology.size > 1 || open.length === 0 ? open : [random.pick(open)];

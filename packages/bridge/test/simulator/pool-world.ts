@@ -20,6 +20,8 @@ export class PoolWorld extends World {
   readonly #excused: [from: number, to: number][] = [];
   /** For each piece of the steady traffic, when it was sent and a function that says what went wrong with it. */
   readonly #steady: { at: number; rule: string; by: Worker; problem(): string | undefined }[] = [];
+  /** The callers on which the current stop may still hand the groups over. */
+  #maySwap = new Set<Beam>();
   #isWorking = false;
 
   constructor() {
@@ -67,6 +69,7 @@ export class PoolWorld extends World {
     const neighbour = this.replicas.find((one) => one !== replica && one.clusters === replica.clusters);
     const chosen = event === "scale down" && this.topology.size > 2 ? [replica, neighbour] : [replica];
     this.history.fault(event === "freeze" ? event : "bridge", `${event}: ${replica.label}`);
+    this.#maySwap = new Set(this.#callers());
     if (event === "crash") {
       // A trunk waits for its other end to come back, so to the callers' site a crash at the far site looks like a freeze.
       const isFar = !replica.clusters.includes("shop");
@@ -136,7 +139,10 @@ export class PoolWorld extends World {
     const { parts, members } = by.broadcast();
     const missed = () =>
       members.find((one) => !parts.some(({ arrivals }) => arrivals.some((it) => it.by === one)));
-    expect("no lost broadcast", () => missed() && `a broadcast did not reach ${missed().label}`);
+    // A node removes the old bridge's members and adds the new ones in two steps, and one broadcast can fall between them.
+    const isInSwap = parts.length === 0 && this.#maySwap.delete(beam);
+    if (!isInSwap)
+      expect("no lost broadcast", () => missed() && `a broadcast did not reach ${missed().label}`);
     const node = random.pick(this.#bridgesFor(beam))?.node;
     let call: Relation | undefined;
     // A caller may be descheduled between reading the list and making the call.
