@@ -28,6 +28,7 @@ export async function checkConnections(config: BridgeConfig): Promise<{ text: st
       asked.flatMap((one) => nodeLines(one, config)),
       "none is known",
     ),
+    pool: undiscoveredCallers(config, clusters),
     routes: orElse(
       needs.map((need) => needLine(need, asked, config)),
       "none",
@@ -57,6 +58,18 @@ function nodeLines({ cluster, node, names, warning }: Asked, config: BridgeConfi
     { text: `${cluster}: ${node}: connected` },
     ...(warning ? [{ text: `  warning: ${warning}` }] : []),
   ];
+}
+
+/** A node learns of a pool's bridges only when they connect to it, so it cannot call unless discovery finds it. */
+function undiscoveredCallers({ pool, routes }: BridgeConfig, reports: readonly ClusterReport[]): Line[] {
+  const calling = reports.filter(({ id }) => pool !== undefined && routes.some(({ from }) => from === id));
+  return calling.flatMap(({ id, nodes, asked }) =>
+    [...new Set(asked.flatMap(({ peers = [] }) => peers))]
+      .filter((peer) => !nodes.includes(peer))
+      .map((peer) => ({
+        text: `warning: ${peer} cannot call through the pool, because the discovery of ${id} does not find it`,
+      })),
+  );
 }
 
 /** Explains why the check could not connect to a node. */

@@ -105,6 +105,13 @@ it("only warns about a rule's condition that matches no node", async () => {
   expect(status).toBe(0);
 });
 
+it("warns about a node that cannot call through a pool, because discovery does not find it", async () => {
+  const { stdout } = await check(
+    `pool: {}\n${CLUSTERS.replace(`, ${TWO}`, "")}routes: [{ from: billing, to: shop, name: orders, nodes: "shop*" }]\n`,
+  );
+  expect(stdout).toContain(`warning: ${TWO} cannot call through the pool`);
+});
+
 it("tries the lease service without taking the lease", async () => {
   const consul = await startConsul();
   onTestFinished(() => consul.stop());

@@ -8,6 +8,8 @@ const root = new URL("../../../../", import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, root), "utf8");
 const files = execFileSync("git", ["ls-files", "*.md", "*.yaml"], { cwd: root, encoding: "utf8" })
   .split("\n")
+  // The chart's templates are not YAML until Helm has filled them in.
+  .filter((path) => !path.startsWith("deploy/helm/templates/"))
   .filter((path) => /^(README|docs|deploy|examples|packages\/[^/]+\/(README|docs))/.test(path));
 
 const env = {
