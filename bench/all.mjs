@@ -1,4 +1,4 @@
-// Measures all or some of the tables in docs/performance.md and writes them into that page.
+// Measures all or some of the tables in docs/performance.md and bench/results.md, and writes them into those pages.
 // An HTML comment above each table names the program that measures it.
 //
 //   node bench/all.mjs [bridge codec ...] [--rounds 3] [--ms 600]
@@ -9,25 +9,27 @@ import { fileURLToPath } from "node:url";
 import { writeTable } from "./table.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const page = `${root}docs/performance.md`;
+const results = `${root}bench/results.md`;
 const given = process.argv.slice(2);
 const at = given.findIndex((one) => one.startsWith("--"));
 const [names, options] = at < 0 ? [given, []] : [given.slice(0, at), given.slice(at)];
 
-const parts = Array.from(
-  readFileSync(page, "utf8").matchAll(/<!-- node bench\/(\w+)\.mjs(.*?) -->/g),
-  ([marker, name, own]) => ({ marker, name, own: own.split(" ").filter(Boolean) }),
+const parts = [`${root}docs/performance.md`, results].flatMap((page) =>
+  Array.from(
+    readFileSync(page, "utf8").matchAll(/<!-- node bench\/(\w+)\.mjs(.*?) -->/g),
+    ([marker, name, own]) => ({ page, marker, name, own: own.split(" ").filter(Boolean) }),
+  ),
 );
 const unknown = names.filter((wanted) => !parts.some(({ name }) => name === wanted));
 if (unknown.length > 0) {
   console.error(
-    `docs/performance.md has no table named ${unknown.join(", ")}. Choose from ${parts.map(({ name }) => name).join(", ")}.`,
+    `There is no table named ${unknown.join(", ")}. Choose from ${parts.map(({ name }) => name).join(", ")}.`,
   );
   process.exit(1);
 }
 
 const started = Date.now();
-for (const { marker, name, own } of parts) {
+for (const { page, marker, name, own } of parts) {
   if (names.length > 0 && !names.includes(name)) continue;
   console.error(`${Math.round((Date.now() - started) / 1000)} s: ${name}`);
   const table = run(process.execPath, `bench/${name}.mjs`, "--ms", "600", ...own, ...options);
@@ -39,7 +41,7 @@ for (const { marker, name, own } of parts) {
 }
 const otp = run("erl", "-noshell", "-eval", "io:put_chars(erlang:system_info(otp_release)), halt().");
 const cores = `${cpus().length} cores (${cpus()[0].model.trim()})`;
-writeTable(page, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
+writeTable(results, "<!-- machine -->", `${cores}, Node.js ${process.versions.node}, Erlang/OTP ${otp}.`);
 console.error(`${Math.round((Date.now() - started) / 1000)} s: done`);
 
 /** Runs a program and returns its output, or undefined if it fails. */

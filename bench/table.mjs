@@ -24,8 +24,13 @@ export function table(head, rows) {
   return [line(head), line(widths.map((width) => "-".repeat(width))), ...rows.map(line)].join("\n");
 }
 
-/** Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. */
-export function writeTable(page, marker, text) {
+/**
+ * Replaces the text between the HTML comment `marker` and the next `<!-- end -->`. The line from {@link method} is printed
+ * instead of written, because it is meant for whoever runs the benchmark.
+ */
+export function writeTable(page, marker, output) {
+  const [text, remark] = output.split(/\n\n(?=Measured )/);
+  if (remark !== undefined) console.error(remark);
   const [before, after] = readFileSync(page, "utf8").split(marker);
   writeFileSync(page, `${before}${marker}\n\n${text}\n\n${after.slice(after.indexOf("<!-- end -->"))}`);
 }
