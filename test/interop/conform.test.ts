@@ -1,4 +1,4 @@
-// The table of docs/nodes.md is what the conformance kit finds. ISTHMUS_WRITE_TABLE=1 writes it.
+// The table in docs/conform.md of the isthmus package is what the conformance kit finds. ISTHMUS_WRITE_TABLE=1 writes it.
 import { readFileSync, writeFileSync } from "node:fs";
 import { type NodeEvent, startNode } from "@isthmus/core";
 import { Cookie } from "@isthmus/dist-handshake";
@@ -15,7 +15,7 @@ import { until } from "../support/until.ts";
 import { serveEcho } from "./echo-node.ts";
 import { type StartForeignNode, startCNode, startJavaNode } from "./foreign-node.ts";
 
-const PAGE = new URL("../../docs/nodes.md", import.meta.url);
+const PAGE = new URL("../../packages/isthmus/docs/conform.md", import.meta.url);
 const TABLE = /^\| cases .*\n(\|.*\n)+/m;
 const WRITES = process.env["ISTHMUS_WRITE_TABLE"] === "1";
 const COOKIE = "biscuit";

@@ -36,14 +36,6 @@ const example = async () => ({ "isthmus.yaml": `${root}examples/groups/isthmus.y
 
 const SCENES: Readonly<Record<string, Scene>> = {
   "docs/node.md": { printed: ['{hello, <<"all">>}'] },
-  "docs/discovery.md": {
-    before: `import { startNode as startOther } from "@isthmus/core";
-const ours = await startOther({ name: "ours@127.0.0.1", cookie: "biscuit", listen: false });
-`,
-    // modules for `custom`, which run in packages/strategies/test
-    instead: async () => ({ "45892": String(await freePort()), "export default": "const module =" }),
-    printed: ["self: 'js@127.0.0.1'"],
-  },
   "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
   "packages/isthmus/README.md": { instead: example },
   "docs/high-availability.md": {
@@ -72,7 +64,7 @@ const start = () => console.log("started");`,
 
 /** Pages whose programs have tests of their own, and parts of programs: what a function takes, for instance. */
 const ELSEWHERE =
-  /^README|^docs\/(install|runtimes)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
+  /^README|^docs\/(discovery|install|runtimes)|^packages\/(client\/|(bridge|core|dist-handshake|epmd-client|strategies)\/README)/;
 
 let nodes: ElixirNodes;
 let consul: Consul;
