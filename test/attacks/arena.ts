@@ -151,7 +151,10 @@ export async function startArena(options: ArenaOptions = {}): Promise<Arena> {
       state.replace("{status,running}", "{status,waiting}"),
     );
     let peers = 0;
-    const refused = (): number => bridges.reduce((sum, bridge) => sum + bridge.status().denied, 0);
+    const refused = (): number =>
+      bridges
+        .map((bridge) => bridge.status())
+        .reduce((sum, { denied, dropped = 0 }) => sum + denied + dropped, 0);
     return {
       ...{ attacker, target, bridge: bridges[0]!, warnings, refused },
       async raw(more = {}) {

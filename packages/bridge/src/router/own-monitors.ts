@@ -4,7 +4,7 @@ import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
 import { referenceIn } from "./required.ts";
 
-/** The third word in the reference of a spawn request. No other reference of our nodes uses this value. */
+/** The third word in the reference of a monitor. No other reference of our nodes uses this value. */
 const SPAWN_WORD = 0x7370776e;
 const WORD_0 = 2 ** 18;
 const MONITOR = new TermBody().of([atom("monitor")]);
@@ -42,12 +42,8 @@ export class OwnMonitors {
 
   /** Starts a process on the node. */
   spawn(request: OwnSpawn, onEnd: OnEnd): void {
-    const { localName, localCreation, signals } = this.#connection;
-    const node = atom(localName);
-    const words = [++this.#lastNumber % WORD_0, Math.floor(this.#lastNumber / WORD_0), SPAWN_WORD];
-    const ref = new Reference(node, localCreation, words);
-    const from = new Pid(node, 0, 0, localCreation);
-    signals.spawnRequest(
+    const { from, ref } = this.#add(onEnd);
+    this.#connection.signals.spawnRequest(
       ref,
       from,
       request.groupLeader ?? from,
@@ -56,7 +52,12 @@ export class OwnMonitors {
       request.args(ref),
       request.token,
     );
-    this.#pending.set(referenceNumbers(ref), onEnd);
+  }
+
+  /** Waits for the end of a process that is already running. */
+  monitor(pid: Pid, onEnd: OnEnd): void {
+    const { from, ref } = this.#add(onEnd);
+    this.#connection.signals.monitor(from, pid, ref);
   }
 
   /** Handles a spawn reply or a DOWN. @returns whether it belongs to one of these processes */
@@ -75,5 +76,14 @@ export class OwnMonitors {
   lost(): void {
     for (const onEnd of this.#pending.values()) onEnd(undefined);
     this.#pending.clear();
+  }
+
+  #add(onEnd: OnEnd): { from: Pid; ref: Reference } {
+    const { localName, localCreation } = this.#connection;
+    const node = atom(localName);
+    const words = [++this.#lastNumber % WORD_0, Math.floor(this.#lastNumber / WORD_0), SPAWN_WORD];
+    const ref = new Reference(node, localCreation, words);
+    this.#pending.set(referenceNumbers(ref), onEnd);
+    return { from: new Pid(node, 0, 0, localCreation), ref };
   }
 }

@@ -117,13 +117,14 @@ describe("a function that a rule allows", () => {
       await two.clusters.raw("billing", "raw2"),
     ];
     const link = atom("link");
-    for (const options of [tuple(atom("new")), [link, atom("new"), tuple(atom("priority"), atom("max"))]]) {
-      ask(caller, options);
+    const all = [tuple(atom("new")), [link, atom("new"), tuple(atom("priority"), atom("max"))]];
+    for (const [i, options] of all.entries()) {
+      ask(caller, options, i);
       expect((await request(callee))[5]).toEqual(Array.isArray(options) ? [link] : []);
     }
   });
 
-  it("counts against the caller's node once per reference, until it is answered", async () => {
+  it("counts against the caller's node until it has failed, and is refused if its reference is in use", async () => {
     await using two = await startTwoClusters({
       limits: { maxRelations: 40 },
       policy: [allowed("raw2@billing")],
@@ -133,10 +134,12 @@ describe("a function that a rule allows", () => {
     const callee = await two.clusters.raw("billing", "raw2");
     for (let n = 1; n <= 8; n++) {
       const peer = await two.clusters.raw("shop", `evil${n}`);
-      for (let i = 0; i < 9; i++) ask(peer, []);
+      for (let i = 0; i < 9; i++) ask(peer, [], i);
+      ask(peer, [], 0);
+      expect((await peer.next()).control.elements[4]).toBe(atom("noproc"));
       for (let i = 0; i < 9; i++) {
         const [, ref, to] = await request(callee);
-        callee.send(tuple(SPAWN_REPLY, ref!, to!, 0, callee.pid(9)));
+        callee.send(tuple(SPAWN_REPLY, ref!, to!, 0, atom("badopt")));
       }
       await peer.next();
       peer.close();

@@ -30,7 +30,7 @@ export class RelationLimit implements Limit {
     return Math.max(this.total / this.#max, most / this.#share);
   }
 
-  /** Counts a link, monitor or request of a process on `source`. Pass -1 when it ends. */
+  /** Counts a link, monitor, request or running function of a process on `source`. Pass -1 when it ends. */
   count(source: Connection, change: 1 | -1): void {
     this.total += change;
     stateOf(source).counted += change;
@@ -46,7 +46,7 @@ export class RelationLimit implements Limit {
     const { id } = this.#cluster;
     throw bridgeError(
       "RELATION_LIMIT",
-      `${source.peer.text} of ${id} already has ${used} links and monitors to other clusters. Look for a process that keeps adding links or monitors without removing them, or raise max_relations.`,
+      `${source.peer.text} of ${id} already has ${used} links, monitors and running functions in other clusters. Look for a process that keeps adding them, or raise max_relations.`,
       { context: { cluster: id, node: source.peer.text, limit } },
     );
   }

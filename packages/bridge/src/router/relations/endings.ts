@@ -29,6 +29,7 @@ export function breakRelation(
     context.traffic.ended(relation.ref!);
   }
   demonitor(context, relation);
+  relation.abandon();
   const [near, far] = relation.ends();
   // If the monitor is for a name, we do not know the pid. The DOWN then waits for all earlier signals from that node.
   const hop = hopBetween(far, near, far.own instanceof Pid ? far.own : undefined);

@@ -15,6 +15,7 @@ import type { Reason } from "../reasons.ts";
 import { stateOf } from "../state-of.ts";
 import type { Destination } from "../targets/destination.ts";
 import { linkKey } from "./relation-table.ts";
+import { countUntilEnd } from "./running-functions.ts";
 
 export type State =
   /** It is not recorded anywhere yet. */
@@ -127,6 +128,8 @@ export class Relation implements NearSide, FarSide {
   /** Its keys in the tables of `source` and `target`. A one-way link has a second key at `target`, for its monitor. */
   readonly key: string;
   #keyThere: string | undefined;
+  /** Whether this is the monitor that waits for the result of a function. */
+  #awaitsFunction = false;
   #onEnded: (() => void)[] | undefined;
 
   constructor(kind: Kind, { direction, source, watcher, address, ref }: NearSide) {
@@ -161,6 +164,7 @@ export class Relation implements NearSide, FarSide {
 
   /** Records the relation on both connections. */
   establish(event: "forward" | "spawn", { target, watcherThere, to, refThere }: FarSide): void {
+    this.#awaitsFunction = event === "spawn" && this.isMonitor;
     this.target = target;
     this.watcherThere = watcherThere;
     this.to = to;
@@ -191,8 +195,14 @@ export class Relation implements NearSide, FarSide {
     if (isInForce(before) !== isInForce(after)) this.#setInForce(isInForce(after));
     if (this.address instanceof Atom && isAboutToFire(before) !== isAboutToFire(after))
       this.direction.from.firingNames += isAboutToFire(after) ? 1 : -1;
+    if (event === "remove") this.abandon();
     if (after === "ended") this.#forget();
     return true;
+  }
+
+  /** Called when the relation ends although the other process may be alive. */
+  abandon(): void {
+    if (this.#awaitsFunction) countUntilEnd(this, this.target, this.to as Pid);
   }
 
   /** Resolves when its DOWN has been written. Undefined unless a DOWN is on its way. */

@@ -24,6 +24,7 @@ import {
   type PendingSpawn,
   Relation,
 } from "../relations/relation.ts";
+import { countUntilEnd } from "../relations/running-functions.ts";
 import { referenceIn, required } from "../required.ts";
 import { stateOf } from "../state-of.ts";
 import { peekCall } from "./peek-call.ts";
@@ -169,6 +170,8 @@ export class ForwardedRpc {
         request,
         started instanceof Atom ? outcomeOf(started) : isMonitored ? "noconnection" : "unanswered",
       );
+    if (belongsTo<Pid>(source, started) && (!isMonitored || requester.closeReason !== undefined))
+      countUntilEnd(request, source, started);
     if (requester.closeReason !== undefined) {
       // The caller's node has disconnected. Remove the monitor and break the link of the new process, as a disconnect
       // just after the reply would have done.
@@ -259,6 +262,12 @@ export class ForwardedRpc {
     const module = mirrored?.names?.of(signal.module!) ?? signal.module!;
     for (const name of [module, signal.function!]) budget.charge(direction.from, source.peer, name);
     const [watcherThere, refThere] = [translator.pid(watcher), translator.reference(ref)];
+    const key = referenceNumbers(refThere);
+    // Only one of the two replies could be matched, so the other function would escape `max_relations`.
+    if (spawns.has(key)) {
+      this.#parts.failed.deny(delivery, "the request has the reference of another request");
+      return;
+    }
     const { bytes, optionsStart, optionsEnd, atomRefs } = signal;
     optionsReader.reset(bytes, optionsStart, optionsEnd, atomRefs);
     const read = optionsReader.term();
@@ -273,9 +282,6 @@ export class ForwardedRpc {
     const token = context.calls.token(delivery, target);
     target.signals.spawnRequest(refThere, watcherThere, leader, called, options, body, token);
     const relations = (hasOption(asked, LINK) ? LINKED : 0) | (hasOption(asked, MONITOR) ? MONITORED : 0);
-    const key = referenceNumbers(refThere);
-    const before = spawns.get(key);
-    if (before !== undefined) this.#forget(before);
     spawns.set(key, { direction, source, watcher, ref, watcherThere, refThere, relations });
     direction.from.limits.relations.count(source, 1);
   }
@@ -298,9 +304,12 @@ export class ForwardedRpc {
       return;
     }
     const refThere = belongsTo(source, ref) ? direction.translator.reference(ref) : undefined;
+    const { relations } = direction.from.limits;
+    relations.count(source, 1);
     ownMonitors.spawn(
       { ...EVALUATE, args: () => withRexRequest(body), groupLeader: leader, token },
       (end) => {
+        relations.count(source, -1);
         // A spawn reply means that the node's process table is full.
         if (end?.kind === SIGNAL.SPAWN_REPLY && refThere)
           monitors.failAnswered(target, refThere, SYSTEM_LIMIT);

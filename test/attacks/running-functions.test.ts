@@ -1,0 +1,33 @@
+// Each function is a process in the other cluster, so it counts against `max_relations` for as long as it runs.
+import { expect, it } from "vitest";
+import { BRIDGE, eachArena, oldAndNew } from "./arena.ts";
+
+const options = { functions: ["isthmus_exported:*"], bridge: { limits: { maxRelations: 40 } } };
+const WAITING =
+  "[One || One <- processes(), process_info(One, current_function) =:= {current_function, {isthmus_exported, wait, 0}}]";
+
+const { "OTP 25": old, "OTP 29, two sites": twoSites } = oldAndNew(options);
+
+eachArena({ "OTP 25": old!, "OTP 29, two sites": twoSites! }, (arena) => {
+  it.each([
+    ["casts", `erpc:cast(${BRIDGE}, isthmus_exported, wait, [])`],
+    ["calls that time out", `catch erpc:call(${BRIDGE}, isthmus_exported, wait, [], 5)`],
+    ["calls of rex that time out", `rpc:block_call(${BRIDGE}, isthmus_exported, wait, [], 5)`],
+    [
+      "callers that die",
+      `Caller = spawn(erpc, call, [${BRIDGE}, isthmus_exported, wait, []]), timer:sleep(5), exit(Caller, kill)`,
+    ],
+  ])("%s stop at the limit, and are forgotten when they end", async (_title, code) => {
+    const { attacker, target, bridge } = arena();
+    const usage = () => bridge.status().clusters.map(({ limits }) => limits.relations);
+    const before = usage();
+    await arena().refuses(() => attacker.eval(`[(fun() -> ${code} end)() || _ <- lists:seq(1, 100)], ok`));
+    await expect.poll(async () => Number(await target.eval(`length(${WAITING})`))).toBeGreaterThan(0);
+    expect(Number(await target.eval(`length(${WAITING})`))).toBeLessThanOrEqual(40);
+    const isForgotten = async () => {
+      await target.eval(`[Each ! stop || Each <- ${WAITING}], ok`);
+      return usage().every((used, i) => used <= before[i]!);
+    };
+    await expect.poll(isForgotten, { timeout: 20_000 }).toBe(true);
+  });
+});
