@@ -21,8 +21,8 @@ groups:
   - { from: shop, to: billing, scope: news, groups: headlines, mode: fan_out }
   - { from: billing, to: shop, scope: news, groups: headlines, mode: fan_out }
   # broadcasts of Phoenix.PubSub, in both directions
-  - { from: shop, to: billing, phoenix_pubsub: Demo.PubSub }
-  - { from: billing, to: shop, phoenix_pubsub: Demo.PubSub }
+  - { from: shop, to: billing, phoenix_pubsub: Demo.PubSub, topics: "*" }
+  - { from: billing, to: shop, phoenix_pubsub: Demo.PubSub, topics: "*" }
 
 # {orders, 'billing1_over_there@127.0.0.1'} in the shop reaches orders on billing1
 mirrors:

@@ -89,6 +89,10 @@ export class Clusters {
     return this.#options.get(bridge)!;
   }
 
+  async epmdPort(cluster: string): Promise<number> {
+    return (await this.#epmd(cluster)).port;
+  }
+
   /** What nodes reported, by their names; of none of them anything is expected. */
   async reports(): Promise<Readonly<Record<string, string>>> {
     const reports: Record<string, string> = {};

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { type Bridge, phoenixPubSub, type TrunkOptions } from "@isthmus/bridge";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { webSocket } from "../../packages/trunk/src/ws-client.ts";
+import { formed } from "../pool/scene.ts";
 import type { Beam } from "../support/beam.ts";
 import { freePort } from "../support/epmd.ts";
 import { Clusters, SOON } from "./clusters.ts";
@@ -85,6 +86,38 @@ describe("users that Phoenix.Presence tracks in two clusters", () => {
     await shop.kill();
     await expect.poll(lists, SOON).toEqual(["[bob,dee]"]);
     expect(bridge.status().denied).toBe(0);
+  });
+
+  it("are the same lists if only one of two entries has presence", async () => {
+    await track(await node("shop"), "ann");
+    await track(await node("billing"), "bob");
+    const back = phoenixPubSub({ from: "billing", to: "shop", name: "Shop.PubSub", topics: ["news"] });
+    const bridge = await clusters.bridge(["shop", "billing"], { groups: [...PRESENCE.groups, back] });
+    await expect.poll(lists, SOON).toEqual(all("ann", "bob"));
+    expect(bridge.status().denied).toBe(0);
+  });
+
+  it("cross through a bridge of their own, while a pool carries each broadcast once", async () => {
+    const [shop, billing] = [await node("shop"), await node("billing")];
+    await track(shop, "ann");
+    await track(billing, "bob");
+    await billing.eval(
+      `isthmus_probe:collect(news), isthmus_probe:run(whereis(news), fun() -> 'Elixir.Phoenix.PubSub':subscribe(${PUBSUB}, <<"news">>) end), ok`,
+    );
+    const pubSub = { from: "shop", to: "billing", name: "Shop.PubSub" };
+    const ofPool = { pool: {}, groups: [phoenixPubSub({ ...pubSub, topics: ["*"] })] };
+    const ofTrackers = { groups: [phoenixPubSub({ ...pubSub, topics: [], presence: true })] };
+    const ids = ["shop", "billing"];
+    await formed(await Promise.all(["a", "b"].map((name) => clusters.bridge(ids, ofPool, { name }))));
+    const trackers = await clusters.bridge(ids, ofTrackers, { name: "trackers" });
+    await expect.poll(lists, SOON).toEqual(all("ann", "bob"));
+    const members = "length(pg:get_members('Elixir.Phoenix.PubSub', 'Elixir.Shop.PubSub.Adapter'))";
+    await expect.poll(() => shop.eval(members), SOON).toBe("3");
+    await shop.eval(`['Elixir.Phoenix.PubSub':broadcast(${PUBSUB}, <<"news">>, N) || N <- [a, b, c]], ok`);
+    await expect.poll(() => trackers.status().groups[0]!.broadcasts!.filtered, SOON).toBe(3);
+    await expect.poll(() => billing.eval("isthmus_probe:collected(news)"), SOON).toBe("[a,b,c]");
+    // This process would tell the pool that its groups are exported twice.
+    expect(trackers.node("shop").processes.whereis("isthmus_groups")).toBeUndefined();
   });
 
   it("are the same lists at two sites, after restarts of a node and of a bridge", async () => {

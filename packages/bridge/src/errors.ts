@@ -18,12 +18,17 @@ export const BRIDGE_ERRORS = {
     cure: "Look for a process that creates atoms, for example with `String.to_atom/1`.",
   },
   RELATION_LIMIT: {
-    meaning: "A cluster, or one of its nodes, has too many links and monitors to other clusters.",
-    cure: "Look for a process that keeps adding links or monitors without removing them, or raise `maxRelations`.",
+    meaning:
+      "A cluster, or one of its nodes, has too many links, monitors and running functions in other clusters.",
+    cure: "Look for a process that keeps adding them, or raise `maxRelations`.",
   },
   WAITING_LIMIT: {
     meaning: "Too much data is queued for a node that is still connecting.",
     cure: "Check why the node does not connect.",
+  },
+  BROADCAST_LIMIT: {
+    meaning: "Too many broadcasts of Phoenix.PubSub are waiting for a slow site.",
+    cure: "Check the link to that site, or forward fewer topics.",
   },
   BRIDGE_OPTIONS_INVALID: {
     meaning: "An option is invalid, or options contradict each other.",

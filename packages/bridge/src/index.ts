@@ -6,7 +6,7 @@
 export { dialledNodes } from "./connections/dialled-nodes.ts";
 export type { DirectConnection } from "./connections/isolation-watch.ts";
 export { BRIDGE_ERROR_CODES, type BridgeErrorCode } from "./errors.ts";
-export type { GroupStatus } from "./groups/group-entry.ts";
+export type { BroadcastStatus, GroupStatus } from "./groups/group-entry.ts";
 export { type PhoenixPubSubGroups, phoenixPubSub } from "./groups/phoenix-pubsub.ts";
 export type { MirrorStatus } from "./mirror/mirror-entry.ts";
 export { nodeProblem } from "./plan/check-options.ts";

@@ -1,7 +1,18 @@
 // The console polls /status every two seconds and shows it. Names of nodes and processes come from peers, so all text is set
 // as text, never as markup.
 import { drawMap } from "./map.js";
-import { counted, duration, legible, merged, Rates, readable, sharedGroups, short, size } from "./rates.js";
+import {
+  broadcastNotes,
+  counted,
+  duration,
+  legible,
+  merged,
+  Rates,
+  readable,
+  sharedGroups,
+  short,
+  size,
+} from "./rates.js";
 
 const POLL_MS = 2000;
 /** Longer lists are truncated, after sorting nodes with a problem to the top. */
@@ -242,7 +253,11 @@ function show(status, readiness) {
     groups: (bridge?.groups ?? []).map(({ from, to, shared, members, ...entry }) =>
       line(
         `${sharedGroups(entry)} of ${to} in ${from}`,
-        `${counted(shared, "group")}, ${counted(members, "member")}`,
+        [
+          `${counted(shared, "group")}, ${counted(members, "member")}`,
+          ...broadcastNotes({ from, to, ...entry }),
+        ].join("; "),
+        entry.broadcasts?.poolSizes !== undefined,
       ),
     ),
     mirrors: [

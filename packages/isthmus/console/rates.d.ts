@@ -71,3 +71,10 @@ export declare function short(value: number): string;
 export declare function duration(ms: number | undefined): string;
 /** Formats a size, such as `800 B` or `1.2 kB`. */
 export declare function size(bytes: number): string;
+/** Says which topics of a PubSub cross, such as `the topics orders:* except orders:draft:*`. */
+export declare function crossingTopics(entry: {
+  readonly topics?: readonly string[];
+  readonly exceptTopics?: readonly string[];
+}): string;
+/** The facts about the broadcasts of a `groups` entry that are worth showing. */
+export declare function broadcastNotes(entry: import("@isthmus/bridge").GroupStatus): string[];

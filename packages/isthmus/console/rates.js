@@ -130,6 +130,30 @@ export function sharedGroups({ scope, groups }) {
   return pubSub ? pubSub[1] : `${groups.join(", ")} (${scope.replace(/^Elixir\./, "")})`;
 }
 
+/** Says which topics of a PubSub cross, such as `the topics orders:* except orders:draft:*`. */
+export function crossingTopics({ topics, exceptTopics = [] }) {
+  const some =
+    topics === undefined
+      ? "all topics"
+      : topics.length === 0
+        ? "no topics"
+        : `the topics ${topics.join(", ")}`;
+  return exceptTopics.length === 0 ? some : `${some} except ${exceptTopics.join(", ")}`;
+}
+
+/** The facts about the broadcasts of a `groups` entry that are worth showing. */
+export function broadcastNotes({ broadcasts, from, to }) {
+  if (broadcasts === undefined) return [];
+  const { topics, exceptTopics, filtered, dropped, poolSizes } = broadcasts;
+  return [
+    (topics ?? exceptTopics) &&
+      `${crossingTopics(broadcasts)}, ${counted(filtered, "broadcast")} kept at home`,
+    dropped > 0 && `${counted(dropped, "broadcast")} dropped because the site was too slow`,
+    poolSizes &&
+      `broadcasts are lost, because pool_size is ${poolSizes.from} in ${from} and only ${poolSizes.to} in ${to}`,
+  ].filter(Boolean);
+}
+
 export const readable = (name) => name.replace(/^(?:Elixir\.)?([A-Z][\w.]*):(\S+\/\d+)$/, "$1.$2");
 
 /** Formats a count with its noun, such as `1 node` or `2 nodes`. */

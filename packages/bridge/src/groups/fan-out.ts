@@ -21,6 +21,8 @@ export interface FanOutOptions {
   readonly member: boolean;
   /** See `GroupOptions.named`. */
   readonly named: boolean;
+  /** The Phoenix.PubSub whose workers the members are. */
+  readonly pubSub: string | undefined;
 }
 
 /**
@@ -75,13 +77,11 @@ export class FanOut {
   }
 
   #forward(source: Connection, signal: Signal): void {
-    const { from, to } = this.#options;
-    from.forwardToGroup({
-      source,
-      signal,
-      direction: from.direction(to),
-      members: this.#receivers(source, signal),
-    });
+    const { from, to, pubSub } = this.#options;
+    const direction = from.direction(to);
+    const broadcast = direction.broadcasts.start(pubSub);
+    if (broadcast !== undefined && direction.broadcasts.staysHome(broadcast, signal)) return;
+    from.forwardToGroup({ source, signal, direction, broadcast, members: this.#receivers(source, signal) });
   }
 
   /**

@@ -1,6 +1,7 @@
 import { isIsthmusError, type Logger } from "@isthmus/wire";
 import type { GroupOptions } from "../plan/options.ts";
 import { anyMatches, groupPattern, type Pattern } from "../plan/pattern.ts";
+import { pubSubOf } from "../plan/pub-subs.ts";
 
 /** The default of {@link GroupOptions.maxMembers}. */
 const DEFAULT_MAX_MEMBERS = 100_000;
@@ -23,11 +24,26 @@ export interface GroupStatus {
   readonly leftOut: number;
   /** Which of the entry's two clusters have no connected node that runs the `pg` scope. */
   readonly withoutScope: readonly string[];
+  /** Set for the entry of a Phoenix.PubSub. */
+  readonly broadcasts?: BroadcastStatus;
+}
+
+/** What the status reports about the broadcasts of one Phoenix.PubSub in one direction. */
+export interface BroadcastStatus extends Pick<GroupOptions, "topics" | "exceptTopics"> {
+  /** The number of broadcasts that stayed at home because of their topic. */
+  readonly filtered: number;
+  /** The number of broadcasts that were dropped because another site was too slow. */
+  readonly dropped: number;
+  /** The `pool_size` in both clusters. It is set only if the one in `to` is smaller, so that broadcasts are lost. */
+  readonly poolSizes?: { readonly from: number; readonly to: number };
 }
 
 /** One entry of `groups`, with compiled patterns and counters. */
 export class GroupEntry {
-  readonly options: GroupOptions;
+  /** A reload may replace the keys that filter broadcasts, without disturbing the groups. */
+  options: GroupOptions;
+  /** The Phoenix.PubSub that the entry forwards. */
+  readonly pubSub: string | undefined;
   /** The numbers of groups and memberships that this entry currently exports. */
   groups = 0;
   members = 0;
@@ -38,6 +54,7 @@ export class GroupEntry {
 
   constructor(options: GroupOptions, logger: Logger) {
     this.options = options;
+    this.pubSub = pubSubOf(options);
     this.#patterns = options.groups.map(groupPattern);
     this.#logger = logger;
   }

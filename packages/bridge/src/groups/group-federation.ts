@@ -1,6 +1,6 @@
-import { type PgScope, startPg } from "@isthmus/core";
+import { type PgMonitor, type PgScope, PHOENIX_PUBSUB_SCOPE, startPg } from "@isthmus/core";
 import type { Atom, Pid } from "@isthmus/etf";
-import type { Clock, Logger } from "@isthmus/wire";
+import type { Clock, Logger, Timer } from "@isthmus/wire";
 import type { GroupOptions } from "../plan/options.ts";
 import type { ClusterList } from "../pool/cluster-list.ts";
 import type { Pool } from "../pool/pool.ts";
@@ -9,6 +9,7 @@ import type { RouterContext } from "../router/context.ts";
 import type { Router } from "../router/router.ts";
 import { DuplicateWatch } from "./duplicate-watch.ts";
 import { GroupEntry, type GroupStatus } from "./group-entry.ts";
+import { unequalPools } from "./pool-sizes.ts";
 import { ScopeShare } from "./scope-share.ts";
 
 /** The parts of the bridge that exporting groups depends on. */
@@ -34,7 +35,12 @@ interface Shared {
   readonly list: ClusterList | undefined;
   /** In a pool, decides to which nodes this bridge announces the groups (see `pool/seats.ts`). */
   readonly seats: Seats | undefined;
+  /** Report the changes that may affect the pool sizes of a Phoenix.PubSub. */
+  readonly monitors: readonly PgMonitor[];
 }
+
+/** The pool sizes are compared this long after a change, because the workers of a starting node join one by one. */
+const POOL_SETTLE_MS = 2000;
 
 /** Exports process groups between clusters. The bridge joins each `pg` scope in both clusters like an ordinary node. */
 export class GroupFederation {
@@ -44,6 +50,9 @@ export class GroupFederation {
   readonly #shares = new Map<string, Shared>();
   readonly #duplicates: DuplicateWatch;
   #entries: readonly GroupEntry[] = [];
+  #poolCheck: Timer | undefined;
+  /** The unequal pool sizes that have been logged. */
+  #logged: readonly string[] = [];
 
   constructor(options: GroupFederationOptions) {
     this.#options = options;
@@ -79,10 +88,14 @@ export class GroupFederation {
    */
   configure(groups: readonly GroupOptions[]): void {
     this.prepare(groups);
-    const before = new Map(this.#entries.map((entry) => [JSON.stringify(entry.options), entry]));
-    this.#entries = groups.map(
-      (options) => before.get(JSON.stringify(options)) ?? new GroupEntry(options, this.#options.logger),
-    );
+    const before = new Map(this.#entries.map((entry) => [entryKey(entry.options), entry]));
+    this.#entries = groups.map((options) => {
+      const known = before.get(entryKey(options));
+      before.delete(entryKey(options));
+      return known === undefined
+        ? new GroupEntry(options, this.#options.logger)
+        : Object.assign(known, { options });
+    });
     const byShare = new Map<string, GroupEntry[]>();
     for (const entry of this.#entries) {
       const key = shareKey(entry.options);
@@ -93,9 +106,13 @@ export class GroupFederation {
     for (const [key, shared] of this.#shares) if (!byShare.has(key)) this.#stop(key, shared);
     for (const [key, entries] of byShare) this.#shares.get(key)?.share.configure(entries);
     this.#duplicates.configure(
-      [...this.#shares.values()]
-        .filter(({ from }) => !from.isRemote)
-        .map(({ from, to, here, share, list }) => ({
+      [...this.#shares]
+        // A bridge that carries only trackers is meant to run beside the bridges that carry the broadcasts.
+        .filter(
+          ([key, { from }]) =>
+            !from.isRemote && byShare.get(key)?.some(({ options }) => options.topics?.length !== 0),
+        )
+        .map(([, { from, to, here, share, list }]) => ({
           from,
           to: to.id,
           scope: here.scope,
@@ -117,13 +134,24 @@ export class GroupFederation {
   /** The state of each entry. */
   status(): GroupStatus[] {
     return this.#entries.map((entry) => {
-      const { from, to, here, there } = this.#shares.get(shareKey(entry.options))!;
+      const shared = this.#shares.get(shareKey(entry.options))!;
+      const { from, to, here, there } = shared;
       const clusters = [
         { id: from.id, scope: here },
         { id: to.id, scope: there },
       ];
       const without = clusters.filter(({ scope }) => scope.nodes().length === 0).map(({ id }) => id);
-      return { ...entry.status(), withoutScope: without };
+      const status = { ...entry.status(), withoutScope: without };
+      if (entry.pubSub === undefined) return status;
+      const { topics, exceptTopics } = entry.options;
+      const poolSizes = unequalPools(entry.pubSub, shared);
+      const broadcasts = {
+        ...from.direction(to).broadcasts.counts(entry.pubSub),
+        ...(topics && { topics }),
+        ...(exceptTopics && { exceptTopics }),
+        ...(poolSizes && { poolSizes }),
+      };
+      return { ...status, broadcasts };
     });
   }
 
@@ -132,6 +160,24 @@ export class GroupFederation {
     for (const [key, shared] of this.#shares) this.#stop(key, shared);
     this.#entries = [];
     this.#duplicates.configure([]);
+    this.#poolCheck?.cancel();
+    this.#poolCheck = undefined;
+  }
+
+  #checkPoolsSoon(): void {
+    const { clock, logger } = this.#options;
+    this.#poolCheck ??= clock.after(POOL_SETTLE_MS, () => {
+      this.#poolCheck = undefined;
+      const unequal = this.#entries.flatMap(({ options, pubSub }) => {
+        const sizes = pubSub && unequalPools(pubSub, this.#shares.get(shareKey(options))!);
+        return sizes
+          ? { cluster: options.from, to: options.to, pubSub, poolSize: sizes.from, poolSizeThere: sizes.to }
+          : [];
+      });
+      for (const fields of unequal)
+        if (!this.#logged.includes(JSON.stringify(fields))) logger.warn(fields, "pool sizes differ");
+      this.#logged = unequal.map((fields) => JSON.stringify(fields));
+    });
   }
 
   #start(key: string, { from: fromId, to: toId, scope = "pg" }: GroupOptions): Shared {
@@ -156,13 +202,16 @@ export class GroupFederation {
       context,
       logger,
     });
-    const shared = { from, to, here, there, share, list, seats };
+    const watched = scope === PHOENIX_PUBSUB_SCOPE ? [here, there] : [];
+    const monitors = watched.map((one) => one.monitorScope({ onEvent: () => this.#checkPoolsSoon() }));
+    const shared = { from, to, here, there, share, list, seats, monitors };
     this.#shares.set(key, shared);
     return shared;
   }
 
-  #stop(key: string, { share, seats }: Shared): void {
+  #stop(key: string, { share, seats, monitors }: Shared): void {
     this.#shares.delete(key);
+    for (const monitor of monitors) monitor.close();
     share.close();
     seats?.close();
     this.#stopScopes();
@@ -203,6 +252,20 @@ function isDirect(router: Router, peer: Atom, { node, creation }: Pid): boolean 
   const remote = router.map.get(node, creation);
   const cluster = remote?.cluster as Router;
   return remote !== undefined && router.isDirect(peer, cluster, cluster.nodeOf(remote));
+}
+
+/** An entry whose key stays the same keeps its groups, so that a reload loses none of their messages. */
+function entryKey({
+  from,
+  to,
+  scope,
+  groups,
+  mode,
+  named,
+  maxMembers,
+  maxMembersPerGroup,
+}: GroupOptions): string {
+  return JSON.stringify([from, to, scope, groups, mode, named, maxMembers, maxMembersPerGroup]);
 }
 
 function shareKey({ from, to, scope = "pg" }: GroupOptions): string {

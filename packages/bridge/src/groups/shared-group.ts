@@ -34,21 +34,27 @@ export interface SharedGroupOptions {
 export class SharedGroup {
   readonly entry: GroupEntry;
   readonly #members = new MemberList();
-  readonly #subscribers: Subscribers | undefined;
+  readonly #options: SharedGroupOptions;
   readonly #exported: ExportedMembers | undefined;
   readonly #fanOut: FanOut | undefined;
 
   constructor(options: SharedGroupOptions) {
     const { entry } = options;
     this.entry = entry;
-    this.#subscribers = options.subscribers;
+    this.#options = options;
     entry.groups++;
     const { mode = "members", named = false } = entry.options;
     const members = this.#members;
     if (mode === "members")
       this.#exported = new ExportedMembers({ ...options, onLimit: (error) => entry.notExported(error) });
     if (mode === "fan_out" || named) {
-      this.#fanOut = new FanOut({ ...options, members, member: mode === "fan_out", named });
+      this.#fanOut = new FanOut({
+        ...options,
+        members,
+        member: mode === "fan_out",
+        named,
+        pubSub: entry.pubSub,
+      });
     }
   }
 
@@ -64,7 +70,7 @@ export class SharedGroup {
     const added = fitting.slice(0, entry.admit(size, fitting.length));
     for (const pid of added) this.#members.add(pid);
     entry.members += added.length;
-    this.#subscribers?.count(added, 1);
+    this.#count(added, 1);
     this.#exported?.add(added);
     this.#fanOut?.changed();
   }
@@ -73,7 +79,7 @@ export class SharedGroup {
   remove(pids: readonly Pid[]): void {
     const removed = pids.filter((pid) => this.#members.remove(pid));
     this.entry.members -= removed.length;
-    this.#subscribers?.count(removed, -1);
+    this.#count(removed, -1);
     this.#exported?.remove(removed);
     this.#fanOut?.changed();
   }
@@ -89,6 +95,13 @@ export class SharedGroup {
   renew(node: Atom, creation: number): void {
     const members = this.#members.pids().filter((pid) => pid.node === node && pid.creation === creation);
     this.#exported?.renew(members);
+  }
+
+  #count(pids: readonly Pid[], change: 1 | -1): void {
+    const { from, to, entry, subscribers } = this.#options;
+    subscribers?.count(pids, change);
+    if (entry.pubSub !== undefined)
+      for (const pid of pids) from.direction(to).broadcasts.countWorker(pid, entry.pubSub, change);
   }
 
   /** Returns the pids that can join a `named` group without exceeding {@link MAX_NAMED_PER_NODE}. */

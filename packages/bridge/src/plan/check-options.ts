@@ -27,6 +27,7 @@ import {
 } from "./options.ts";
 import { checkPeople } from "./people.ts";
 import type { AnyCheckedOptions, OptionProblem, Report } from "./problems.ts";
+import { FILTER_KEYS, pubSubOf } from "./pub-subs.ts";
 import { RESERVED_NAMES } from "./reserved-names.ts";
 import { checkTracing } from "./tracing-options.ts";
 
@@ -269,6 +270,14 @@ class Checker {
     // The bridge's own nodes already register some of the reserved names.
     if (scope !== "pg" && RESERVED_NAMES.has(scope))
       this.#report([...path, "scope"], "is the name of an OTP process. Give the scope another name.");
+    for (const key of FILTER_KEYS.filter((one) => group[one] !== undefined))
+      if (pubSubOf(group) === undefined)
+        this.#report([...path, key], "applies only to an entry with phoenix_pubsub. Remove it.");
+      else if (group.mode !== "fan_out")
+        this.#report(
+          [...path, key],
+          "cannot be combined with mode: members, in which every broadcast crosses once for each node. Remove mode.",
+        );
     for (const key of ["maxMembers", "maxMembersPerGroup"] as const)
       if (!((group[key] ?? 0) >= 0)) this.#report([...path, key], "must be 0 or more.");
   }

@@ -1,4 +1,5 @@
 import { type OptionPath, registeredName } from "@isthmus/wire";
+import { entryId } from "./entry-id.ts";
 import { functionKey, functionPattern } from "./mfa.ts";
 import type { AnyRouteOptions, FunctionRouteOptions, RouteOptions } from "./options.ts";
 import { MAX_NAME } from "./pattern.ts";
@@ -28,7 +29,7 @@ export function checkRoutes(routes: readonly AnyRouteOptions[], report: Report):
       route.function === undefined ? "Rename one of the two exports with the key 'as', or put" : "Put";
     report(
       [...path, route.function !== undefined ? "function" : route.as === undefined ? "name" : "as"],
-      `exports ${route.function ?? exported} to ${route.from} a second time: routes[${first}] already exports it. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
+      `exports ${route.function ?? exported} to ${route.from} a second time: ${entryId("routes", routes[first]!, first)} already exports it. ${fix} all nodes in one route. To share the calls or fail over between the routes, add weight or priority.`,
     );
   }
 }

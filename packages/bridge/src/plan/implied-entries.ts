@@ -9,7 +9,12 @@ type Entries = Pick<BridgeOptions, "groups" | "mirrors" | "pairs">;
  * has are not added again.
  */
 export function withImplied<T extends Entries>(options: T): T {
-  const groups: GroupOptions[] = [...(options.groups ?? [])];
+  const given = options.groups ?? [];
+  // Trackers talk in both directions, so `presence` on one of two entries applies to both.
+  const tracked = new Set(given.filter(({ presence }) => presence).map((one) => groupKey(reversed(one))));
+  const groups = given.map(
+    (one): GroupOptions => (tracked.has(groupKey(one)) ? { ...one, presence: true } : one),
+  );
   const mirrors: MirrorOptions[] = [...(options.mirrors ?? [])];
   const mirrored = new Set(mirrors.map(({ from, to }) => JSON.stringify([from, to])));
   const mirrorBoth = (one: string, other: string): void => {
@@ -20,14 +25,19 @@ export function withImplied<T extends Entries>(options: T): T {
       if (addNew(mirrored, JSON.stringify([from, to]))) mirrors.push({ from, to, as: OWN_NAMES });
   };
   const exported = new Set(groups.map(groupKey));
-  for (const group of options.groups ?? []) {
+  for (const [position, group] of given.entries()) {
     if (group.presence !== true) continue;
-    const back = { ...group, from: group.to, to: group.from };
+    // The implied entry is known by the position of the entry that implies it.
+    const back = { position, ...reversed(group) };
     if (addNew(exported, groupKey(back))) groups.push(back);
     mirrorBoth(group.from, group.to);
   }
   for (const { clusters } of options.pairs ?? []) mirrorBoth(...clusters);
   return { ...options, groups, mirrors };
+}
+
+function reversed(group: GroupOptions): GroupOptions {
+  return { ...group, from: group.to, to: group.from };
 }
 
 function groupKey({ from, to, scope = "pg", groups }: GroupOptions): string {

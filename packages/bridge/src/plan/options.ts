@@ -182,6 +182,18 @@ export interface GroupOptions {
    * @default false
    */
   readonly presence?: boolean;
+  /**
+   * For the entry of a Phoenix.PubSub (see `phoenixPubSub`), patterns of the topics that cross.
+   * @default all topics
+   */
+  readonly topics?: readonly string[];
+  /** Patterns of the topics that do not cross, even if `topics` matches them. @default none */
+  readonly exceptTopics?: readonly string[];
+  /**
+   * The modules that a broadcast may name as its dispatcher.
+   * @default Phoenix's own two if `topics` or `exceptTopics` is set, and otherwise any module
+   */
+  readonly dispatchers?: readonly string[];
   /** Maximum number of members across all groups. Further members are not exported, and the bridge logs that once. @default 100000 */
   readonly maxMembers?: number;
   /** Maximum number of members of one group. @default 10000 */
@@ -271,7 +283,7 @@ export interface BridgeLimits {
   readonly maxIdentities: number;
   /** Maximum size of a message, in bytes. The sender of a larger message gets `system_limit`. @default 128 MiB */
   readonly maxMessageBytes: number;
-  /** Maximum number of links and monitors per cluster. Each takes 1 KB of memory. One node may use a quarter of the limit. @default 65536 */
+  /** Maximum number of links, monitors and running functions per cluster. Each takes 1 KB of memory. One node may use a quarter of the limit. @default 65536 */
   readonly maxRelations: number;
   /** How many bytes may be queued for a cluster's nodes while they connect. @default 64 MiB */
   readonly maxWaitingBytes: number;

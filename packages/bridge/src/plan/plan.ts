@@ -12,6 +12,7 @@ import {
   DEFAULT_SILENT_AFTER_MS,
   isRemote,
 } from "./options.ts";
+import { type BroadcastFilter, compileFilters } from "./pub-subs.ts";
 import { compileExports, type PlannedExports, type RemoteBridges } from "./routes.ts";
 import { Rules } from "./rules.ts";
 
@@ -27,6 +28,8 @@ export interface Plan {
   /** The names and functions that each cluster can use at the bridge's node, by cluster id. */
   readonly exports: ReadonlyMap<string, PlannedExports>;
   readonly rules: Rules;
+  /** What the entries of Phoenix.PubSub let cross, by `directionKey`. */
+  readonly broadcasts: ReadonlyMap<string, readonly BroadcastFilter[]>;
 }
 
 /**
@@ -49,6 +52,7 @@ export function compilePlan(given: AnyBridgeOptions, onStep?: () => void): Plan 
     silentAfterMs: options.silentAfterMs ?? DEFAULT_SILENT_AFTER_MS,
     pool: options.pool && { name: options.pool.name ?? DEFAULT_POOL_NAME },
     exports: compileExports(Object.keys(options.clusters), options.routes, options.policy, bridges, onStep),
+    broadcasts: compileFilters(options.groups ?? []),
     rules: new Rules(options, bridges, onStep),
   };
 }

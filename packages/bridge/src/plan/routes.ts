@@ -3,6 +3,7 @@
  * An `rpc` rule with `nodes` exports functions too, so it is compiled the same way.
  */
 import { registeredName } from "@isthmus/wire";
+import { entryId } from "./entry-id.ts";
 import { groupBy } from "./group-by.ts";
 import { type FunctionPattern, functionKey, validFunctionPattern, withoutArity } from "./mfa.ts";
 import type { AnyRouteOptions, Balance, PolicyRule, RouteOptions } from "./options.ts";
@@ -100,7 +101,7 @@ function exportsTo(
   const functions = new Map<string, FunctionExport & { targets: Target[] }>();
   for (const [i, route] of routes) {
     onStep?.();
-    const target = targetOf(`routes[${i}]`, route, bridges);
+    const target = targetOf(entryId("routes", route, i), route, bridges);
     if (route.function === undefined) {
       const label = route.as ?? route.name;
       const as = registeredName(label);
@@ -145,7 +146,7 @@ export function findName({ names }: PlannedExports, asked: string): NameExport |
 
 /** The name of a rule in logs and messages. */
 export function ruleId(rule: PolicyRule, index: number): string {
-  return rule.id ?? `policy[${index}]`;
+  return rule.id ?? entryId("policy", rule, index);
 }
 
 /** The functions that an `allow` rule exports. A rule without `nodes` exports nothing, and only allows calls to mirrors. */

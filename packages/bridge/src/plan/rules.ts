@@ -2,6 +2,7 @@
  * Puts all rules of a bridge in order: first `policy`, then the rules that routes and groups imply, then the defaults.
  * Between two clusters with full trust, a single rule that allows everything replaces all other rules.
  */
+import { entryId } from "./entry-id.ts";
 import { OPERATIONS } from "./operations.ts";
 import type { AnyBridgeOptions, PolicyRule } from "./options.ts";
 import { type RemoteBridges, ruleId, viaOf } from "./routes.ts";
@@ -66,7 +67,7 @@ export class Rules {
       this.#connected.add(directionKey(from, to)).add(directionKey(to, from));
     pairs.forEach(({ clusters: [one, other] }, i) => {
       const everything = { operations: OPERATIONS, funs: true, records: true, trace: true };
-      const rule = new CompiledRule(`pairs[${i}]`, { action: "allow", ...everything }, -1);
+      const rule = new CompiledRule(entryId("pairs", pairs[i]!, i), { action: "allow", ...everything }, -1);
       this.#trust.set(directionKey(one, other), rule).set(directionKey(other, one), rule);
       this.trusted.push({ from: one, to: other, id: rule.id }, { from: other, to: one, id: rule.id });
     });
@@ -125,7 +126,7 @@ function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): 
   const mirrored = new Set(mirrors.map(({ from, to }) => directionKey(from, to)));
   return routes.map((route, i) => {
     const { from, to, nodes } = route;
-    const id = `routes[${i}]`;
+    const id = entryId("routes", route, i);
     // At a mirror the sender chooses the node, so the rule has to restrict the choice to the route's nodes.
     const toNodes = mirrored.has(directionKey(from, to)) && nodes !== undefined ? { toNodes: nodes } : {};
     const rule = { action: "allow", from: [from], to: [to], ...toNodes } as const;
@@ -136,8 +137,9 @@ function routeRules({ routes, mirrors = [] }: Entries, bridges: RemoteBridges): 
 }
 
 function groupRules({ groups = [] }: Entries): Uncompiled[] {
-  return groups.flatMap(({ from, to, groups: patterns, presence }, i): Uncompiled[] => {
-    const id = `groups[${i}]`;
+  return groups.flatMap((group, i): Uncompiled[] => {
+    const { from, to, groups: patterns, presence } = group;
+    const id = entryId("groups", group, i);
     const rule = { action: "allow", from: [from], to: [to] } as const;
     const members = { id, rule: { ...rule, groups: patterns } };
     if (presence !== true) return [members];

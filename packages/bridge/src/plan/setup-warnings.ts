@@ -5,6 +5,7 @@ import { isLoopback, type OptionPath } from "@isthmus/wire";
 import { refusedByBeam } from "@isthmus/wire/internal";
 import { isRemote, type OwnClusterOptions } from "./options.ts";
 import type { AnyCheckedOptions, Warn } from "./problems.ts";
+import { FILTER_KEYS, pubSubOf } from "./pub-subs.ts";
 
 /** Shorter cookies cause a warning. For comparison, OTP generates cookies of 20 characters. */
 const MIN_COOKIE_LENGTH = 12;
@@ -23,6 +24,24 @@ export function warnAboutSetup(options: AnyCheckedOptions, warn: Warn): void {
   checkPorts(options, own, warn);
   checkExposure(options, own, warn);
   checkVisiblePairs(options, warn);
+  checkPubSubs(options, warn);
+}
+
+function checkPubSubs({ groups = [], pairs = [] }: AnyCheckedOptions, warn: Warn): void {
+  for (const [i, entry] of groups.entries()) {
+    if (pubSubOf(entry) === undefined) continue;
+    const { from, to } = entry;
+    const key = FILTER_KEYS.find((one) => entry[one] !== undefined);
+    const isTrusted = pairs.some(({ clusters }) => clusters.includes(from) && clusters.includes(to));
+    if (isTrusted && key !== undefined)
+      warn(["groups", i, key], `has no effect, because ${from} and ${to} have full trust.`, "no_effect");
+    else if (!isTrusted && key === undefined)
+      warn(
+        ["groups", i],
+        `lets ${from} broadcast on every topic in ${to}, including those that log users out, and name any module as the dispatcher. A module that ${to} lacks crashes its PubSub. List the topics, or write topics: "*" to allow all topics with Phoenix's own dispatchers.`,
+        "all_topics",
+      );
+  }
 }
 
 /** `global` connects every node to all nodes that its peers see, and disconnects those for which that fails. */

@@ -15,6 +15,7 @@ export const TAG = {
   NIL: 106,
   STRING: 107,
   LIST: 108,
+  BINARY: 109,
   FUN: 112,
   EXPORT: 113,
 } as const;
@@ -91,6 +92,12 @@ export class CanonicalTerm {
   /** The next term, if it is an atom and the reader has not reached `MAX_TERMS`. The position does not change. */
   get atom(): Atom | undefined {
     return this.#atomAt(this.#at);
+  }
+
+  /** The next term, which must be a binary, as UTF-8 text. Undefined if it is longer than `maxBytes`, which must be below 4096. */
+  text(maxBytes: number): string | undefined {
+    const length = this.#bytes.readUInt32BE(this.#at + 1);
+    return length > maxBytes ? undefined : this.#bytes.toString("utf8", this.#at + 5, this.#at + 5 + length);
   }
 
   /** Whether the next three terms are a module, a function name and a list. Skips the first two. */
@@ -188,7 +195,7 @@ export class CanonicalTerm {
       case 116: // MAP
         this.#at += 5;
         return bytes.readUInt32BE(at + 1) * 2;
-      case 109: // BINARY
+      case TAG.BINARY:
         return this.#pass(5 + bytes.readUInt32BE(at + 1));
       case 77: // BIT_BINARY
       case 111: // LARGE_BIG

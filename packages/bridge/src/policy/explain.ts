@@ -19,6 +19,7 @@ import { DEFAULT_DENY } from "../plan/rules.ts";
 import { advise } from "./advise.ts";
 import { type Case, casesOf } from "./cases.ts";
 import { ANY_NODE, decide, functionExports, type Passed, type Question } from "./decide.ts";
+import { explainBroadcast } from "./explain-broadcast.ts";
 import { OPERATION } from "./operation.ts";
 
 /** The part of a configuration that {@link explain} needs. */
@@ -57,13 +58,18 @@ const DEFAULTS: Readonly<Record<string, string>> = {
 /**
  * Explains which rule allows or denies a signal. Example questions are `shop -> billing call orders`, `shop/shop1@host -> billing exit pid`,
  * `shop -> billing call orders:lookup/1`, `shop -> billing group {room,7}`. The target is a registered name, `pid`, a function,
- * or the name of a group.
+ * or the name of a group. `shop -> billing broadcast orders:7` asks about a topic of Phoenix.PubSub.
  */
 export function explain(config: Explained<AnyRouteOptions>, text: string): Answer {
   const parsed = parseQuestion(text, Object.keys(config.clusters));
   if (typeof parsed === "string") return { problem: parsed };
   const { question, shown } = parsed;
   const plan = compilePlan(config as AnyBridgeOptions);
+  if (parsed.isBroadcast) {
+    const { allowed, lines } = explainBroadcast(plan, question, shown);
+    const heading = `${question.from} -> ${question.to} broadcast ${shown}: ${allowed ? "allowed" : "denied"}`;
+    return { allowed, text: [heading, ...lines].join("\n  ") };
+  }
   const cases = casesOf(plan, question);
   const crossing = cases.filter((one) => crosses(plan, one));
   const heading = `${question.from} -> ${question.to} ${OPERATIONS[question.operation]} ${shown}`;
@@ -128,7 +134,8 @@ function describeFirst(plan: Plan, cases: readonly Case[], shown: string): strin
   if (rule.allows && !isExported) lines.push(`but ${missingExport(question, shown)}`);
   lines.push(...describeRenaming(plan, first));
   if (rule.allows && isExported) lines.push(...describeAllowed(plan, cases));
-  for (const { rule: other, why } of trace) lines.push(`not ${other}: ${why}`);
+  // An entry with `presence` implies two rules with the same id.
+  lines.push(...new Set(trace.map(({ rule: other, why }) => `not ${other}: ${why}`)));
   if (rule.allows && isExported) return lines;
   // If a rule allows the signal, only a route is missing. If a rule denies it, adding a route would not help.
   const lacksRoute = rule.allows || (!isExported && rule === DEFAULT_DENY && question.subject === "name");
@@ -212,18 +219,30 @@ function howToAllow(
 function parseQuestion(
   text: string,
   clusters: readonly string[],
-): { question: Question; shown: string } | string {
+): { question: Question; shown: string; isBroadcast?: true } | string {
   const match = QUESTION.exec(text);
   if (match === null)
-    return `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, the word pid, or module:function/arity. If OPERATION is group, TARGET is the name of a process group.`;
+    return `${JSON.stringify(text)} is not a valid question. Write ${FORM}, such as "shop -> billing call orders". TARGET is a registered name, the word pid, or module:function/arity. If OPERATION is group, TARGET is the name of a process group, and if it is broadcast, TARGET is a topic.`;
   const [, from = "", fromNode, to = "", toNode, word = "", written = ""] = match;
   for (const id of [from, to])
     if (!clusters.includes(id)) return `There is no cluster ${id}.${hint(id, clusters)}`;
   for (const node of [fromNode, toNode])
     if (node !== undefined && !isNodeName(node)) return `${node} is not a valid node name. Write name@host.`;
+  if (word === "broadcast") {
+    const question = {
+      from,
+      to,
+      fromNode,
+      toNode,
+      subject: "pid",
+      target: "",
+      operation: OPERATION.INFO,
+    } as const;
+    return { question, shown: written.replace(/^"(.*)"$/s, "$1"), isBroadcast: true };
+  }
   const operation = OPERATIONS.indexOf(word as Operation);
   if (operation < 0)
-    return `${word} is not an operation.${hint(word, OPERATIONS)} Use one of ${OPERATIONS.join(", ")}.`;
+    return `${word} is not an operation.${hint(word, OPERATIONS)} Use one of ${OPERATIONS.join(", ")}, or broadcast.`;
   const between = { from, to, fromNode, toNode, operation };
   if (operation === OPERATION.GROUP) {
     const target = groupName(written);

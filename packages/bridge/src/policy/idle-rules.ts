@@ -73,8 +73,10 @@ export class UnexportedTargets {
         renamed === undefined
           ? `matches no ${subject === "rpc" ? "function" : subject} that is exported, so it has no effect`
           : `is the name that callers use for a route, but rules match the name that the process has in ${renamed.to}`;
-      const advice =
-        guess === undefined
+      const isTopic = subject === "group" && /^[\w*-]+:/.test(text);
+      const advice = isTopic
+        ? "To keep a topic of Phoenix.PubSub at home, put it in the except_topics of its groups entry."
+        : guess === undefined
           ? `${rule.allows ? "Export it first" : "Correct it"}, or remove it.`
           : `Did you mean ${shown(subject, guess)}?`;
       warn([...path, KEYS[subject], at], `${problem}. ${advice}`, "no_effect");

@@ -2,6 +2,7 @@
 import type { Atom } from "@isthmus/etf";
 import type { Clock } from "@isthmus/wire";
 import type { Plan } from "../plan/plan.ts";
+import type { BroadcastFilter } from "../plan/pub-subs.ts";
 import type { FunctionExport } from "../plan/routes.ts";
 import { type CompiledRule, FUNCTION } from "../plan/rule.ts";
 import { DEFAULT_DENY, directionKey } from "../plan/rules.ts";
@@ -138,6 +139,8 @@ interface CachedDecisions {
 export class DirectionPolicy {
   /** Whether the clusters have `trust: full`, which allows everything. */
   readonly trusted: boolean;
+  /** What the entries of Phoenix.PubSub let cross. Full trust replaces them, as it replaces the rules. */
+  readonly broadcasts: readonly BroadcastFilter[];
   readonly #plan: Plan;
   readonly #between: Pick<Question, "from" | "to">;
   readonly #decisionOf: (verdict: Verdict) => Decision;
@@ -151,6 +154,7 @@ export class DirectionPolicy {
   /** Use {@link Policy.direction}. */
   constructor(plan: Plan, from: string, to: string, decisionOf: (verdict: Verdict) => Decision) {
     this.trusted = plan.rules.isTrusted(from, to);
+    this.broadcasts = (!this.trusted && plan.broadcasts.get(directionKey(from, to))) || [];
     this.#plan = plan;
     this.#between = { from, to };
     this.#decisionOf = decisionOf;

@@ -9,6 +9,7 @@ import type { BridgeLimits } from "../plan/options.ts";
 import type { DirectionPolicy, Policy } from "../policy/policy.ts";
 import type { AuditLog } from "../traffic/audit.ts";
 import type { UnnamedTraffic } from "../traffic/traffic.ts";
+import { Broadcasts } from "./broadcasts.ts";
 import { ConnectedNodes } from "./connected-nodes.ts";
 import { CopiedTerm } from "./copied-term.ts";
 import { atMost, SETTLE_MS } from "./flow/at-most.ts";
@@ -177,6 +178,7 @@ export class BridgedCluster implements ClusterNames {
         from: this,
         to,
         translator,
+        broadcasts: new Broadcasts(() => this.direction(to)),
         body,
         token,
         policy,
@@ -206,6 +208,7 @@ export interface Direction {
   readonly from: BridgedCluster;
   readonly to: BridgedCluster;
   readonly translator: Translator;
+  readonly broadcasts: Broadcasts;
   /**
    * Reusable buffers for copying a signal's body and trace token. A large message takes over the `body` buffer, and a
    * new buffer is created for later signals.

@@ -5,6 +5,7 @@ import type { Decision } from "../policy/decision.ts";
 import { OPERATION, OPERATIONS } from "../policy/operation.ts";
 import type { AuditRecord } from "../traffic/denials.ts";
 import type { Traffic } from "../traffic/traffic.ts";
+import type { BroadcastState } from "./broadcasts.ts";
 import type { BridgedCluster, Direction, MirroredNode } from "./cluster.ts";
 import type { CopiedTerm } from "./copied-term.ts";
 import type { Confirmation, SignalQueue } from "./flow/signal-queue.ts";
@@ -41,6 +42,8 @@ export class Delivery {
   decided: Map<Decision, boolean> | undefined;
   /** Whether the signal is a request to run a function (see `targets/forwarded-rpc.ts`). */
   isRpc = false;
+  /** Set for a message to the workers of a Phoenix.PubSub. */
+  broadcast: BroadcastState | undefined;
 
   // Fields set by the copy step:
   /** The connection to `node`, or undefined while that node is not connected. */
@@ -88,6 +91,7 @@ export class Delivery {
     this.node = undefined;
     this.route = undefined;
     this.isRpc = false;
+    this.broadcast = undefined;
     this.target = undefined;
     this.downs = undefined;
     this.partial = undefined;

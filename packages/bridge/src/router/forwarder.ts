@@ -7,11 +7,13 @@ import { FOUND } from "@isthmus/etf/raw";
 import { classify } from "../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
+import type { BroadcastState, Broadcasts } from "./broadcasts.ts";
 import type { RouterContext } from "./context.ts";
 import { belongsTo, type Delivery, OPERATIONS_OF } from "./delivery.ts";
 import type { FailedSignals } from "./failed-signals.ts";
 import { copyBody } from "./flow/copy-body.ts";
 import { confirmEarlier, egressOf, type Hop, markWritten, waitForAnswer } from "./flow/egress.ts";
+import { waitForBacklog } from "./flow/notices.ts";
 import { type Progress, type SignalQueue, stalls, TASK_BYTES } from "./flow/signal-queue.ts";
 import { NOCONNECTION, NOPROC, SYSTEM_LIMIT } from "./reasons.ts";
 import { callerMonitor } from "./relations/caller-monitor.ts";
@@ -51,6 +53,11 @@ export class Forwarder {
   forward(delivery: Delivery): void {
     const { source, signal, direction, queue } = delivery;
     if (this.#parts.failed.dropIfOversized(delivery)) return;
+    if (direction.policy.broadcasts.length > 0 && signal.kind === SIGNAL.SEND) {
+      const broadcast = direction.broadcasts.startFor(delivery.to);
+      if (broadcast !== undefined && direction.broadcasts.staysHome(broadcast, signal)) return;
+      delivery.broadcast = broadcast;
+    }
     if (direction.to.firingNames > 0 && signal.kind === SIGNAL.SEND)
       delivery.downs = earlierDowns(source, signal);
     const progress = queue?.delays(source, signal.from) === true ? false : this.advance(delivery);
@@ -65,6 +72,12 @@ export class Forwarder {
    */
   dropIfFull(delivery: Delivery, progress: Progress): boolean {
     const { source, signal, cluster, queue, receiverNode } = delivery;
+    const broadcasts = this.broadcastBudget(delivery);
+    if (broadcasts !== undefined) {
+      const refusal = broadcasts.refusal(delivery.broadcast!, signal, delivery.direction.to.id);
+      if (refusal !== undefined) this.#parts.failed.overLimit(delivery, refusal);
+      return refusal !== undefined;
+    }
     const { waiting } = cluster.limits;
     const isStalled = queue?.isStalled === true || stalls(progress);
     const isFull =
@@ -75,12 +88,25 @@ export class Forwarder {
     return true;
   }
 
+  /**
+   * Returns the budget that a waiting signal counts towards if it is a broadcast for a slow site. A broadcast that only
+   * waits for a busy bridge pauses its sender as usual, so that it is not lost.
+   */
+  broadcastBudget(delivery: Delivery): Broadcasts | undefined {
+    if (!isBroadcastToSite(delivery)) return undefined;
+    const { direction, source, signal, receiverNode } = delivery;
+    const target = egressOf(direction, source, signal.from).connection(receiverNode);
+    return direction.broadcasts.isBehind || target?.blocked !== false ? direction.broadcasts : undefined;
+  }
+
   /** Moves a signal through as many steps as possible now. The caller must repeat the call until the result is true. */
   advance(delivery: Delivery): Progress {
     try {
       const progress = this.#connect(delivery);
       const { target } = delivery;
       if (progress !== true || target === undefined) return progress;
+      if (isBroadcastToSite(delivery) && target.blocked)
+        return waitForBacklog(this.#context, stateOf(target).flowControl.isDraining);
       const known = this.#learnSystem(delivery, target);
       if (known !== true) return known;
       const copied = copyBody(this.#context, delivery, target);
@@ -125,7 +151,8 @@ export class Forwarder {
   #enqueue(delivery: Delivery, progress: Progress): void {
     const { source, signal, direction, receiverNode } = delivery;
     this.startWaiting(delivery);
-    const task = { source, sender: signal.from, bytes: signal.size, step: this.stepOf(delivery) };
+    const budget = this.broadcastBudget(delivery);
+    const task = { source, sender: signal.from, bytes: signal.size, budget, step: this.stepOf(delivery) };
     direction.queues.append(receiverNode, task, progress);
   }
 
@@ -186,6 +213,7 @@ export class Forwarder {
     const isMessage = signal.kind === SIGNAL.SEND;
     delivery.trace = policy.trusted;
     if (policy.trusted) return true;
+    if (delivery.broadcast !== undefined && !this.#crosses(delivery.broadcast, delivery)) return false;
     // A forwarded log event is checked as `io`, because logging is allowed wherever printing is.
     const isLog = delivery.operation === OPERATION.IO;
     const operation = isLog
@@ -214,6 +242,18 @@ export class Forwarder {
     return false;
   }
 
+  /** Checks a message for the workers of a PubSub, and answers it if it is denied. */
+  #crosses(broadcast: BroadcastState, delivery: Delivery): boolean {
+    // As with decisions, the copies of a message with a native record can differ.
+    if (broadcast.crosses !== undefined && (delivery.body.found & FOUND.RECORD) === 0)
+      return broadcast.crosses;
+    const denial = delivery.direction.broadcasts.check(broadcast, delivery.body);
+    if (denial === undefined) return broadcast.crosses === true;
+    this.#parts.failed.log(delivery, denial.reason, denial.label);
+    this.#parts.failed.answer(delivery, NOPROC);
+    return false;
+  }
+
   /** Whether this is the request of a call whose caller has already been told `noproc`. */
   #isAbandoned(delivery: Delivery): boolean {
     const { source, signal, to, isRpc } = delivery;
@@ -234,7 +274,7 @@ export class Forwarder {
     if (delivery.direction.to.mirrors.size > 0) markWritten(hopOf(delivery, target));
     delivery.cluster.counters.forwarded++;
     this.#context.traffic.forwarded(delivery);
-    stateOf(target).flowControl.count(delivery, frames.bytes - before);
+    if (!isBroadcastToSite(delivery)) stateOf(target).flowControl.count(delivery, frames.bytes - before);
   }
 
   /**
@@ -300,6 +340,11 @@ export class Forwarder {
     // The message was reassembled into its own buffer, which can be freed as soon as it has been sent.
     if (signal.isGathered && !delivery.isGroupMessage) target.freeWhenSent(signal.bytes);
   }
+}
+
+/** Such a message waits while the site is slow, and never causes backpressure (see `broadcasts.ts`). */
+function isBroadcastToSite({ broadcast, direction }: Delivery): boolean {
+  return broadcast !== undefined && direction.to.isRemote;
 }
 
 function hopOf({ direction, source, signal }: Delivery, target: Connection): Hop {

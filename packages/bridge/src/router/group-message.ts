@@ -4,6 +4,7 @@ import type { Atom, Pid } from "@isthmus/etf";
 import { endWork, isTurnOver, runNow, startWork } from "@isthmus/wire/internal";
 import { MAX_BACKLOG_BYTES } from "../plan/options.ts";
 import type { Decision } from "../policy/decision.ts";
+import type { BroadcastState } from "./broadcasts.ts";
 import type { Direction } from "./cluster.ts";
 import type { RouterContext } from "./context.ts";
 import { Delivery } from "./delivery.ts";
@@ -26,6 +27,8 @@ export interface GroupMessage {
   readonly source: Connection;
   readonly signal: Signal;
   readonly direction: Direction;
+  /** Set if the members are the workers of a Phoenix.PubSub. */
+  readonly broadcast?: BroadcastState | undefined;
   /** The members, grouped by the node that the bridge sends to. */
   readonly members: ReadonlyMap<Atom, readonly Pid[]>;
 }
@@ -35,12 +38,12 @@ export interface GroupMessage {
  * other signals.
  */
 export function forwardToGroup(context: RouterContext, forwarder: Forwarder, message: GroupMessage): void {
-  const { source, signal, direction } = message;
+  const { source, signal, direction, broadcast } = message;
   const decided = new Map<Decision, boolean>();
   let kept: Signal | undefined;
   for (const [node, members] of message.members) {
     const delivery = new Delivery(direction.from).start(source, signal, undefined);
-    Object.assign(delivery, { direction, node, decided, to: members[0] });
+    Object.assign(delivery, { direction, node, decided, broadcast, to: members[0] });
     if (direction.from.limits.message.check(signal) !== undefined) {
       forwarder.forward(delivery);
       continue;
@@ -57,6 +60,7 @@ export function forwardToGroup(context: RouterContext, forwarder: Forwarder, mes
       sender: signal.from,
       bytes: signal.size,
       backpressureBytes: THRESHOLDS.groupQueuedBytes,
+      budget: forwarder.broadcastBudget(delivery),
       step,
     };
     direction.queues.append(node, task, progress);
@@ -85,6 +89,7 @@ function sendToMembers(
 ): () => Progress {
   const { source, direction, receiverNode: node } = delivery;
   const { size, from } = delivery.signal;
+  const isOtherGroup = delivery.broadcast === undefined && direction.policy.broadcasts.length > 0;
   let next = 0;
   return () => {
     const target = egressOf(direction, source, from).connection(node);
@@ -92,6 +97,8 @@ function sendToMembers(
     for (let cost = 0; next < members.length && cost < STEP_BYTES; cost += COPY_BYTES + size) {
       if (flowControl?.delays(size + RESERVED_BYTES) === true) return waitForBacklog(context);
       delivery.to = members[next] as Pid;
+      // A worker may be a member of any group, so the group does not tell us whether this is a broadcast.
+      if (isOtherGroup) delivery.broadcast = direction.broadcasts.startFor(delivery.to);
       const progress = forwarder.advance(delivery);
       if (progress !== true) return progress;
       // After a failure, skip the remaining members, because they would hit the same error.

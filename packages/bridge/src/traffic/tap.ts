@@ -54,12 +54,15 @@ export interface TappedMessage {
   readonly ms?: number | undefined;
   /** The request or answer, without the `gen_server` envelope. This field is missing if the message is too large. */
   readonly term?: string;
+  /** For a broadcast of Phoenix.PubSub, the pattern in `topics` that lets it cross. The topic itself is content, and may be a secret. */
+  readonly topics?: string;
   /** The number of messages that were skipped since the last reported message. */
   readonly leftOut: number;
 }
 
 /** The parts of a delivery that a tap looks at. */
-type Tapped = Pick<Delivery, "source" | "signal" | "node" | "operation" | "to">;
+type Tapped = Pick<Delivery, "source" | "signal" | "node" | "operation" | "to"> &
+  Partial<Pick<Delivery, "broadcast">>;
 
 /** The maximum number of messages that one tap reports in {@link WINDOW_MS}. Decoding more would slow the traffic. */
 const MAX_MESSAGES = 20;
@@ -121,7 +124,11 @@ export class Taps {
   }
 }
 
-function describe({ source, signal, node, operation, to }: Tapped, options: TapOptions, isFunction: boolean) {
+function describe(
+  { source, signal, node, operation, to, broadcast }: Tapped,
+  options: TapOptions,
+  isFunction: boolean,
+) {
   const { syntax = "erlang", content = false } = options;
   const bytes = signal.bodyEnd - signal.bodyStart;
   const body = bytes > MAX_BYTES ? undefined : readBody(signal);
@@ -140,6 +147,7 @@ function describe({ source, signal, node, operation, to }: Tapped, options: TapO
     to: node?.text ?? "",
     bytes,
     operation: OPERATIONS[operation] ?? found ?? signalName(signal.kind),
+    ...(broadcast?.pattern !== undefined && { topics: broadcast.pattern }),
     ...(term !== undefined && { term }),
   };
 }

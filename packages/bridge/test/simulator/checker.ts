@@ -18,6 +18,7 @@ export function check(world: World): Violation[] {
     policyHolds,
     rightReceiver,
     broadcastsArrive,
+    topicsAreFiltered,
     nothingIsLost,
     reasonsAreTrue,
   ];
@@ -275,6 +276,21 @@ function* broadcastsArrive(history: History, world: World) {
       yield violation("broadcast", `${what} reached ${twice.label} twice`, Infinity, from, twice);
     if (missed && isSound)
       yield violation("broadcast", `${what} did not reach ${missed.label}`, Infinity, from, missed);
+  }
+}
+
+/** A PubSub's workers get nothing that the filter forbids. They get everything else like the members of any other group. */
+function* topicsAreFiltered(history: History, world: World) {
+  const isSound = !hadFault(history, BREAKS) && countedDrops(world) === 0;
+  for (const [i, { mayCross, reached }] of world.pubSub.sent.entries()) {
+    const expected = mayCross ? world.topology.nodes.billing.length : 0;
+    const isTwice = new Set(reached).size < reached.length;
+    if (isTwice || reached.length > expected || (isSound && reached.length < expected))
+      yield violation(
+        "topics",
+        `PubSub message ${i} reached [${reached}] instead of ${expected} nodes`,
+        Infinity,
+      );
   }
 }
 

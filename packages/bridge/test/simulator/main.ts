@@ -44,6 +44,7 @@ Object.assign(DEFAULT_CONNECTION_LIMITS, { highWaterBytes: 1200 });
 Object.assign(THRESHOLDS, {
   queuedBytes: 4000,
   groupQueuedBytes: 2000,
+  broadcastBytes: 8000,
   barrierBytes: 2000,
   floodBytes: 2000,
 });

@@ -4,7 +4,7 @@ import { pidKey } from "@isthmus/etf/raw";
 import type { Beam, BeamProcess } from "./beam.ts";
 
 /** A `pg` scope. It speaks only with the bridge, because the model nodes of a cluster are not connected to each other. */
-class Scope {
+export class Scope {
   readonly #process: BeamProcess;
   readonly #local: { group: Term; pid: Pid }[] = [];
   readonly #peers = new Map<string, { pid: Pid; members: { group: Term; pid: Pid }[] }>();

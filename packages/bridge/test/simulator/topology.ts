@@ -1,6 +1,7 @@
 // What the seed decides about the clusters and the bridges' configuration.
 import { COOKIES } from "./beam.ts";
 import { network, openWire } from "./network.ts";
+import { PUB_SUB_ENTRY } from "./pub-sub.ts";
 import { random } from "./random.ts";
 
 const SUBNETS = { shop: "127.1.0", billing: "127.2.0" };
@@ -155,10 +156,18 @@ export class Topology {
       clusters: Object.fromEntries(CLUSTERS.map((id) => [id, own(id)])),
       ...this.routing,
       ...(this.size > 1 && { pool: {} }),
-      groups: this.groupMode ? [{ ...WAY, groups: ["all"], mode: this.groupMode }] : [],
+      groups: [
+        ...(this.groupMode ? [{ ...WAY, groups: ["all"], mode: this.groupMode }] : []),
+        ...(this.hasPubSub ? [PUB_SUB_ENTRY] : []),
+      ],
       pairs: this.isTrusted ? [{ clusters: CLUSTERS, trust: "full", visible: this.isVisible }] : [],
       limits: { maxWaitingBytes: this.maxWaitingBytes, maxMessageBytes: MAX_MESSAGE_BYTES },
     };
+  }
+
+  /** Full trust would turn the filter off. */
+  get hasPubSub(): boolean {
+    return this.groupMode === "fan_out" && !this.isTrusted && this.size === 1;
   }
 
   /** The same configuration as the bridge of one site needs it: the other site's bridge chooses the nodes there. */

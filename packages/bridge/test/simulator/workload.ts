@@ -74,7 +74,10 @@ export class Worker implements Actor {
     else if (action === "link" && to instanceof Pid) this.#toggleLink(to);
     else if (action === "spawn" && this.#cluster === "shop")
       this.spawn(this.#anyNode(random.pick(this.#world.topology.nodes.billing)));
-    else if (action === "broadcast" && this.#cluster === "shop") this.broadcast();
+    else if (action === "broadcast" && this.#cluster === "shop") {
+      this.broadcast();
+      if (this.#world.topology.hasPubSub) this.#world.pubSub.broadcast(this.process);
+    }
   }
 
   #last: Address | undefined;

@@ -6,6 +6,7 @@ import { chooseFaults } from "./faults.ts";
 import { History } from "./history.ts";
 import { resetNetwork } from "./network.ts";
 import { Otp } from "./otp.ts";
+import { PubSub } from "./pub-sub.ts";
 import { random } from "./random.ts";
 import { demandRecovery } from "./recovery.ts";
 import { Replica } from "./replica.ts";
@@ -23,6 +24,7 @@ export class World implements BeamHost {
   readonly beams = new Map<string, Beam>();
   readonly otp = new Map<Beam, Otp>();
   readonly replicas: Replica[] = [];
+  readonly pubSub = new PubSub();
   readonly largeShare = random.pick([0, 0.15, 0.4]);
   readonly oversizedShare = random.pick([0, 0, 0, 0, 0.03, 0.1]);
   /** Reloads and restarts of bridges run one after the other. */
@@ -105,6 +107,7 @@ export class World implements BeamHost {
       if (isBilling) otp.scopes.pg.join(GROUP, process.pid);
     }
     if (isBilling) new Worker(this, beam.spawn(roomOf(name)));
+    if (this.topology.hasPubSub) this.pubSub.startOn(beam, isBilling);
   }
 
   /** The living members of the exported group. */

@@ -71,6 +71,9 @@ export const METRICS = {
   isthmus_direct_connections: "Connections between nodes of different clusters that bypass the bridge.",
   isthmus_groups: "Process groups that are exported to another cluster.",
   isthmus_group_members: "Members of the exported groups.",
+  isthmus_broadcasts_filtered_total: "Phoenix.PubSub broadcasts that stayed at home because of their topic.",
+  isthmus_broadcasts_dropped_total:
+    "Phoenix.PubSub broadcasts that were dropped because another site was too slow.",
   isthmus_group_members_left_out_total: "Group members that were not exported because a limit was reached.",
   isthmus_trunk_state: "1 for the trunk's current state, and 0 for the other states.",
   isthmus_trunk_denied: "1 while NATS permissions prevent the trunk from connecting.",
@@ -178,11 +181,14 @@ export class Metrics {
       this.#add("isthmus_message_bytes_total", answerBytes, { ...labels, kind: "answer" });
       this.#add("isthmus_call_failures_total", failures, labels);
     }
-    bridge.groups.forEach(({ from, to, scope, mode, shared, members, leftOut }, i) => {
+    bridge.groups.forEach(({ from, to, scope, mode, shared, members, leftOut, broadcasts }, i) => {
       const labels = { entry: String(i), from, to, scope, mode };
       this.#add("isthmus_groups", shared, labels);
       this.#add("isthmus_group_members", members, labels);
       this.#add("isthmus_group_members_left_out_total", leftOut, labels);
+      if (broadcasts === undefined) return;
+      this.#add("isthmus_broadcasts_filtered_total", broadcasts.filtered, labels);
+      this.#add("isthmus_broadcasts_dropped_total", broadcasts.dropped, labels);
     });
     for (const { from, to, port, missing } of bridge.mirrors) {
       this.#add("isthmus_mirrors", Number(port !== undefined), { from, to });

@@ -1,6 +1,6 @@
 // `isthmus check --connect`: tries everything that a configuration depends on, and reports what is missing.
 import { type GroupOptions, isRemote } from "@isthmus/bridge";
-import { ruleId } from "@isthmus/bridge/internal";
+import { entryId, ruleId } from "@isthmus/bridge/internal";
 import { pattern } from "@isthmus/bridge/policy";
 import { type IsthmusError, isIsthmusError, registeredName, writtenName } from "@isthmus/wire";
 import type { BridgeConfig } from "../config/config.ts";
@@ -151,7 +151,7 @@ function unmatchedPatterns(
       .filter((text) => text.includes("*"))
       .flatMap((text) => look(`${where}.nodes`, [to ?? all].flat(), text, true));
   return [
-    ...routes.flatMap((route, index) => targets(`routes[${index}]`, route)),
+    ...routes.flatMap((route, index) => targets(entryId("routes", route, index), route)),
     ...mirrors.flatMap((mirror, index) => targets(`mirrors[${index}]`, mirror)),
     ...policy.flatMap((rule, index) => {
       const id = ruleId(rule, index);

@@ -1,7 +1,7 @@
 import type { BridgeStatus, ClusterStatus, NodeStatus, TargetStatus } from "@isthmus/bridge";
 import type { TrunkStatus } from "@isthmus/trunk";
 import { writtenName } from "@isthmus/wire";
-import { counted, sharedGroups } from "../../console/rates.js";
+import { broadcastNotes, counted, sharedGroups } from "../../console/rates.js";
 import type { Readiness } from "../admin/readiness.ts";
 import type { DaemonStatus } from "../admin/status.ts";
 import { printable } from "../log.ts";
@@ -145,10 +145,12 @@ function placesOf({ nodes, unknown }: BridgeStatus["names"][number]): string {
 /** Describes the process groups and mirrored nodes that are shared between clusters. */
 export function describeShared({ groups, mirrors }: BridgeStatus): string[] {
   const lines: string[] = [];
-  for (const { from, to, shared, members, leftOut, withoutScope, ...entry } of groups) {
+  for (const entry of groups) {
+    const { from, to, shared, members, leftOut, withoutScope } = entry;
     const without = leftOut === 0 ? "" : `, ${leftOut} left out`;
     const size = `${counted(shared, "group")}, ${counted(members, "member")}${without}`;
     lines.push(`  groups      ${from} sees ${sharedGroups(entry)} of ${to}: ${size}`);
+    for (const note of broadcastNotes(entry)) lines.push(`              ${note}`);
     for (const id of withoutScope)
       lines.push(`  groups      no connected node of ${id} runs the pg scope ${writtenName(entry.scope)}`);
   }

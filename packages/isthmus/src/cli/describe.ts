@@ -10,11 +10,11 @@ import {
   type RemoteClusterOptions,
   withImplied,
 } from "@isthmus/bridge";
-import { DEFAULT_SAMPLE } from "@isthmus/bridge/internal";
+import { DEFAULT_SAMPLE, pubSubOf, ruleId } from "@isthmus/bridge/internal";
 import { deniedRoutes } from "@isthmus/bridge/policy";
 import { atom, inspectTerm, tuple } from "@isthmus/etf";
 import { registeredName } from "@isthmus/wire";
-import { sharedGroups } from "../../console/rates.js";
+import { crossingTopics, sharedGroups } from "../../console/rates.js";
 import type { BridgeConfig } from "../config/config.ts";
 import { describeWarnings } from "../config/problem.ts";
 
@@ -61,7 +61,7 @@ function describePolicy({ policy, policyMode, pairs }: BridgeConfig): string[] {
 
 /** Formats a rule as a single line. */
 function describeRule(rule: PolicyRule, i: number, hasFullTrust: boolean): string {
-  const { id, action, from, to, fromNodes, toNodes, names, groups, pid, rpc, operations, nodes } = rule;
+  const { action, from, to, fromNodes, toNodes, names, groups, pid, rpc, operations, nodes } = rule;
   const list = (items: readonly string[] | undefined): string => items?.join(", ") ?? "";
   const subject =
     names !== undefined
@@ -74,7 +74,7 @@ function describeRule(rule: PolicyRule, i: number, hasFullTrust: boolean): strin
             ? "processes by pid"
             : "everything";
   const parts = [
-    `${id ?? `policy[${i}]`}: ${action} ${list(from) || "any cluster"} -> ${list(to) || "any cluster"}`,
+    `${ruleId(rule, i)}: ${action} ${list(from) || "any cluster"} -> ${list(to) || "any cluster"}`,
     subject,
     operations && `operations ${list(operations)}`,
     fromNodes && `from nodes ${list(fromNodes)}`,
@@ -198,11 +198,16 @@ function describeUse(
       `  sees         ${which} of ${to} ${describeNames(config, mirror)}${at} (node limit: ${max ?? DEFAULT_MAX_MIRRORS})`,
     );
   }
-  for (const { from, to, scope = "pg", groups: patterns, mode = "members" } of groups) {
+  for (const entry of groups) {
+    const { from, to, scope = "pg", groups: patterns, mode = "members", presence } = entry;
     if (from !== id) continue;
     lines.push(
       `  sees         the groups ${sharedGroups({ scope, groups: patterns })} of ${to}, ${MODE[mode]}`,
     );
+    if (pubSubOf(entry) === undefined) continue;
+    lines.push(`  broadcasts   ${crossingTopics(entry)} to ${to}`);
+    if (presence)
+      lines.push(`  presences    of all topics cross to ${to}, whatever topics and except_topics say`);
   }
   return lines.length === 0
     ? ["  has          no routes, mirrors or groups that give it access to other clusters"]

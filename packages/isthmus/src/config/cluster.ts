@@ -81,7 +81,7 @@ const discovery = {
 };
 
 /** A cluster in which the bridge has a node. */
-const ownSchema = map({
+const ownEntries = {
   node: about(
     "The bridge's node name in this cluster, `name@host`. If the cluster uses long names, the host must contain a dot or be an IP address. With short names, the host must not contain a dot.",
     nodeName,
@@ -98,12 +98,13 @@ const ownSchema = map({
   ),
   discovery: about("Which nodes the bridge connects to, and how it finds them.", v.optional(map(discovery))),
   ...nodeSettingEntries,
-});
+};
+const ownSchema = map(ownEntries);
 
 /** A cluster of another site. */
-const remoteSchema = map({
+const remoteEntries = {
   site: about(
-    "For a cluster at another site, the site's name in `trunk.sites`. Such a cluster has no `node` and no `cookie`.",
+    "For a cluster at another site, the site's name in `trunk.sites`. Such a cluster has no `node` and no `cookie`, unless all sites share the file.",
     textOf("the name of a site"),
   ),
   joins: about(
@@ -114,9 +115,16 @@ const remoteSchema = map({
     "For a cluster at another site, its name in that site's configuration. Default: the same name as here.",
     v.optional(clusterName),
   ),
-});
+};
 
-export const clusterSchema = either((raw) => isRecord(raw) && "site" in raw, remoteSchema, ownSchema);
+/** In a file that several sites share, a cluster has both kinds of key. */
+const eitherSiteSchema = map({ ...remoteEntries, ...ownEntries });
+
+export const clusterSchema = either(
+  (raw) => isRecord(raw) && "site" in raw,
+  either((raw) => "node" in (raw as object), eitherSiteSchema, map(remoteEntries)),
+  ownSchema,
+);
 
 type ClusterInput = v.InferOutput<typeof ownSchema>;
 type DiscoveryInput = NonNullable<ClusterInput["discovery"]>;

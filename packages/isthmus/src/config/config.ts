@@ -31,6 +31,7 @@ import type { ConfigReader, ReadConfigOptions } from "./reader.ts";
 import { groupOptions, mirrorOptions, routeOptions, ruleOptions } from "./routing.ts";
 import { wholeSchema } from "./schema.ts";
 import { camelCased, isRecord, withoutUndefined } from "./schema-types.ts";
+import { forThisSite, pathInFile } from "./this-site.ts";
 import { readTracing } from "./tracing.ts";
 import { readTrunk } from "./trunk.ts";
 
@@ -101,7 +102,7 @@ export function parseConfig(text: string, options: ParseConfigOptions): Promise<
       ("topologies" in raw || "node" in raw) && !("clusters" in raw)
         ? `${FOR_FORM}. To check it, run: isthmus check ${options.file}`
         : undefined,
-    read: (reader, given) => readBridge(reader, given, options),
+    read: (reader, given) => readBridge(reader, forThisSite(reader, given), options),
   });
 }
 
@@ -201,7 +202,7 @@ function readList<Item extends object, Options>(
     for (const [short, long] of SHORT)
       if (short in item && long in item)
         reader.add(
-          [key, i, short],
+          pathInFile([key, i, short], { [key]: items }),
           `is shorthand for ${long}, so the two keys cannot be used together. Remove one of them.`,
           "key",
         );
@@ -212,7 +213,7 @@ function readList<Item extends object, Options>(
 async function check(reader: ConfigReader, options: CheckedOptions<AnyRouteOptions>): Promise<void> {
   const given = reader.yaml.value;
   for (const { path, message, name } of await checkOptionsAsync(options, reader.yaml.room.step)) {
-    const { place, value } = placeOf(path, given);
+    const { place, value } = placeOf(pathInFile(path, options), given);
     const isNested = typeof value === "object" && typeof place.at(-1) === "string";
     if (name !== undefined) reader.warn(place, message, name);
     else reader.add(place, message, isNested ? "key" : "value");

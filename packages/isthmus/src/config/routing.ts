@@ -16,6 +16,7 @@ import { either, isRecord, map, name, oneOrMany, pattern, withoutUndefined } fro
 export const clusterName = textOf("the name of a cluster");
 const nodePattern = v.pipe(name("a node name, or a pattern of node names"), v.transform(plainNodeName));
 const groupPatterns = oneOrMany(pattern("a pattern of group names"));
+const topicPatterns = oneOrMany(name('a topic or a pattern of topics, in quotes, such as "orders:*"'));
 const balance = v.optional(oneOf(["first_up", "round_robin", "least_busy"]));
 const between = {
   from: about("The cluster that gets access to the exported processes, functions or nodes.", clusterName),
@@ -93,7 +94,7 @@ export const mirrorSchema = map({
   max: about("The maximum number of mirrors. Default: `64`.", v.optional(whole(1, 10_000))),
 });
 
-const MODULE = "must be the name of the PubSub server, such as Shop.PubSub.";
+const MODULE = "must be the name of the PubSub server, such as Shop.PubSub or :my_pubsub.";
 
 export const groupSchema = map({
   ...between,
@@ -110,10 +111,22 @@ export const groupSchema = map({
     v.optional(
       v.pipe(
         v.string(MODULE),
-        v.regex(/^(Elixir\.)?[A-Z]\w*(\.[A-Z]\w*)*$/, MODULE),
+        v.regex(/^(?:[A-Z]\w*(?:\.[A-Z]\w*)*|:?[a-z_]\w*)$/, MODULE),
         v.maxLength(200, MODULE),
       ),
     ),
+  ),
+  topics: about(
+    'For `phoenix_pubsub`: patterns of the topics that cross, such as `"orders:*"`. Default: all topics.',
+    v.optional(topicPatterns),
+  ),
+  except_topics: about(
+    "For `phoenix_pubsub`: patterns of the topics that do not cross, even if `topics` matches them. Default: none.",
+    v.optional(topicPatterns),
+  ),
+  dispatchers: about(
+    "For `phoenix_pubsub`: the modules that a broadcast may name as its dispatcher. Default: `Phoenix.PubSub` and `Phoenix.Channel.Server` if `topics` or `except_topics` is set, and otherwise any module.",
+    v.optional(oneOrMany(name("the name of a module"))),
   ),
   presence: about(
     "Set it to `true` for Phoenix.Presence. The bridge then also mirrors each cluster's nodes in the other cluster under their real names, and allows messages in both directions to processes that have the same name as a group. Default: `false`.",
@@ -247,11 +260,12 @@ export function mirrorOptions(mirror: v.InferOutput<typeof mirrorSchema>): Mirro
 
 /** `phoenix_pubsub` is short for the scope and groups that Phoenix.PubSub's `pg` adapter uses. */
 export function groupOptions(group: v.InferOutput<typeof groupSchema>): GroupOptions {
-  const { phoenix_pubsub, max_members, max_members_per_group, ...same } = group;
+  const { phoenix_pubsub, except_topics, max_members, max_members_per_group, ...same } = group;
   const { from, to } = group;
   const pubSub = phoenix_pubsub === undefined ? undefined : phoenixPubSub({ from, to, name: phoenix_pubsub });
   const given = withoutUndefined({
     ...same,
+    exceptTopics: except_topics,
     maxMembers: max_members,
     maxMembersPerGroup: max_members_per_group,
   });

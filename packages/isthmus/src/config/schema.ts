@@ -61,7 +61,7 @@ const limits = map(
     maxIdentities:
       "The maximum number of nodes in other clusters whose pids a cluster may receive. A node counts again after each restart.",
     maxRelations:
-      "How many links, monitors and function calls in flight a cluster may have. Each needs 1 KB of memory.",
+      "How many links, monitors and running functions a cluster may have. Each needs 1 KB of memory.",
     maxWaitingBytes: "How many bytes may be queued for nodes that the bridge is still connecting to.",
   }),
 );

@@ -15,7 +15,9 @@ export interface KeyFact {
  * each secret, and the keys of a nested map that only repeats its parent's keys, such as `tls.dial`.
  */
 export function keyFacts(schema: v.GenericSchema): readonly KeyFact[] {
-  return within(schema as unknown as Shape, "", {});
+  // Alternative forms of a map may share keys.
+  const facts = within(schema as unknown as Shape, "", {});
+  return [...new Map(facts.map((fact) => [fact.path, fact])).values()];
 }
 
 function within(shape: Shape, path: string, around: NonNullable<Shape["entries"]>): readonly KeyFact[] {

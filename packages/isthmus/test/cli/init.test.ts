@@ -34,7 +34,7 @@ it("proposes a route to all nodes of a server, an example for functions, and gro
   expect(text).toContain(`# groups:
 #   - { from: shop, to: billing, scope: Shop.Groups, groups: ["*"] }
 #   - { from: shop, to: billing, scope: workers, groups: ["*"] }
-#   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub }
+#   - { from: shop, to: billing, phoenix_pubsub: Billing.PubSub, topics: ["*"] }
 
 `);
 });

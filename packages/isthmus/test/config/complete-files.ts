@@ -74,7 +74,7 @@ mirrors:
   - { from: shop, to: billing, nodes: "billing1@*", as: "{name}@10.0.0.5", ports: { from: 9200, to: 9299 }, max: 10 }
 groups:
   - { from: shop, to: billing, scope: chat, groups: "{room,*}", mode: fan_out, named: true, max_members: 100, max_members_per_group: 10 }
-  - { from: shop, to: billing, phoenix_pubsub: Shop.PubSub, presence: true }
+  - { from: shop, to: billing, phoenix_pubsub: Shop.PubSub, presence: true, topics: "orders:*", except_topics: "orders:draft:*", dispatchers: Phoenix.PubSub }
 pairs:
   - { clusters: [shop, ledger], trust: full, visible: false }
 policy:

@@ -141,7 +141,7 @@ describe("groups", () => {
       "{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, groups: a }",
       "groups[0].phoenix_pubsub is shorthand for groups, so the two keys cannot be used together. Remove one of them.",
     ],
-    ["{ from: shop, to: billing, phoenix_pubsub: shop }", "groups[0].phoenix_pubsub must be the name of"],
+    ["{ from: shop, to: billing, phoenix_pubsub: a b }", "groups[0].phoenix_pubsub must be the name of"],
     [
       "{ from: shop, to: billing, groups: a, mode: fanout }",
       "groups[0].mode must be one of members, fan_out",

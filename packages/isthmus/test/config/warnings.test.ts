@@ -94,7 +94,7 @@ admin: {}
       "mirrors[0].as shows real node names to billing, whose nodes may then dial",
     ],
     [
-      "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, presence: true }]",
+      "groups: [{ from: shop, to: billing, phoenix_pubsub: Shop.PubSub, topics: a, presence: true }]",
       "groups[0].presence shows real node names to shop and billing, whose nodes may then dial",
     ],
     [

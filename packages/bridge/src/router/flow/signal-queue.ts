@@ -67,6 +67,8 @@ export interface Task {
   readonly bytes: number;
   /** A lower threshold for pausing the sender. It is set for a task that is much more work than its size suggests. */
   readonly backpressureBytes?: number;
+  /** Counts the task's memory instead of the usual limits. Such a task never pauses its sender. */
+  readonly budget?: { take(bytes: number): () => void } | undefined;
   /** Does the next piece of work, which takes at most one turn of the event loop. */
   step(): Progress;
 }
@@ -172,10 +174,11 @@ export class SignalQueue {
    * @returns a function that releases the memory again
    */
   #count(
-    { source, bytes, backpressureBytes = THRESHOLDS.queuedBytes }: Task,
+    { source, bytes, backpressureBytes = THRESHOLDS.queuedBytes, budget }: Task,
     isStalled: boolean,
   ): () => void {
     const size = bytes + TASK_BYTES;
+    if (budget !== undefined) return budget.take(size);
     if (isStalled) return this.#limits.waitingBudget.take(source, size);
     const state = stateOf(source);
     const before = state.queuedBytes;

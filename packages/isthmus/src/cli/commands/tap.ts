@@ -67,10 +67,10 @@ async function request(url: URL, socketPath: string | undefined): Promise<Incomi
  * peers, so control characters are escaped.
  */
 function describeMessage(message: TappedMessage): string {
-  const { time, node, to, name, operation, bytes, ms, term = "", leftOut } = message;
+  const { time, node, to, name, operation, bytes, ms, term = "", topics, leftOut } = message;
   const missed = leftOut === 0 ? "" : `... ${leftOut} messages left out\n`;
   const at = new Date(time).toTimeString().slice(0, 8);
   const took = ms === undefined ? "" : ` after ${duration(ms)}`;
-  const text = `${at}.${String(time % 1000).padStart(3, "0")} ${node} -> ${to}  ${operation} ${name}${took}  ${size(bytes)}  ${term}`;
+  const text = `${at}.${String(time % 1000).padStart(3, "0")} ${node} -> ${to}  ${operation} ${name}${topics === undefined ? "" : ` on ${topics}`}${took}  ${size(bytes)}  ${term}`;
   return missed + printable(text);
 }

@@ -50,7 +50,9 @@ export async function starterConfig(found: readonly FoundCluster[], port?: numbe
       for (const process of processes) {
         const { name, runs } = process;
         if (runs === PUBSUB_WORKER)
-          groups.add(entry(`phoenix_pubsub: ${written(name.replace(/\.Adapter(_\d+)?$/, ""))}`));
+          groups.add(
+            entry(`phoenix_pubsub: ${written(name.replace(/\.Adapter(_\d+)?$/, ""))}, topics: ["*"]`),
+          );
         else if (PG_SCOPES.includes(runs)) groups.add(entry(`scope: ${written(name)}, groups: ["*"]`));
         else routes.push(`${entry(`name: ${written(name)}, ${where(process.nodes)}`)}${moduleNote(process)}`);
       }

@@ -1,0 +1,61 @@
+/** The compiled form of the `groups` entries that forward a Phoenix.PubSub. */
+import { PHOENIX_PUBSUB_SCOPE } from "@isthmus/core";
+import { registeredName } from "@isthmus/wire";
+import { entryId } from "./entry-id.ts";
+import { groupBy } from "./group-by.ts";
+import type { GroupOptions } from "./options.ts";
+import { type Pattern, pattern } from "./pattern.ts";
+import { directionKey } from "./rules.ts";
+
+/** The dispatchers of `Phoenix.PubSub.broadcast` and of Phoenix's channels. */
+const PHOENIX_DISPATCHERS = ["Phoenix.PubSub", "Phoenix.Channel.Server"];
+/** The keys that only the entry of a PubSub may have. */
+export const FILTER_KEYS = ["topics", "exceptTopics", "dispatchers"] as const;
+
+/** What one entry lets cross. */
+export interface BroadcastFilter {
+  readonly id: string;
+  readonly pubSub: string;
+  /** Undefined if the entry has neither `topics` nor `exceptTopics`. */
+  readonly topics: { readonly only: readonly Pattern[]; readonly except: readonly Pattern[] } | undefined;
+  readonly hasPresence: boolean;
+  /** Undefined if a broadcast may name any module. */
+  readonly dispatchers: ReadonlySet<string> | undefined;
+}
+
+/** The name of the PubSub that an entry forwards, without `Elixir.`. It is undefined for any other entry. */
+export function pubSubOf({ scope, groups }: Pick<GroupOptions, "scope" | "groups">): string | undefined {
+  return scope === PHOENIX_PUBSUB_SCOPE ? /^'Elixir\.(.+)\.Adapter'$/.exec(groups[0] ?? "")?.[1] : undefined;
+}
+
+/** The name of the PubSub, if `name` is the registered name of one of its workers. */
+export function pubSubOfWorker(name: string): string | undefined {
+  return /^Elixir\.(.+)\.Adapter(?:_.*)?$/s.exec(name)?.[1];
+}
+
+/** The filters of all PubSubs, by `directionKey`. */
+export function compileFilters(
+  groups: readonly GroupOptions[],
+): ReadonlyMap<string, readonly BroadcastFilter[]> {
+  const all = groups.flatMap((entry, i) => {
+    const pubSub = pubSubOf(entry);
+    if (pubSub === undefined) return [];
+    const hasTopics = (entry.topics ?? entry.exceptTopics) !== undefined;
+    const {
+      from,
+      to,
+      topics = ["*"],
+      exceptTopics = [],
+      dispatchers = hasTopics ? PHOENIX_DISPATCHERS : undefined,
+    } = entry;
+    return {
+      direction: directionKey(from, to),
+      id: entryId("groups", entry, i),
+      pubSub,
+      topics: hasTopics ? { only: topics.map(pattern), except: exceptTopics.map(pattern) } : undefined,
+      hasPresence: entry.presence === true,
+      dispatchers: dispatchers && new Set(dispatchers.map(registeredName)),
+    };
+  });
+  return groupBy(all, ({ direction }) => [direction]);
+}

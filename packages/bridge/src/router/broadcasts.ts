@@ -1,0 +1,165 @@
+// Messages to the workers of a Phoenix.PubSub
+//
+// A worker crashes on anything but `{forward_to_local, Topic, Message, Dispatcher}`, and runs whichever module the
+// message names. A message can reach it through the fan-out process, by its name on the bridge's node or on a mirror,
+// and by its pid. So a message is checked because of who receives it, whichever way it takes.
+//
+// Phoenix serves local subscribers only after it has sent to all other nodes, so pausing a node for one slow site would
+// delay every subscriber everywhere. Broadcasts for such a site wait here instead, and beyond a limit they are dropped.
+
+import type { Signal } from "@isthmus/core/channel";
+import { Atom, atom, Pid, type Reference } from "@isthmus/etf";
+import { pidKey } from "@isthmus/etf/raw";
+import { writtenName } from "@isthmus/wire";
+import { pubSubOfWorker } from "../plan/pub-subs.ts";
+import { CanonicalTerm, TAG } from "../policy/canonical-term.ts";
+import { decideBroadcast } from "../policy/decide.ts";
+import type { DirectionPolicy } from "../policy/policy.ts";
+import type { CopiedTerm } from "./copied-term.ts";
+import { TASK_BYTES } from "./flow/signal-queue.ts";
+import { THRESHOLDS } from "./flow/thresholds.ts";
+import type { Refusal } from "./limits/limit.ts";
+import { readTuple } from "./relations/caller-monitor.ts";
+
+const FORWARD = atom("forward_to_local");
+/** A longer topic is not compared with any pattern. The copy of a message may keep a longer binary elsewhere. */
+const MAX_TOPIC_BYTES = 4000;
+const PEEK = { maxElements: 8 };
+const term = new CanonicalTerm();
+
+/** One message for the workers of a PubSub. All its copies share this object, so it is checked and counted once. */
+export interface BroadcastState {
+  readonly pubSub: string;
+  /** Undefined until the message has been checked. */
+  crosses?: boolean;
+  /** The pattern that its topic matches. */
+  pattern?: string | undefined;
+}
+
+/** Why a message must not reach a worker. */
+export interface NotABroadcast {
+  readonly reason: string;
+  /** The `reason` label in metrics. */
+  readonly label: string;
+}
+
+const MALFORMED = "not a broadcast of Phoenix.PubSub";
+
+/** The broadcasts from one cluster to another. */
+export class Broadcasts {
+  readonly #direction: () => { readonly policy: DirectionPolicy };
+  readonly #counts = new Map<string, { filtered: number; dropped: number }>();
+  /** The PubSubs of each worker, by `pidKey`, with one item for each group. `#ids` counts their ids, which are faster to look up. */
+  readonly #workers = new Map<string, string[]>();
+  readonly #ids = new Map<number, number>();
+  #queuedBytes = 0;
+
+  constructor(direction: () => { readonly policy: DirectionPolicy }) {
+    this.#direction = direction;
+  }
+
+  /** How many broadcasts of a PubSub stayed at home because of their topic, and how many were dropped. */
+  counts(pubSub: string): { filtered: number; dropped: number } {
+    const counts = this.#counts.get(pubSub) ?? { filtered: 0, dropped: 0 };
+    this.#counts.set(pubSub, counts);
+    return counts;
+  }
+
+  /** Records that a process has joined (1) or left (-1) the group of a PubSub's workers. */
+  countWorker(pid: Pid, pubSub: string, change: 1 | -1): void {
+    const count = (this.#ids.get(pid.id) ?? 0) + change;
+    if (count > 0) this.#ids.set(pid.id, count);
+    else this.#ids.delete(pid.id);
+    const pubSubs = this.#workers.get(pidKey(pid)) ?? [];
+    if (change > 0) pubSubs.push(pubSub);
+    else pubSubs.splice(pubSubs.indexOf(pubSub), 1);
+    if (pubSubs.length > 0) this.#workers.set(pidKey(pid), pubSubs);
+    else this.#workers.delete(pidKey(pid));
+  }
+
+  /** @returns the state of a new message to `pubSub`, or undefined if no entry forwards that PubSub */
+  start(pubSub: string | undefined): BroadcastState | undefined {
+    const { broadcasts } = this.#direction().policy;
+    return broadcasts.some((one) => one.pubSub === pubSub) ? { pubSub: pubSub! } : undefined;
+  }
+
+  /** Like {@link Broadcasts.start}, for a message to one name or pid. */
+  startFor(to: Pid | Reference | Atom): BroadcastState | undefined {
+    if (to instanceof Atom) return this.start(pubSubOfWorker(to.text));
+    return to instanceof Pid && this.#ids.has(to.id)
+      ? this.start(this.#workers.get(pidKey(to))?.[0])
+      : undefined;
+  }
+
+  /** Whether a broadcast stays at home because of its topic. This only saves the work of copying it for {@link Broadcasts.check}. */
+  staysHome({ pubSub }: BroadcastState, signal: Signal): boolean {
+    if (!this.#hasTopics(pubSub)) return false;
+    const topic = readTuple(signal, PEEK, (reader, size) => {
+      const isBroadcast =
+        size === 4 && reader.atom() === FORWARD && reader.bytes[reader.offset] === TAG.BINARY;
+      const bytes = isBroadcast ? (reader.term() as Buffer) : undefined;
+      return bytes !== undefined && bytes.length <= MAX_TOPIC_BYTES ? bytes.toString() : undefined;
+    });
+    const { broadcasts } = this.#direction().policy;
+    if (topic === undefined || decideBroadcast(broadcasts, { pubSub, topic })?.stoppedBy === undefined)
+      return false;
+    this.counts(pubSub).filtered++;
+    return true;
+  }
+
+  /** Checks the copy of a message, and sets `crosses`. @returns why the message is denied, unless it crosses or only stays at home */
+  check(state: BroadcastState, body: CopiedTerm): NotABroadcast | undefined {
+    const { pubSub } = state;
+    const { broadcasts } = this.#direction().policy;
+    state.crosses = false;
+    if (term.start(body.out).tuple() !== 4 || term.atom !== FORWARD || term.skip().tag !== TAG.BINARY)
+      return { reason: MALFORMED, label: MALFORMED };
+    const topic = this.#hasTopics(pubSub) ? term.text(MAX_TOPIC_BYTES) : "";
+    if (topic === undefined)
+      return { reason: `the topic is longer than ${MAX_TOPIC_BYTES} bytes`, label: MALFORMED };
+    const named = term.skip(2).atom?.text;
+    if (named === undefined && !term.hitLimit) return { reason: MALFORMED, label: MALFORMED };
+    // The dispatcher of a message with too many terms to skip is unknown, so it is in no list.
+    const { stoppedBy, pattern } =
+      decideBroadcast(broadcasts, { pubSub, topic, dispatcher: named ?? "" }) ?? {};
+    if (stoppedBy === "dispatchers") {
+      const reason =
+        named === undefined
+          ? "the broadcast has too many terms to find its dispatcher"
+          : `${writtenName(named)} is not in dispatchers`;
+      return { reason, label: "dispatcher not listed" };
+    }
+    state.crosses = stoppedBy === undefined;
+    state.pattern = pattern;
+    if (!state.crosses) this.counts(pubSub).filtered++;
+    return undefined;
+  }
+
+  /** Whether broadcasts are waiting for the site. */
+  get isBehind(): boolean {
+    return this.#queuedBytes > 0;
+  }
+
+  /** Checks that one more broadcast may wait for a slow site. If nothing else is waiting, any size is accepted. */
+  refusal({ pubSub }: BroadcastState, signal: Signal, site: string): Refusal | undefined {
+    if (this.#queuedBytes === 0 || this.#queuedBytes + signal.size + TASK_BYTES <= THRESHOLDS.broadcastBytes)
+      return undefined;
+    this.counts(pubSub).dropped++;
+    const reason = `Too many broadcasts are waiting for ${site}, so one of ${pubSub} was dropped. Check the link to that site, or forward fewer topics.`;
+    return { code: "BROADCAST_LIMIT", reason };
+  }
+
+  /** Counts a waiting broadcast. @returns a function that releases its space */
+  take(size: number): () => void {
+    this.#queuedBytes += size;
+    return () => {
+      this.#queuedBytes -= size;
+    };
+  }
+
+  #hasTopics(pubSub: string): boolean {
+    return this.#direction().policy.broadcasts.some(
+      (one) => one.pubSub === pubSub && one.topics !== undefined,
+    );
+  }
+}

@@ -1,0 +1,71 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { describeConfig } from "../../src/cli/describe.ts";
+import { parseConfig } from "../../src/config/config.ts";
+
+const CLUSTERS = `clusters:
+  shop: { node: bridge@10.0.0.5, cookie: "\${SHOP}" }
+  partner: { node: partner_bridge@10.0.0.5, cookie: "\${PARTNER}" }
+`;
+const load = (keys: string, more = "") =>
+  parseConfig(`${CLUSTERS}groups: [{ from: shop, to: partner, ${keys} }]\n${more}`, {
+    file: "isthmus.yaml",
+    env: { SHOP: "Xhd7dhJ3kd9Q", PARTNER: "Kd82hdUz73hw" },
+  });
+const warnings = async (keys: string, more = "") => (await load(keys, more)).warnings.map(({ name }) => name);
+
+describe("the entry of a PubSub", () => {
+  it("has a warning only without all three keys", async () => {
+    expect(await warnings("phoenix_pubsub: Shop.PubSub")).toEqual(["all_topics"]);
+    for (const key of ['topics: "*"', "except_topics: a", "dispatchers: My.Dispatcher"])
+      expect(await warnings(`phoenix_pubsub: Shop.PubSub, ${key}`)).toEqual([]);
+  });
+
+  it("accepts mode: members only without them", async () => {
+    await load("phoenix_pubsub: Shop.PubSub, mode: members");
+    await expect(load("phoenix_pubsub: Shop.PubSub, mode: members, topics: a")).rejects.toThrow(
+      "cannot be combined with mode: members",
+    );
+    await expect(load("groups: news, topics: a")).rejects.toThrow("only to an entry with phoenix_pubsub");
+  });
+
+  it.each(['":my_pubsub"', "my_pubsub"])("may be named %s", async (name) => {
+    const { groups } = await load(`phoenix_pubsub: ${name}`);
+    expect(groups[0]!.groups[0]).toBe("'Elixir.my_pubsub.Adapter'");
+  });
+
+  it("says that the presences of all topics cross", async () => {
+    const config = await load("phoenix_pubsub: Shop.PubSub, topics: a, presence: true");
+    expect(describeConfig(config)).toMatch(/presences +of all topics cross/);
+  });
+
+  it("warns about a rule that takes a topic for a group", async () => {
+    const rule = 'policy: [{ action: deny, groups: "users_sessions:*" }]';
+    expect(await warnings('phoenix_pubsub: Shop.PubSub, topics: "*"', rule)).toEqual(["no_effect"]);
+  });
+});
+
+describe("a file that three sites share", () => {
+  const text = readFileSync(new URL("../../../../examples/regions/isthmus.yaml", import.meta.url), "utf8");
+  const at = (REGION: string, more = "") => {
+    const env = { REGION, COOKIE: "Xhd7dhJ3kd9Q" };
+    return parseConfig(text + more, { file: "isthmus.yaml", env, withoutSecrets: true });
+  };
+
+  it("gives each site its own entries, and one of each two sites dials", async () => {
+    const eu = await at("eu");
+    expect(eu.warnings).toEqual([]);
+    expect(eu.groups.map(({ from, to }) => `${from} ${to}`)).toEqual(["eu us", "us eu", "eu ap", "ap eu"]);
+    expect(describeConfig(eu)).toMatch(/accepts +ap,.*\n +connects to +us /);
+  });
+
+  it("names an entry by its place in the file", async () => {
+    const routes =
+      "routes:\n  - { from: us, to: ap, name: a }\n  - { from: us, to: eu, name: init, node: shop@127.0.0.1 }\n";
+    expect((await at("eu", routes)).warnings.map(({ key }) => key)).toEqual(["routes[1].name"]);
+  });
+
+  it("is refused at a site that has no cluster in it", async () => {
+    await expect(at("sa")).rejects.toThrow("must have the site that trunk.site names");
+  });
+});
