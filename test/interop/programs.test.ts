@@ -35,7 +35,7 @@ interface Scene {
 const example = async () => ({ "isthmus.yaml": `${root}examples/groups/isthmus.yaml` });
 
 const SCENES: Readonly<Record<string, Scene>> = {
-  "docs/node.md": { printed: ['{hello, <<"all">>}'] },
+  "docs/javascript-node.md": { printed: ['{hello, <<"all">>}'] },
   "packages/etf/README.md": { printed: ["{ok, [1, 1180591620717411303424, "] },
   "packages/isthmus/README.md": { instead: example },
   "docs/high-availability.md": {

@@ -8,7 +8,7 @@ import type { OwnedProcess } from "../support/owned-process.ts";
 import { buildRelease, type Env, fromManual, type Machine, onMachines, prints } from "./machines.ts";
 
 const PRODUCTION = "docs/production.md";
-const NODES = "docs/nodes.md";
+const NODES = "docs/compatibility.md";
 const FORM = "packages/isthmus/docs/form.md";
 const ELIXIR = "deploy/elixir/README.md";
 
