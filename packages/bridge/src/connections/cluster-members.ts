@@ -1,7 +1,7 @@
-import { Atom, type Term } from "@isthmus/etf";
+import type { Atom } from "@isthmus/etf";
 import { internWeakly } from "@isthmus/etf/raw";
 import type { Strategy, StrategyContext, TopologyNode, TopologyStatus } from "@isthmus/strategies";
-import { type Clock, type Logger, pause } from "@isthmus/wire";
+import type { Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import { nodesChanged } from "./node-changes.ts";
 
@@ -21,7 +21,6 @@ export interface ClusterMembersContext {
   /** Called when {@link ClusterMembers.isFullyConnected} has changed. */
   readonly onChange: () => void;
   readonly logger: Logger;
-  readonly clock: Clock;
 }
 
 /**
@@ -49,10 +48,12 @@ export class ClusterMembers implements Strategy {
   start(run: StrategyContext): void {
     const { node } = this.#context.cluster;
     this.#run = run;
+    this.#answers.clear();
     this.#unsubscribe = node.onNodeEvent(({ type, node: peer }) => {
-      if (type === "up") void this.#follow(internWeakly(peer), run.signal);
+      if (type === "up") this.#follow(internWeakly(peer), run.signal);
+      else if (node.connection(internWeakly(peer)) === undefined) this.#answers.delete(internWeakly(peer));
     });
-    for (const { node: peer } of node.nodes()) void this.#follow(internWeakly(peer), run.signal);
+    for (const { node: peer } of node.nodes()) this.#follow(internWeakly(peer), run.signal);
   }
 
   async stop(): Promise<void> {
@@ -105,37 +106,27 @@ export class ClusterMembers implements Strategy {
     return connection?.isBeam === true && !connection.peerIsBridge && !connection.hidden;
   }
 
-  async #changed(peer: Atom): Promise<void> {
-    const { cluster, clock } = this.#context;
-    const reportsChanges = await nodesChanged(cluster.node, peer).catch(() => false);
-    if (!reportsChanges) await pause(clock, ASK_MS);
-  }
-
   /** Asks a node for `nodes()` whenever its connections change, for as long as we are connected to it. */
-  async #follow(peer: Atom, signal: AbortSignal): Promise<void> {
-    const { cluster, clock } = this.#context;
-    const { node } = cluster;
-    const connection = node.connection(peer);
-    const isConnected = (): boolean => !signal.aborted && node.connection(peer) === connection;
-    if (!this.#canAsk(peer)) return;
-    // This is aborted when the node reports a change. Racing one promise again and again would leak its reactions.
-    let change: AbortController | undefined;
-    while (isConnected()) {
-      if (change?.signal.aborted !== false) {
-        const next = new AbortController();
-        void this.#changed(peer).then(() => next.abort());
-        change = next;
-      }
-      const asked = node.processes.erpc.call(peer, "erlang", "nodes", [], { timeoutMs: ASK_MS });
-      const answer: Term = await asked.catch(() => []);
-      if (!isConnected()) break;
-      this.#answers.set(
-        peer,
-        Array.isArray(answer) ? (answer as readonly Term[]).filter((one) => one instanceof Atom) : [],
-      );
+  #follow(peer: Atom, signal: AbortSignal): void {
+    const { cluster } = this.#context;
+    const watcher = cluster.health.watcher(peer);
+    if (watcher === undefined || !this.#canAsk(peer)) return;
+    let isSubscribed = false;
+    const subscribe = async (): Promise<void> => {
+      isSubscribed = true;
+      const hasChanged = await nodesChanged(cluster.node, peer).catch(() => false);
+      isSubscribed = false;
+      if (hasChanged) await poll();
+    };
+    const poll = async (): Promise<void> => {
+      if (signal.aborted || !watcher.isOpen) return watcher.every(undefined, poll);
+      if (!isSubscribed) void subscribe();
+      const nodes = await watcher.nodes();
+      if (signal.aborted || !watcher.isOpen) return;
+      this.#answers.set(peer, nodes);
       this.refresh();
-      await pause(clock, ASK_MS, change.signal);
-    }
-    if (node.connection(peer) === undefined) this.#answers.delete(peer);
+    };
+    watcher.every(ASK_MS, poll);
+    void poll();
   }
 }

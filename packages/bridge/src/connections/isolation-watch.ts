@@ -1,6 +1,7 @@
-import { Atom, atom } from "@isthmus/etf";
-import type { Clock, Logger, Timer } from "@isthmus/wire";
+import { type Atom, atom } from "@isthmus/etf";
+import type { Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
+import type { Rounds } from "../router/targets/rounds.ts";
 
 /** How often one node of each cluster is asked for its connections, in milliseconds. */
 const TURN_MS = 2000;
@@ -23,7 +24,7 @@ export interface IsolationWatchContext {
   /** Called when a direct connection is found or ends, once for each of its two nodes. */
   readonly onChange: (cluster: Router, node: Atom) => void;
   readonly logger: Logger;
-  readonly clock: Clock;
+  readonly rounds: Rounds;
 }
 
 /**
@@ -46,11 +47,10 @@ export class IsolationWatch {
    */
   readonly #suspected = new Map<Atom, ReadonlySet<string>>();
   #turn = 0;
-  #timer: Timer | undefined;
 
   constructor(context: IsolationWatchContext) {
     this.#context = context;
-    this.#next();
+    context.rounds.every(TURN_MS, this.#round);
   }
 
   status(): DirectConnection[] {
@@ -58,39 +58,34 @@ export class IsolationWatch {
   }
 
   close(): void {
-    this.#timer?.cancel();
+    this.#context.rounds.every(undefined, this.#round);
   }
 
-  #next(): void {
-    const { clusters: present, clock } = this.#context;
-    this.#timer = clock.after(TURN_MS, () => {
-      const clusters = present();
-      for (const cluster of clusters) {
-        const nodes = cluster.connected.names().filter((node) => cluster.node.connection(node)?.isBeam);
-        const asked = nodes[this.#turn % nodes.length];
-        for (const node of nodes)
-          if (node === asked || this.#suspected.size > 0) void this.#ask(cluster, node);
-        for (const node of cluster.connected.direct.keys())
-          if (!cluster.connected.has(node)) this.#set(cluster, node, []);
-      }
-      for (const node of this.#suspected.keys()) {
-        if (clusters.some(({ connected }) => connected.has(node))) continue;
-        this.#suspected.delete(node);
-        this.#found.delete(node);
-      }
-      this.#turn++;
-      this.#next();
-    });
-  }
+  readonly #round = (): void => {
+    const clusters = this.#context.clusters();
+    for (const cluster of clusters) {
+      const nodes = cluster.connected.names().filter((node) => cluster.node.connection(node)?.isBeam);
+      const asked = nodes[this.#turn % nodes.length];
+      for (const node of nodes)
+        if ((node === asked || this.#suspected.size > 0) && !cluster.health.silent.has(node))
+          void this.#ask(cluster, node);
+      for (const node of cluster.connected.direct.keys())
+        if (!cluster.connected.has(node)) this.#set(cluster, node, []);
+    }
+    for (const node of this.#suspected.keys()) {
+      if (clusters.some(({ connected }) => connected.has(node))) continue;
+      this.#suspected.delete(node);
+      this.#found.delete(node);
+    }
+    this.#turn++;
+  };
 
   async #ask(cluster: Router, node: Atom): Promise<void> {
     const { clusters, remoteClusterOf } = this.#context;
-    const call = cluster.node.processes.erpc.call(node, "erlang", "nodes", [], { timeoutMs: TURN_MS });
-    const peers = await call.catch(() => []);
+    const peers = (await cluster.health.watcher(node)?.nodes()) ?? [];
     const others = clusters().filter((other) => other !== cluster);
-    // The answer is untrusted, so it may have any shape or repeat names.
-    const found = [...new Set<unknown>(Array.isArray(peers) ? peers : [])].flatMap((name) => {
-      if (!(name instanceof Atom) || cluster.connected.has(name)) return [];
+    const found = peers.flatMap((name) => {
+      if (cluster.connected.has(name)) return [];
       const to = others.find(({ connected }) => connected.has(name))?.id ?? remoteClusterOf(name.text);
       return to === undefined ? [] : [{ cluster: cluster.id, node: node.text, to, peer: name.text }];
     });

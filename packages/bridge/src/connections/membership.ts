@@ -187,7 +187,7 @@ export class Membership implements Member {
     this.#options = options;
     this.node = node;
     this.#epmd = epmdUse;
-    const { router: cluster, isElsewhere, onFullyConnected: onChange, logger, clock } = options;
+    const { router: cluster, isElsewhere, onFullyConnected: onChange, logger } = options;
     cluster.dials = (peer) => this.#discovery?.dials(peer) === true;
     cluster.endpointOf = (peer) => this.#discovery?.endpointOf(peer);
     // Ignore the `nodes()` topology, because it still lists a leaving node as long as other nodes are connected to it.
@@ -197,7 +197,6 @@ export class Membership implements Member {
       isElsewhere,
       onChange,
       logger,
-      clock,
       topology: () => this.topologies().find(({ topology }) => topology === MEMBERS),
     });
     this.#allNodes = { strategy: this.#members, removal: "never", guard: { confirmations: 1 } };

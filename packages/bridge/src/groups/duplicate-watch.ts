@@ -7,7 +7,7 @@
 
 import type { Process } from "@isthmus/core";
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
-import type { Clock, Logger, Timer } from "@isthmus/wire";
+import type { Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import type { ScopeShare } from "./scope-share.ts";
 
@@ -33,19 +33,18 @@ export interface WatchedExport {
 /** Warns when another bridge outside our pool exports the same groups. */
 export class DuplicateWatch {
   readonly #logger: Logger;
-  readonly #clock: Clock;
   readonly #servers = new Map<Router, Process>();
   readonly #asked = new Set<string>();
   #exports: readonly WatchedExport[] = [];
-  #timer: Timer | undefined;
   #turn = 0;
 
-  constructor(logger: Logger, clock: Clock) {
+  constructor(logger: Logger) {
     this.#logger = logger;
-    this.#clock = clock;
   }
 
   configure(exports: readonly WatchedExport[]): void {
+    this.#exports[0]?.from.health.rounds.every(undefined, this.#round);
+    exports[0]?.from.health.rounds.every(TURN_MS, this.#round);
     this.#exports = exports;
     this.#asked.clear();
     for (const [router, server] of this.#servers) {
@@ -58,8 +57,6 @@ export class DuplicateWatch {
       const call = (question: Term): boolean => this.#isDuplicate(from, question);
       this.#servers.set(from, from.node.serve(SERVER, { call }, { trapExit: true }));
     }
-    this.#timer?.cancel();
-    if (exports.length > 0) this.#next();
   }
 
   /**
@@ -75,38 +72,30 @@ export class DuplicateWatch {
     );
   }
 
-  #next(): void {
-    this.#timer = this.#clock.after(TURN_MS, () => {
-      const turn = this.#turn++;
-      // Ignore errors, for example from a node that has disconnected or does not run OTP. The next round checks again.
-      for (const one of this.#exports) this.#look(one, turn).catch(() => undefined);
-      this.#next();
-    });
-  }
+  readonly #round = (): void => {
+    const turn = this.#turn++;
+    for (const one of this.#exports) void this.#look(one, turn);
+  };
 
   /** Checks one group on one node for members that belong to another bridge. */
   async #look({ from, to, scope, share, pool = "" }: WatchedExport, turn: number): Promise<void> {
     const nodes = from.connected.names().filter((name) => from.node.connection(name)?.hidden === false);
     const groups = share.groups(MAX_MEMBERS);
     const [node, group] = [nodes[turn % nodes.length], groups[turn % groups.length]];
-    if (node === undefined || group === undefined) return;
-    const call = async (module: string, name: string, ...args: Term[]): Promise<Term | undefined> =>
-      from.node.connection(node) &&
-      from.node.processes.erpc.call(node, module, name, args, { timeoutMs: TURN_MS });
+    const watcher = node && from.health.watcher(node);
+    if (watcher === undefined || group === undefined) return;
     const keyOf = ({ text }: Atom): string => JSON.stringify([from.id, to, scope, text]);
-    const members = listOf(await call("pg", "get_members", atom(scope), group));
+    const members = listOf(await watcher.ask("pg", "get_members", atom(scope), group));
     const candidates = [
       ...new Set(members.flatMap((member) => (member instanceof Pid ? [member.node] : []))),
     ].filter((name) => name !== from.self && !nodes.includes(name) && !this.#asked.has(keyOf(name)));
     if (candidates.length === 0) return;
-    const hidden = listOf(await call("erlang", "nodes", atom("hidden")));
+    const hidden = await watcher.nodes(atom("hidden"));
     if (this.#asked.size > MAX_REMEMBERED) this.#asked.clear();
     for (const other of candidates.filter((name) => hidden.includes(name)).slice(0, MAX_ASKED)) {
       this.#asked.add(keyOf(other));
       const question = tuple(...[scope, to, pool].map((text) => Buffer.from(text)));
-      const answer = await call("gen_server", "call", tuple(SERVER, other), question, TURN_MS).catch(
-        () => false,
-      );
+      const answer = await watcher.ask("gen_server", "call", tuple(SERVER, other), question, TURN_MS);
       if (answer === true)
         this.#logger.warn({ cluster: from.id, to, scope, bridge: other.text }, "groups exported twice");
     }

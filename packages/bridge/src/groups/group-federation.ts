@@ -56,7 +56,7 @@ export class GroupFederation {
 
   constructor(options: GroupFederationOptions) {
     this.#options = options;
-    this.#duplicates = new DuplicateWatch(options.logger, options.clock);
+    this.#duplicates = new DuplicateWatch(options.logger);
   }
 
   /**

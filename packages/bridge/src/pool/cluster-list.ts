@@ -4,7 +4,7 @@ import { internWeakly } from "@isthmus/etf/raw";
 import type { Clock, Logger } from "@isthmus/wire";
 import type { Router } from "../router/router.ts";
 import type { BridgeState } from "./list-terms.ts";
-import { ListedNode, type ListedNodeContext } from "./listed-node.ts";
+import { ListedNode, type ListedNodeContext, ROUND_MS } from "./listed-node.ts";
 import { LostBridges } from "./lost-bridges.ts";
 import { Publisher } from "./publisher.ts";
 import { type SeatedGroups, Seats } from "./seats.ts";
@@ -80,6 +80,7 @@ export class ClusterList {
     this.#nodeContext = { ...context, node, process: this.#process, onScope, compared: () => this.#compared };
     this.#unsubscribe = node.onNodeEvent((event) => this.#nodeChanged(event.node));
     for (const connected of node.nodes()) this.#nodeChanged(connected.node);
+    router.health.rounds.every(ROUND_MS, this.#round);
   }
 
   /**
@@ -135,11 +136,11 @@ export class ClusterList {
     for (const one of seats) one.update(false);
   }
 
-  round(): void {
+  readonly #round = (): void => {
     for (const node of this.#nodes.values()) node.round();
     for (const one of this.#openSeats()) one.update(true);
     this.#lost.round(this.#listed().flatMap(({ own, bridges }) => (own === undefined ? [] : [bridges])));
-  }
+  };
 
   /** Why a rolling upgrade must not stop the next bridge yet, or undefined if it may. */
   unready(): string | undefined {
@@ -180,6 +181,7 @@ export class ClusterList {
 
   close(): void {
     this.#unsubscribe();
+    this.#router.health.rounds.every(undefined, this.#round);
     for (const node of this.#nodes.values()) node.close();
     for (const one of this.seats) one.close();
     this.#publisher.close();

@@ -95,7 +95,6 @@ export class Pool {
   #isStopping = false;
   #isNew = true;
   #evictions = 0;
-  #roundTimer: Timer | undefined;
   #updateTimer: Timer | undefined;
 
   constructor(logger: Logger, clock: Clock) {
@@ -123,7 +122,7 @@ export class Pool {
       if (list !== undefined) this.#lists.set(router, { node: router.node, list });
     }
     for (const unsubscribe of this.#unsubscribes.splice(0)) unsubscribe();
-    for (const timer of [this.#roundTimer, this.#updateTimer]) timer?.cancel();
+    this.#updateTimer?.cancel();
     this.#updateTimer = undefined;
     if (this.#lists.size === 0) return;
     for (const { health, node } of routers) {
@@ -131,7 +130,6 @@ export class Pool {
       this.#unsubscribes.push(() => health.listeners.delete(this.#changed), node.onNodeEvent(this.#changed));
     }
     this.#changed();
-    if (name !== undefined) this.#round();
   }
 
   /** The pool's state in a cluster of this site, or undefined if there is no pool. */
@@ -294,11 +292,6 @@ export class Pool {
       return isForwarding ? subscribers.leftOut().map((node) => ({ from: from.id, to: to.id, node })) : [];
     });
     return [...new Map(found.map((one) => [JSON.stringify(one), one])).values()];
-  }
-
-  #round(): void {
-    this.#roundTimer = this.#clock.after(ROUND_MS, () => this.#round());
-    for (const list of this.#clusters()) list.round();
   }
 
   readonly #changed = (): void => {

@@ -12,6 +12,7 @@ import { ANY_TARGET } from "./copied-term.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ClusterMonitor } from "./relations/relation.ts";
 import { stateOf } from "./state-of.ts";
+import type { Rounds } from "./targets/rounds.ts";
 
 /** The interface through which routers report calls to tracing. */
 export interface CallObserver {
@@ -40,6 +41,7 @@ export interface RouterContext {
   readonly cluster: (id: string) => BridgedCluster;
   limits: BridgeLimits;
   readonly clock: Clock;
+  readonly rounds: Rounds;
 }
 
 /**

@@ -35,6 +35,7 @@ import { Policy } from "../policy/policy.ts";
 import { Pool } from "../pool/pool.ts";
 import type { RouterContext } from "../router/context.ts";
 import { Router } from "../router/router.ts";
+import { Rounds } from "../router/targets/rounds.ts";
 import { People } from "../sites/people.ts";
 import { RemoteCluster, startRemoteCluster } from "../sites/remote-cluster.ts";
 import { Sites } from "../sites/sites.ts";
@@ -121,6 +122,7 @@ export class Bridge implements AsyncDisposable {
       cluster: router,
       limits: DEFAULT_BRIDGE_LIMITS,
       clock,
+      rounds: new Rounds(clock),
     };
     this.#mirrors = new Mirrors({
       router,
@@ -149,7 +151,7 @@ export class Bridge implements AsyncDisposable {
       remoteClusterOf: (node) => this.#remotes().find(({ nodes }) => nodes.has(node))?.joined.id,
       onChange: (cluster, node) => this.#groups.refresh(cluster, node),
       logger,
-      clock,
+      rounds: this.#context.rounds,
     });
     this.#state = new StateFile(options.stateFile, options.takeover);
     this.#addRouters();

@@ -3,6 +3,7 @@ import { silentLogger } from "@isthmus/wire";
 import { expect, it, vi } from "vitest";
 import { FakeClock } from "../../../../test/support/fake-clock.ts";
 import { IsolationWatch } from "../../src/connections/isolation-watch.ts";
+import { Rounds } from "../../src/router/targets/rounds.ts";
 
 const [SHOP, BILLING] = [atom("shop@h"), atom("billing@h")];
 
@@ -11,7 +12,8 @@ const cluster = (id: string, own: Atom, peers: () => Atom[]) => ({
   id,
   mirrors: new Map(),
   connected: { names: () => [own], has: (node: Atom) => node === own, direct: new Map() },
-  node: { connection: () => ({ isBeam: true }), processes: { erpc: { call: async () => peers() } } },
+  node: { connection: () => ({ isBeam: true }) },
+  health: { silent: new Map(), watcher: () => ({ nodes: async () => peers() }) },
 });
 
 it("reports a direct connection only if it is still there in the next round", async () => {
@@ -24,7 +26,7 @@ it("reports a direct connection only if it is still there in the next round", as
     remoteClusterOf: () => undefined,
     onChange: () => undefined,
     logger: { ...silentLogger, error },
-    clock,
+    rounds: new Rounds(clock),
   });
   const reported = [];
   for (peers of [[BILLING], [], [BILLING], [BILLING], [BILLING], []]) {

@@ -80,11 +80,11 @@ describe("a silent node", () => {
     await t.reach("silent", "up", "silent", "up");
     expect([await t.call(2), await t.run(3)]).toEqual(["billing2", "billing2"]);
     const served = () => t.bridge.router("shop").routes.served();
-    expect(served().map(({ silent }) => silent)).toEqual([false, false]);
+    expect(served().map(({ state }) => state)).toEqual(["up", "up"]);
     // A silent node that has the name is preferred to a responsive node without it.
     t.servers["billing2"]!.exit();
     await t.reach("silent", "missing", "silent", "up");
-    expect(served()[0]).toEqual({ group: atom("orders"), silent: true });
+    expect(served()[0]).toMatchObject({ group: atom("orders"), state: "silent" });
     const second = t.call(4);
     await t.until(() => t.bridge.status().relations === 2);
     connection.resume();
@@ -94,6 +94,20 @@ describe("a silent node", () => {
     expect(t.clusters.log.map(({ message }) => message)).toEqual(
       expect.arrayContaining(["node silent", "node answers again"]),
     );
+  });
+
+  it("is noticed within ten seconds and silent_after_ms if it only calls", async () => {
+    await using t = await start([NAME], WATCHED);
+    await t.reach("up", "up");
+    const silent = () => [...t.bridge.router("shop").health.silent.keys()].map(String);
+    const connection = t.shop.connection(atom(BRIDGE))!;
+    connection.pause();
+    const since = t.clock.now();
+    await t.until(() => silent().length > 0);
+    expect(t.clock.now() - since).toBeLessThan(11_200);
+    expect(silent()).toEqual(["shop1@shop"]);
+    connection.resume();
+    await t.until(() => silent().length === 0);
   });
 
   it("is not reported for a slow server, or when the bridge itself stalls", async () => {
@@ -198,6 +212,26 @@ describe("functions", () => {
     phase = "stopping";
     await t.reach("stopping", "up");
     expect(await t.run()).toBe("billing2");
+  });
+
+  it("avoid a node that began to stop 100 ms ago, however long the route has been idle", async () => {
+    await using t = await start([]);
+    let phase = "started";
+    let asked = 0;
+    const status = () => {
+      asked++;
+      return tuple(atom(phase), atom(phase));
+    };
+    t.clusters.node("billing1").processes.expose({ "init:get_status/0": status });
+    await t.bridge.reload({ routes: [FUNCTION] });
+    await t.until(() => t.clock.now() > 12_000);
+    // Let the last answer arrive, because a node is not asked while an answer is missing.
+    await t.run();
+    const before = asked;
+    phase = "stopping";
+    t.clock.advance(100);
+    await expect.poll(() => t.bridge.status().targets[0]!.nodes[0]!.state).toBe("stopping");
+    expect([asked - before, await t.run()]).toEqual([1, "billing2"]);
   });
 
   it("of a rule are measured under the rule's pattern, and their messages are counted under (rpc)", async () => {

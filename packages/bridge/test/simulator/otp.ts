@@ -133,9 +133,16 @@ export class Otp {
   }
 
   /** The result of a function that the bridge calls for itself, or undefined if it fails or the model does not have it. */
-  #call(mfa: string, [first, second]: Term[]): Term | undefined {
+  #call(mfa: string, [first, second, , fourth]: Term[]): Term | undefined {
     const node = this.#node;
     switch (mfa) {
+      // A batch of questions, each of which holds the arguments of `rpc:call/4`.
+      case "lists:zipwith3/4":
+        return fourth.map(
+          ([, module, name, args]) =>
+            this.#call(`${module.text}:${name.text}/${args.length}`, args) ??
+            tuple(atom("badrpc"), atom("undef")),
+        );
       case "erlang:nodes/0":
         return [];
       case "erlang:nodes/1":

@@ -1,8 +1,11 @@
 import type { Connection, HiddenNode } from "@isthmus/core";
 import type { Atom, Term } from "@isthmus/etf";
+import { type Pattern, pattern } from "../../plan/pattern.ts";
 import { BootPhases } from "./boot-phases.ts";
 import type { HealthContext } from "./health-context.ts";
+import { NodeWatcher } from "./node-watcher.ts";
 import type { RegisteredName } from "./registered-name.ts";
+import type { Rounds } from "./rounds.ts";
 import { Silence } from "./silence.ts";
 
 /** The list of names and functions that another site's bridge says it can serve. */
@@ -13,49 +16,117 @@ export interface RemoteList {
   isSilent(group: Term): boolean;
 }
 
+/** The node names and patterns that the routes of one cluster lead to. */
+export interface WantedNodes {
+  readonly serving: readonly string[];
+  /** The nodes whose boot phase matters. */
+  readonly booting: readonly string[];
+}
+
+interface Watched {
+  readonly watcher: NodeWatcher;
+  readonly silence: Silence;
+  readonly connectedAt: number;
+}
+
 /** Everything the bridge knows about whether the nodes of one cluster can answer. */
 export class NodeHealth {
-  readonly silent: Silence;
+  /** For each silent node, how many of its connections are silent. Calls may use its connections to mirrors too. */
+  readonly silent = new Map<Atom, number>();
   readonly phases: BootPhases;
+  readonly rounds: Rounds;
   /** The names that routes look for on these nodes. */
   readonly names = new Set<RegisteredName>();
   /** These functions are called whenever the names and functions that the nodes can serve may have changed. */
   readonly listeners = new Set<() => void>();
   /** Used only for a cluster at another site. */
   remoteList: RemoteList = { has: () => undefined, isSilent: () => false };
-  readonly #cluster: { readonly self: Atom };
+  readonly #cluster: { readonly id: string; readonly self: Atom; readonly node: HiddenNode };
+  readonly #context: HealthContext;
+  readonly #watched = new Map<Connection, Watched>();
+  /** By the cluster that calls. */
+  readonly #wanted = new Map<string, Record<keyof WantedNodes, readonly Pattern[]>>();
 
   constructor(
     cluster: { readonly id: string; readonly self: Atom; readonly node: HiddenNode },
     context: HealthContext,
   ) {
     this.#cluster = cluster;
-    this.phases = new BootPhases(() => cluster.node, context.clock);
-    this.silent = new Silence(context, (node, isSilent) => {
-      const { logger } = context.audit;
-      if (isSilent) logger.warn({ cluster: cluster.id, node: node.text }, "node silent");
-      else logger.info({ cluster: cluster.id, node: node.text }, "node answers again");
-      this.changed();
-    });
+    this.#context = context;
+    this.rounds = context.rounds;
+    this.phases = new BootPhases(context.clock);
+  }
+
+  /** The watcher of a node that is connected to the bridge's own node. */
+  watcher(node: Atom): NodeWatcher | undefined {
+    const connection = this.#cluster.node.connection(node);
+    return connection && this.#watched.get(connection)?.watcher;
+  }
+
+  /** Sets the nodes that the cluster `from` has routes to, and applies the current plan. */
+  want(from: string, { serving, booting }: WantedNodes): void {
+    const compiled = (nodes: readonly string[]): Pattern[] =>
+      Array.from(new Set(nodes), (one) => pattern(one));
+    this.#wanted.set(from, { serving: compiled(serving), booting: compiled(booting) });
+    for (const watched of this.#watched.values()) this.#configure(watched);
+    this.changed();
   }
 
   up(connection: Connection): void {
-    this.silent.up(connection);
-    // Only the bridge's own node queries other nodes. Its mirrors do not.
-    if (connection.localName !== this.#cluster.self.text) return;
-    this.phases.up(connection);
-    for (const name of this.names) name.up(connection);
+    const watcher = new NodeWatcher(connection, () => this.#cluster.node, this.rounds);
+    const silence = new Silence(watcher, (isSilent) => this.#setSilent(connection, isSilent));
+    const watched = { watcher, silence, connectedAt: this.#context.clock.now() };
+    this.#watched.set(connection, watched);
+    this.#configure(watched);
+    if (!this.#isOwn(connection)) return;
+    for (const name of this.names) name.up(watcher);
     this.changed();
   }
 
   down(connection: Connection): void {
-    this.silent.down(connection);
-    this.phases.down(connection);
+    const watched = this.#watched.get(connection);
+    if (watched === undefined) return;
+    this.#watched.delete(connection);
+    watched.silence.configure(0, false, false);
+    watched.watcher.close();
+    this.phases.remove(watched.watcher);
     for (const name of this.names) name.down(connection);
     this.changed();
   }
 
   changed(): void {
     for (const listener of this.listeners) listener();
+  }
+
+  /** Only the bridge's own node asks questions. Its mirrors do not. */
+  #isOwn({ localName }: Connection): boolean {
+    return localName === this.#cluster.self.text;
+  }
+
+  #configure({ watcher, silence, connectedAt }: Watched): void {
+    const { connection } = watcher;
+    const { plan } = this.#context.policy;
+    const isWanted = (as: keyof WantedNodes): boolean =>
+      [...this.#wanted.values()].some((nodes) => nodes[as].some((one) => one.matches(connection.peer.text)));
+    // A pool, which may also be at another site, gives broadcasts to the bridge that reaches the most subscribers.
+    const maySubscribe = (plan.options.groups ?? []).some(
+      ({ from, to }) => to === this.#cluster.id && (plan.pool !== undefined || plan.bridges.has(from)),
+    );
+    const isServing = connection.peerIsBridge || maySubscribe || isWanted("serving");
+    silence.configure(plan.silentAfterMs, isServing, this.#isOwn(connection));
+    if (this.#isOwn(connection) && isWanted("booting")) this.phases.add(watcher, connectedAt);
+    else this.phases.remove(watcher);
+  }
+
+  #setSilent({ peer, closeReason }: Connection, isSilent: boolean): void {
+    const count = (this.silent.get(peer) ?? 0) + (isSilent ? 1 : -1);
+    if (count === 0) this.silent.delete(peer);
+    else this.silent.set(peer, count);
+    if (count !== Number(isSilent) || closeReason !== undefined) return;
+    const { logger } = this.#context.audit;
+    const fields = { cluster: this.#cluster.id, node: peer.text };
+    if (isSilent) logger.warn(fields, "node silent");
+    else logger.info(fields, "node answers again");
+    this.changed();
   }
 }

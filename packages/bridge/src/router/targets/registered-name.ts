@@ -3,16 +3,18 @@
 // The bridge monitors the name on each node. A successful monitor gets no reply, so a barrier is sent right after it.
 // If the barrier is answered before a DOWN arrives, the process exists. For a `global` or via name, `whereis_name/1`
 // first finds the pid to monitor. A BEAM does not report when a name is registered or unregistered, so nodes are also
-// polled.
+// polled. A poll calls `whereis`, because the node's watcher can send that question for many names in one request.
 
-import type { Connection, HiddenNode } from "@isthmus/core";
+import type { Connection } from "@isthmus/core";
 import { type Atom, atom, Pid, Reference } from "@isthmus/etf";
 import { referenceNumbers } from "@isthmus/etf/raw";
-import { type Clock, isIsthmusError, type Timer } from "@isthmus/wire";
+import { type Clock, isIsthmusError } from "@isthmus/wire";
 import type { ViaName } from "../../plan/via-name.ts";
 import { atMost } from "../flow/at-most.ts";
 import { stateOf } from "../state-of.ts";
 import type { NodeChoice } from "./node-choice.ts";
+import type { NodeWatcher } from "./node-watcher.ts";
+import type { Poll } from "./rounds.ts";
 
 /** The third word in the reference of a name's monitor. No other reference of our node uses this value. */
 const NAME_WORD = 0x6e616d65;
@@ -20,14 +22,12 @@ const WORD_0 = 2 ** 18;
 /** The polling interval while no node has the name. */
 const NOWHERE_MS = 100;
 /**
- * Once some node has the name, the polling interval starts at `FIRST_MS` after each change and doubles until it reaches
- * `STEADY_MS`. The first intervals are short because applications tend to restart together.
+ * Once some node has the name, the other nodes are polled at the longest of these intervals that has passed twice since
+ * the last change. The first intervals are short because applications tend to restart together.
  */
-const FIRST_MS = 10;
+const BACKOFF_MS = [10, 20, 50, 100, 200, 500, 1000];
+/** The polling interval for a node that has the name. */
 const STEADY_MS = 1000;
-/** If more names than this are tracked, the polling intervals grow so that the total request rate stays bounded. */
-const NAMES_AT_ONCE = 100;
-const LOOKUP_TIMEOUT_MS = 60_000;
 /** How long signals wait for the first answers. After that, they go to the best node that is known. */
 const FIRST_ANSWER_MS = 1000;
 
@@ -40,10 +40,10 @@ export interface NameMonitor {
 /** The parts of a cluster and of the routers' shared state that are needed here. */
 interface NameHost {
   readonly creation: number;
-  readonly node: HiddenNode;
   readonly health: {
     readonly names: Set<RegisteredName>;
     readonly silent: { has(node: Atom): boolean };
+    watcher(node: Atom): NodeWatcher | undefined;
     changed(): void;
   };
 }
@@ -53,11 +53,15 @@ interface Context {
 
 /** What is known about the name on one connected node. */
 interface AtNode {
+  readonly watcher: NodeWatcher;
   readonly connection: Connection;
+  readonly poll: Poll;
   /** The key of our monitor, or undefined if the name was missing. */
   monitor: string | undefined;
   /** The name or pid that the monitor watches. */
   address: Atom | Pid;
+  /** The process that a poll has found since the monitor was made. */
+  pid?: Pid | undefined;
   /** Whether the node has the name. Nodes that cannot be asked count as having it. */
   has: boolean;
   isLookingUp: boolean;
@@ -77,10 +81,7 @@ export class RegisteredName {
   readonly #nodes = new Map<Atom, AtNode>();
   #choices: readonly NodeChoice[] = [];
   #rechecks = false;
-  #timer: Timer | undefined;
-  #delay: number | undefined;
-  #backoffMs = FIRST_MS;
-  #recheckedAt: number;
+  #changedAt: number;
   #nowhereSince: number | undefined;
 
   /** @param charge counts the name against the caller's atom budget on a node, and throws if that budget is used up */
@@ -94,15 +95,15 @@ export class RegisteredName {
     this.#via = via;
     this.#context = context;
     this.#charge = charge;
-    this.#recheckedAt = context.clock.now();
-    this.#nowhereSince = this.#recheckedAt;
+    this.#changedAt = context.clock.now();
+    this.#nowhereSince = this.#changedAt;
     cluster.health.names.add(this);
   }
 
   /**
    * Sets the nodes to ask. Results for nodes that remain are kept, so a reload does not interrupt routing.
-   * @param rechecks whether to keep polling the nodes that have the name. This is useful only if there is another node
-   * to route to.
+   * @param rechecks whether to keep polling the nodes that have the name. This is useful only if calls have somewhere
+   * else to go.
    */
   cover(choices: readonly NodeChoice[], rechecks: boolean): void {
     this.#choices = choices;
@@ -116,8 +117,8 @@ export class RegisteredName {
     const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
     if (this.#cluster.creation !== 0)
       for (const node of choices.flatMap(({ nodes }) => nodes)) {
-        const connection = this.#cluster.node.connection(node);
-        if (connection !== undefined && !this.#nodes.has(node)) added.push(this.#add(connection));
+        const watcher = this.#cluster.health.watcher(node);
+        if (watcher !== undefined && !this.#nodes.has(node)) added.push(this.#add(watcher));
       }
     if (!isSomewhere) this.#awaitAnswers(added);
     this.#askMissing();
@@ -148,9 +149,9 @@ export class RegisteredName {
     return { nodes: names(true), unknown: names(false), nowhereMs };
   }
 
-  up(connection: Connection): void {
-    if (!this.#covers(connection.peer)) return;
-    this.#add(connection);
+  up(watcher: NodeWatcher): void {
+    if (!this.#covers(watcher.connection.peer)) return;
+    this.#add(watcher);
     this.#askMissing();
     this.#changed();
   }
@@ -160,7 +161,6 @@ export class RegisteredName {
     if (at === undefined) return;
     at.monitor = undefined;
     this.#remove(at);
-    this.#backoffMs = FIRST_MS;
     this.#askMissing();
     this.#changed();
   }
@@ -185,7 +185,6 @@ export class RegisteredName {
       this.#demonitor(at);
       this.#remove(at);
     }
-    this.#timer?.cancel();
   }
 
   #covers(node: Atom): boolean {
@@ -208,12 +207,23 @@ export class RegisteredName {
 
   #remove(at: AtNode): void {
     this.#nodes.delete(at.connection.peer);
+    at.watcher.everyForName(undefined, at.poll);
     at.onAnswer?.();
   }
 
-  #add(connection: Connection): AtNode {
+  #add(watcher: NodeWatcher): AtNode {
+    const { connection } = watcher;
     const has = !canAsk(connection) && this.#via === undefined;
-    const at = { connection, monitor: undefined, address: this.#name, has, isLookingUp: false };
+    const poll = (): Promise<void> => this.#poll(at);
+    const at: AtNode = {
+      watcher,
+      connection,
+      poll,
+      monitor: undefined,
+      address: this.#name,
+      has,
+      isLookingUp: false,
+    };
     this.#nodes.set(connection.peer, at);
     return at;
   }
@@ -229,8 +239,7 @@ export class RegisteredName {
     at.has = false;
     at.onAnswer?.();
     if (!had) return;
-    // Poll again soon. The name may already be registered again, on this node or on another node.
-    this.#backoffMs = FIRST_MS;
+    // The name may already be registered again, on this node or on another node.
     this.#askMissing();
     this.#changed();
   }
@@ -240,26 +249,57 @@ export class RegisteredName {
   }
 
   #ask(at: AtNode): void {
-    if (!canAsk(at.connection) || at.isLookingUp || at.connection.closeReason !== undefined) return;
+    if (!canAsk(at.connection) || !at.watcher.isOpen) return;
     if (this.#via === undefined) this.#monitor(at, this.#name);
     else void this.#lookUp(at, this.#via);
   }
 
+  async #poll(at: AtNode): Promise<void> {
+    this.#schedule(at);
+    if (this.#isSilent(at)) return;
+    if (this.#via !== undefined || at.watcher.isOtp !== true) return this.#ask(at);
+    if (!this.#mayName(at)) return;
+    const { monitor } = at;
+    const found = await at.watcher.ask("erlang", "whereis", this.#name);
+    // If the monitor has changed meanwhile, it knows better.
+    if (this.#at(at.connection) !== at || at.monitor !== monitor) return;
+    // A node that cannot start a process still answers a monitor.
+    if (found === undefined) return this.#ask(at);
+    if (!(found instanceof Pid)) return this.#lose(at);
+    this.#find(at);
+    if (monitor === undefined || !isSamePid(found, at.pid ?? found)) this.#monitor(at, this.#name);
+    at.pid = found;
+  }
+
   async #lookUp(at: AtNode, { module, name }: ViaName): Promise<void> {
     const { connection } = at;
-    const { peer } = connection;
+    if (at.isLookingUp) return;
     at.isLookingUp = true;
-    const { erpc } = this.#cluster.node.processes;
-    const options = { timeoutMs: LOOKUP_TIMEOUT_MS };
-    // An exception means that the registry is not running on that node.
-    const found = await erpc.call(peer, module, "whereis_name", [name], options).catch(() => undefined);
+    // The call fails if the registry is not running on that node.
+    const found = await at.watcher.ask(module, "whereis_name", name);
     at.isLookingUp = false;
-    if (this.#nodes.get(peer) !== at) return;
+    if (this.#at(connection) !== at || (found === undefined && this.#isSilent(at))) return;
     // Accept only a pid that is local to the node that we asked. If the process runs on another of the route's nodes,
     // we find it when we ask that node.
-    if (!(found instanceof Pid) || found.node !== peer || !connection.hasCreation(found.creation))
+    if (!(found instanceof Pid) || found.node !== connection.peer || !connection.hasCreation(found.creation))
       this.#lose(at);
     else if (at.monitor === undefined || !isSamePid(found, at.address)) this.#monitor(at, found);
+  }
+
+  #isSilent({ connection }: AtNode): boolean {
+    return this.#cluster.health.silent.has(connection.peer);
+  }
+
+  /** Whether the name may become an atom on the node. */
+  #mayName(at: AtNode): boolean {
+    try {
+      this.#charge?.(at.connection);
+      return true;
+    } catch (error) {
+      if (!isIsthmusError(error)) throw error;
+      at.onAnswer?.();
+      return false;
+    }
   }
 
   /**
@@ -269,29 +309,27 @@ export class RegisteredName {
   #monitor(at: AtNode, address: Atom | Pid): void {
     const { connection } = at;
     const state = stateOf(connection);
-    try {
-      this.#charge?.(connection);
-    } catch (error) {
-      if (!isIsthmusError(error)) throw error;
-      at.onAnswer?.();
-      return;
-    }
+    if (!this.#mayName(at)) return;
     this.#demonitor(at);
     const words = [++lastNumber % WORD_0, Math.floor(lastNumber / WORD_0), NAME_WORD];
     const ref = new Reference(atom(connection.localName), connection.localCreation, words);
     const monitor = referenceNumbers(ref);
     at.monitor = monitor;
     at.address = address;
+    at.pid = undefined;
     state.names.set(monitor, { name: this, ref });
-    connection.signals.monitor(watcher(connection), address, ref);
+    connection.signals.monitor(ownPid(connection), address, ref);
     if (at.has) return;
     void state.barriers.reached(connection).then(() => {
-      if (connection.closeReason !== undefined || at.monitor !== monitor) return;
-      at.has = true;
-      at.onAnswer?.();
-      this.#backoffMs = FIRST_MS;
-      this.#changed();
+      if (at.watcher.isOpen && at.monitor === monitor) this.#find(at);
     });
+  }
+
+  #find(at: AtNode): void {
+    if (at.has) return;
+    at.has = true;
+    at.onAnswer?.();
+    this.#changed();
   }
 
   #demonitor(at: AtNode): void {
@@ -301,44 +339,24 @@ export class RegisteredName {
     at.monitor = undefined;
     if (!ref || connection.closeReason !== undefined) return;
     names.delete(monitor!);
-    connection.signals.demonitor(watcher(connection), address, ref);
-  }
-
-  /** Checks that the name is still registered on the nodes that had it. */
-  #recheck(): void {
-    const { silent } = this.#cluster.health;
-    this.#recheckedAt = this.#context.clock.now();
-    for (const [node, at] of this.#nodes) if (at.has && !silent.has(node)) this.#ask(at);
+    connection.signals.demonitor(ownPid(connection), address, ref);
   }
 
   #changed(): void {
+    this.#changedAt = this.#context.clock.now();
     const isSomewhere = [...this.#nodes.values()].some(({ has }) => has);
     if (isSomewhere) this.#nowhereSince = undefined;
-    else this.#nowhereSince ??= this.#context.clock.now();
-    this.#schedule();
+    else this.#nowhereSince ??= this.#changedAt;
+    for (const at of this.#nodes.values()) this.#schedule(at);
     this.#cluster.health.changed();
   }
 
-  #schedule(): void {
-    const { clock } = this.#context;
-    const nodes = [...this.#nodes.values()].filter(({ connection }) => canAsk(connection));
-    const isMissing = nodes.some(({ has }) => !has);
-    const needsTimer = isMissing || (this.#rechecks && nodes.length > 0);
-    const interval = this.#nowhereSince !== undefined ? NOWHERE_MS : isMissing ? this.#backoffMs : STEADY_MS;
-    const factor = Math.ceil(this.#cluster.health.names.size / NAMES_AT_ONCE);
-    const delay = needsTimer ? interval * factor : undefined;
-    if (delay === this.#delay) return;
-    this.#timer?.cancel();
-    this.#delay = delay;
-    if (delay === undefined) return;
-    this.#timer = clock.after(delay, () => {
-      this.#delay = undefined;
-      this.#backoffMs = Math.min(this.#backoffMs * 2, STEADY_MS);
-      this.#askMissing();
-      // Compare with half the interval, because a timer may fire a little early.
-      if (this.#rechecks && clock.now() - this.#recheckedAt > (STEADY_MS * factor) / 2) this.#recheck();
-      this.#schedule();
-    });
+  #schedule({ watcher, connection, poll, has }: AtNode): void {
+    const quietMs = this.#context.clock.now() - this.#changedAt;
+    const backoffMs = BACKOFF_MS.findLast((ms) => 2 * ms <= quietMs) ?? BACKOFF_MS[0];
+    const missingMs = this.#nowhereSince === undefined ? backoffMs : NOWHERE_MS;
+    const isPolled = canAsk(connection) && (!has || this.#rechecks);
+    watcher.everyForName(isPolled ? (has ? STEADY_MS : missingMs) : undefined, poll);
   }
 }
 
@@ -354,7 +372,7 @@ function isSamePid(pid: Pid, other: Atom | Pid): boolean {
   return other instanceof Pid && pid.id === other.id && pid.serial === other.serial;
 }
 
-function watcher({ localName, localCreation }: Connection): Pid {
+function ownPid({ localName, localCreation }: Connection): Pid {
   return new Pid(atom(localName), 0, 0, localCreation);
 }
 

@@ -162,8 +162,10 @@ export class RouteTable implements NameTable {
     }
     const name = new ExportedName(as, targets, bindings, this);
     this.names.set(as, name);
+    // In a pool, callers choose among bridges even if the route has only one node.
+    const rechecks = name.chooses || this.#parts.context.policy.plan.pool !== undefined;
     for (const target of targets)
-      target.registered = this.#track([as.text, target.identity], target.parts, name.chooses, known);
+      target.registered = this.#track([as.text, target.identity], target.parts, rechecks, known);
   }
 
   #addFunction(exported: FunctionExport, known: ReadonlyMap<string, Tracked>): void {

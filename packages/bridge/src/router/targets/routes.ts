@@ -54,12 +54,12 @@ export class Routes {
     const polled = [...table.functions.values()]
       .flatMap((targets) => targets.filter(({ chooses }) => chooses || targets.length > 1))
       .filter(({ parts }) => parts.ready === undefined);
-    for (const cluster of clusters) {
-      const choices = polled.filter((one) => one.cluster === cluster).map(({ parts }) => parts.choice);
-      cluster.health.phases.want(this.#cluster.id, choices);
-    }
     if (before !== undefined) this.#rebind();
-    for (const { health } of clusters.add(this.#cluster)) health.changed();
+    for (const cluster of clusters.add(this.#cluster)) {
+      const nodesOf = (targets: readonly Target[]): string[] =>
+        targets.flatMap((one) => (one.cluster === cluster ? one.parts.planned.nodes : []));
+      cluster.health.want(this.#cluster.id, { serving: nodesOf(table.targets), booting: nodesOf(polled) });
+    }
   }
 
   /** Finds the route of a signal to a name. */
@@ -102,7 +102,6 @@ export class Routes {
     const chosen = targets.length > 1 ? chooseTarget(targets, caller, allows) : undefined;
     const target = chosen ?? targets[0]!;
     const destination = target.pick(this.#context.policy.plan.rules.hasNodeConditions ? allows : undefined);
-    for (const one of targets) one.cluster.health.phases.used();
     if (destination.node === undefined) this.#logNoNode(target);
     return destination;
   }

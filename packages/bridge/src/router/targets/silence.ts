@@ -1,126 +1,92 @@
-// Notices nodes that have stopped answering, long before the tick time would close their connection.
+// Notices that a node has stopped answering, long before the tick time would close its connection.
 //
-// A timer checks every connection in rounds. If the bridge has written to a node and receives nothing during a round,
-// it sends a barrier, which the node's runtime answers even when its processes are busy. The node counts as silent
-// after `silent_after_ms` worth of rounds without any data. We count rounds instead of reading the clock, so that a
-// stall in the bridge itself does not mark nodes as silent.
+// A node that serves calls is checked in short rounds. If the bridge has written to it and receives nothing during a
+// round, it sends a barrier, which the node's runtime answers even when its processes are busy. The node counts as
+// silent after `silent_after_ms` worth of rounds without any data. We count rounds instead of reading the clock, so
+// that a stall in the bridge itself does not mark nodes as silent.
+//
+// No choice depends on a node that only calls. It gets a barrier every ten seconds, and rounds only until it answers.
 
-import type { Connection } from "@isthmus/core";
-import type { Atom } from "@isthmus/etf";
-import type { Timer } from "@isthmus/wire";
 import { stateOf } from "../state-of.ts";
-import type { HealthContext } from "./health-context.ts";
+import type { NodeWatcher } from "./node-watcher.ts";
 
 const ROUNDS = 20;
 const MIN_ROUND_MS = 10;
-/**
- * The timer's interval while silence detection is turned off. The timer then only checks whether a reload has turned it
- * on.
- */
-const OFF_ROUND_MS = 1000;
+const PING_MS = 10_000;
 
-/** What a connection looked like at the last round. */
-interface Watched {
-  chunksRead: number;
-  sent: number;
-  hadBacklog: boolean;
-  /** The number of bytes written up to and including the last barrier. */
-  probed: number;
-  isProbing: boolean;
-  quietRounds: number;
-  isSilent: boolean;
-}
-
-/** Tracks which nodes of one cluster are silent. */
+/** Tracks whether one connection is silent. */
 export class Silence {
-  readonly #context: HealthContext;
-  readonly #onChange: (node: Atom, isSilent: boolean) => void;
-  readonly #watched = new Map<Connection, Watched>();
-  /**
-   * For each node, the number of its connections that are silent. Connections to mirrors count too, because calls may
-   * use them.
-   */
-  readonly #silent = new Map<Atom, number>();
-  #timer: Timer | undefined;
+  readonly #watcher: NodeWatcher;
+  readonly #onChange: (isSilent: boolean) => void;
+  #afterMs = 0;
+  #isServing = false;
+  /** What the connection looked like at the last round. */
+  #chunksRead: number;
+  #sent: number;
+  #hadBacklog = false;
+  #isProbing = false;
+  #quietRounds = 0;
+  #isSilent = false;
 
-  /** @param onChange called when a connected node becomes silent or answers again */
-  constructor(context: HealthContext, onChange: (node: Atom, isSilent: boolean) => void) {
-    this.#context = context;
+  constructor(watcher: NodeWatcher, onChange: (isSilent: boolean) => void) {
+    this.#watcher = watcher;
     this.#onChange = onChange;
+    this.#chunksRead = watcher.connection.chunksRead;
+    this.#sent = watcher.connection.sent;
   }
 
-  has(node: Atom): boolean {
-    return this.#silent.size > 0 && this.#silent.has(node);
-  }
-
-  up(connection: Connection): void {
+  /**
+   * @param afterMs the value of `silent_after_ms`. With 0, the node is never silent.
+   * @param isPinged whether the node is pinged although the bridge has written nothing to it
+   */
+  configure(afterMs: number, isServing: boolean, isPinged: boolean): void {
     // Non-BEAM nodes do not answer barriers.
-    if (!connection.isBeam) return;
-    const { chunksRead, sent } = connection;
-    this.#watched.set(connection, {
-      chunksRead,
-      sent,
-      hadBacklog: false,
-      probed: sent,
-      isProbing: false,
-      quietRounds: 0,
-      isSilent: false,
-    });
-    if (this.#timer === undefined) this.#schedule();
+    this.#afterMs = this.#watcher.connection.isBeam ? afterMs : 0;
+    this.#isServing = isServing;
+    if (this.#afterMs === 0) this.#quietRounds = 0;
+    this.#watcher.every(this.#afterMs > 0 && isPinged ? PING_MS : undefined, this.#ping);
+    this.#judge();
   }
 
-  down(connection: Connection): void {
-    const watched = this.#watched.get(connection);
-    if (watched === undefined) return;
-    this.#set(connection, watched, false);
-    this.#watched.delete(connection);
-    if (this.#watched.size > 0) return;
-    this.#timer?.cancel();
-    this.#timer = undefined;
-  }
+  readonly #ping = (): void => {
+    this.#probe();
+    this.#judge();
+  };
 
-  #schedule(): void {
-    const { silentAfterMs } = this.#context.policy.plan;
-    const roundMs = silentAfterMs === 0 ? OFF_ROUND_MS : Math.max(MIN_ROUND_MS, silentAfterMs / ROUNDS);
-    this.#timer = this.#context.clock.after(roundMs, () => {
-      this.#schedule();
-      for (const [connection, watched] of this.#watched) {
-        if (silentAfterMs > 0) this.#visit(connection, watched);
-        else watched.quietRounds = 0;
-        this.#set(connection, watched, watched.quietRounds > Math.max(1, silentAfterMs / roundMs));
-      }
-    });
-  }
-
-  #visit(connection: Connection, watched: Watched): void {
-    const { chunksRead, sent, backlog } = connection;
-    const hasAnswered = chunksRead !== watched.chunksRead;
+  readonly #round = (): void => {
+    const { chunksRead, sent, backlog, isReading } = this.#watcher.connection;
+    const hasAnswered = chunksRead !== this.#chunksRead;
     // The node is still reading its backlog, and may not have reached the barrier yet.
-    const isCatchingUp = watched.hadBacklog && sent > watched.sent;
-    watched.chunksRead = chunksRead;
-    watched.sent = sent;
-    watched.hadBacklog = backlog > 0;
-    if (hasAnswered) watched.quietRounds = 0;
-    if (hasAnswered || isCatchingUp || !connection.isReading) return;
-    if (!watched.isProbing && sent + backlog > watched.probed) this.#probe(connection, watched);
-    if (watched.isProbing) watched.quietRounds++;
-  }
+    const isCatchingUp = this.#hadBacklog && sent > this.#sent;
+    this.#chunksRead = chunksRead;
+    this.#sent = sent;
+    this.#hadBacklog = backlog > 0;
+    if (hasAnswered) this.#quietRounds = 0;
+    else if (!isCatchingUp && isReading) {
+      if (sent + backlog > this.#watcher.confirmed) this.#probe();
+      if (this.#isProbing) this.#quietRounds++;
+    }
+    this.#judge();
+  };
 
-  #probe(connection: Connection, watched: Watched): void {
+  #probe(): void {
+    if (this.#isProbing) return;
+    const { connection } = this.#watcher;
     const reached = stateOf(connection).barriers.reached(connection);
-    watched.isProbing = true;
-    watched.probed = connection.sent + connection.backlog;
+    this.#isProbing = true;
+    this.#watcher.confirmed = connection.sent + connection.backlog;
     void reached.then(() => {
-      watched.isProbing = false;
+      this.#isProbing = false;
     });
   }
 
-  #set({ peer, closeReason }: Connection, watched: Watched, isSilent: boolean): void {
-    if (watched.isSilent === isSilent) return;
-    watched.isSilent = isSilent;
-    const count = (this.#silent.get(peer) ?? 0) + (isSilent ? 1 : -1);
-    if (count === 0) this.#silent.delete(peer);
-    else this.#silent.set(peer, count);
-    if (count === Number(isSilent) && closeReason === undefined) this.#onChange(peer, isSilent);
+  #judge(): void {
+    const roundMs = Math.max(MIN_ROUND_MS, Math.floor(this.#afterMs / ROUNDS));
+    const needsRounds = this.#afterMs > 0 && (this.#isServing || this.#isProbing || this.#quietRounds > 0);
+    this.#watcher.every(needsRounds ? roundMs : undefined, this.#round);
+    const isSilent = this.#quietRounds > Math.max(1, this.#afterMs / roundMs);
+    if (isSilent === this.#isSilent) return;
+    this.#isSilent = isSilent;
+    this.#onChange(isSilent);
   }
 }
