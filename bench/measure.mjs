@@ -2,11 +2,12 @@
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { startEpmdServer } from "@isthmus/epmd-client";
+import { pack } from "./packed.mjs";
 import { digits, method, spread, table } from "./table.mjs";
 
 export const HOST = "127.0.0.1";
@@ -111,11 +112,18 @@ export function cluster(id, name, hosts = [`${id}1@${HOST}`]) {
   };
 }
 
-/** Starts `isthmus run` from the given checkout, or from this one. */
-export async function bridge(name, configuration, checkout = ROOT, core = 1) {
+const packs = new Map();
+/** Returns the path of a file in the packed `isthmus` of the given checkout, or of this one. */
+export async function packed(file, checkout = ROOT) {
+  if (!packs.has(checkout)) packs.set(checkout, pack(checkout, folder));
+  return join(await packs.get(checkout), file);
+}
+
+/** Starts the packed `isthmus run` of the given checkout, or of this one. */
+export async function bridge(name, configuration, checkout, core = 1) {
   const file = join(folder, `${name}.yaml`);
   writeFileSync(file, JSON.stringify(configuration), { mode: 0o600 });
-  const command = resolve(checkout, "packages/isthmus/bin/isthmus.js");
+  const command = await packed("bin/isthmus.js", checkout);
   return start(core, "isthmus started", process.execPath, [command, "run", "--log-format", "json", file]);
 }
 
@@ -171,14 +179,24 @@ const FIGURES = {
   "CPU time each, µs": ({ count, cpu }) => cpu && cpu / count,
 };
 
-/** Runs the subjects in turn and returns each subject's results by round. A first round of double length warms them up and is discarded. */
+/** V8 has compiled a bridge's hot code after about this many operations. Large messages would take too long to get there. */
+const WARM = { operations: 12_000, maxMs: 5000 };
+
+async function warmUp(subject, run) {
+  const end = performance.now() + WARM.maxMs;
+  let operations = 0;
+  do operations += (await run(subject, Number(options.ms) * 2)).count ?? WARM.operations;
+  while (operations < WARM.operations && performance.now() < end);
+}
+
+/** Warms the subjects up, runs them in turn, and returns each subject's results by round. */
 export async function turns(subjects, run) {
   const found = subjects.map(() => []);
-  for (let round = 0; round <= Number(options.rounds); round++) {
+  for (const subject of subjects) await warmUp(subject, run);
+  for (let round = 0; round < Number(options.rounds); round++) {
     for (let i = 0; i < subjects.length; i++) {
       const turn = (i + round) % subjects.length;
-      const result = await run(subjects[turn], Number(options.ms) * (round === 0 ? 2 : 1));
-      if (round > 0) found[turn].push(result);
+      found[turn].push(await run(subjects[turn], Number(options.ms)));
     }
   }
   return found;
@@ -200,11 +218,9 @@ export async function compare(source, subjects, rows) {
       lines.push([name === figures[0] ? `**${title}**: ${name}` : name, ...values.map(spread)]);
     }
   }
-  lines.push([
-    "peak memory, MiB",
-    ...subjects.map(({ pids }) => (pids ? digits(peakMib(pids)) : "–")),
-    ...(isRatio ? [""] : []),
-  ]);
+  const peaks = subjects.map(({ pids }) => pids && peakMib(pids));
+  if (isRatio) peaks.push(peaks[1] / peaks[0]);
+  lines.push(["peak memory, MiB", ...peaks.map((peak) => (peak ? digits(peak) : "–"))]);
   return table(["", ...subjects.map(({ title }) => title), ...(isRatio ? ["second / first"] : [])], lines);
 }
 

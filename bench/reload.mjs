@@ -1,18 +1,17 @@
 // Measures how long `isthmus check` and a reload take with a large configuration, and the slowest call during the reload.
 //
-//   node bench/reload.mjs [--only 1000] [--rounds 3]
+//   node bench/reload.mjs [--checkout DIR] [--only 1000] [--rounds 3]
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { startNode } from "@isthmus/core";
 import { epmdResolver } from "@isthmus/epmd-client";
 import { atom, tuple } from "@isthmus/etf";
-import { beam, cluster, folder, HOST, options, print, start, turns } from "./measure.mjs";
+import { beam, cluster, folder, HOST, options, packed, print, start, turns } from "./measure.mjs";
 import { spread, table } from "./table.mjs";
 
-const COMMAND = fileURLToPath(new URL("../packages/isthmus/bin/isthmus.js", import.meta.url));
+const COMMAND = await packed("bin/isthmus.js", options.checkout?.[0]);
 
 /** Writes `count` routes and `count` rules. Each `version` has other names, so that a reload cannot reuse anything. */
 function write(file, name, count, version) {
