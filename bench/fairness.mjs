@@ -42,8 +42,9 @@ const ebin = mkdtempSync(join(tmpdir(), "isthmus-fairness-"));
 const TITLES = { plain: "one cluster, no bridge", bridge: "a bridge", trunk: "two bridges and a trunk" };
 const ROWS = {
   nothing: "no node misbehaves",
-  "is frozen": "a node is frozen",
-  "does not read": "a node stops reading",
+  "takes a feed": "a healthy node receives 40 MB/s",
+  "is frozen": "that node is frozen",
+  "does not read": "that node stops reading",
   floods: "a node sends a million messages",
   "forty floods": "40 nodes send 20 MB each",
   "twelve long messages": "12 nodes send a 100 MB message each",

@@ -9,7 +9,8 @@ import { Scene } from "./scene.ts";
 
 const LOADER = fileURLToPath(new URL("../discovery/typescript.mjs", import.meta.url));
 const HOME = fileURLToPath(new URL("../../.test-cache/home", import.meta.url));
-const KINDS = Object.keys(MISBEHAVIOURS) as Misbehaviour[];
+/** A healthy node that takes a feed is only the benchmark's baseline for a frozen one, and its feed never ends. */
+const KINDS = (Object.keys(MISBEHAVIOURS) as Misbehaviour[]).filter((kind) => kind !== "takes a feed");
 const MIB = 2 ** 20;
 /** New atoms that one cluster may bring to a node, and some that the node makes itself. */
 const MAX_ATOMS = 110_000;

@@ -1,5 +1,5 @@
 // What one node does to harm the others. Each function ends when all is sent; what it holds, it holds until the process ends.
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -38,7 +38,8 @@ const ATOMS = 1_100_000;
 
 /** By what the node does, as in the table of the benchmark. */
 export const MISBEHAVIOURS = {
-  "is frozen": frozen,
+  "takes a feed": async (place, name) => void (await subscriber(place, name)),
+  "is frozen": async (place, name) => void (await subscriber(place, name)).kill("SIGSTOP"),
   "does not read": doesNotRead,
   floods: flood,
   "forty floods": (place, name) => together(place, name, 40, place.count / 10_000, 200_000),
@@ -63,8 +64,8 @@ export const MISBEHAVIOURS = {
 
 export type Misbehaviour = keyof typeof MISBEHAVIOURS;
 
-/** A VM that is stopped while a feed runs to it. */
-async function frozen({ erl, ebin, cookie, epmdPort, peer }: Place, name: string): Promise<void> {
+/** Starts a VM that receives a feed of about 40 MB/s from the service's node. */
+async function subscriber({ erl, ebin, cookie, epmdPort, peer }: Place, name: string): Promise<ChildProcess> {
   const beam = spawn(
     erl,
     [
@@ -77,7 +78,7 @@ async function frozen({ erl, ebin, cookie, epmdPort, peer }: Place, name: string
   const ended = once(beam, "exit").then(() => Promise.reject(new Error("the VM has ended")));
   await Promise.race([once(beam.stdout, "data"), ended]);
   ended.catch(() => undefined);
-  beam.kill("SIGSTOP");
+  return beam;
 }
 
 /** Takes a feed, and ticks, but reads nothing. */
