@@ -4,15 +4,18 @@
 //   node bench/node.mjs [--only messages,ask] [--rounds 3] [--ms 1000]
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { startNode } from "@isthmus/core";
-import { atom, tuple } from "@isthmus/etf";
+import { fileURLToPath, pathToFileURL } from "node:url";
 
-if (process.argv[2] === "echo") await echo(process.argv[3], process.argv[4]);
+/** Saves the full garbage collections that large binaries cause in a program with a small heap. */
+const LARGE_HEAP = "--initial-old-space-size=128";
+
+if (process.argv[2] === "echo") await echo(...process.argv.slice(3));
 else await compareNodes();
 
 async function compareNodes() {
-  const { beam, compare, folder, HOST, need, otpLibrary, print, ROWS, start } = await import("./measure.mjs");
+  const { beam, compare, folder, HOST, need, otpLibrary, packed, print, ROWS, start } = await import(
+    "./measure.mjs"
+  );
   need("gcc", "javac", "erl_interface", "jinterface");
   const file = (name) => fileURLToPath(new URL(name, import.meta.url));
   const [ei, java] = ["erl_interface", "jinterface"].map(otpLibrary);
@@ -37,8 +40,16 @@ async function compareNodes() {
     pids: [(await started).pid],
   });
   const run = (...command) => start(1, "= ", ...command);
+  const libraries = await packed("dist/libraries");
+  const isthmus = (title, name, ...flags) =>
+    subject(
+      title,
+      name,
+      run(process.execPath, [...flags, file("node.mjs"), "echo", `${name}@${HOST}`, "cookie", libraries]),
+    );
   const subjects = [
-    subject("Isthmus", "js", run(process.execPath, [file("node.mjs"), "echo", `js@${HOST}`, "cookie"])),
+    isthmus("Isthmus", "js"),
+    isthmus(`Isthmus, \`${LARGE_HEAP}\``, "flag", LARGE_HEAP),
     subject("hidden BEAM node", "beam", beam("sink", "beam", "cookie", { core: 1, flags: ["-hidden"] })),
     subject("C (erl_interface)", "c", run(c, ["c", `c@${HOST}`, "cookie"])),
     subject(
@@ -59,7 +70,9 @@ async function compareNodes() {
 }
 
 /** The Node.js version of `serve` in isthmus_bench.erl. */
-async function echo(name, cookie) {
+async function echo(name, cookie, libraries) {
+  const load = (library) => import(pathToFileURL(join(libraries, `${library}.js`)).href);
+  const [{ startNode }, { atom, tuple }] = await Promise.all([load("core"), load("etf")]);
   const node = await startNode({ name, cookie, listen: { host: "127.0.0.1" } });
   const [answer, message] = [atom("answer"), atom("message")];
   let count = 0;
