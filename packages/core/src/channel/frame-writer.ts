@@ -19,6 +19,11 @@ export interface BodySource {
 
 /** The overhead in bytes that is counted for each queued frame. */
 const FRAME_CHARGE = 256;
+/**
+ * A frame with borrowed binaries is written at once, together with the output before it, so no other signal can pass it.
+ * Beyond this size, the binaries are copied instead.
+ */
+const MAX_BORROWING_BYTES = 2 * 1024 * 1024;
 const VERSION = 131;
 const HEADER = 68;
 const FIRST_FRAGMENT = 69;
@@ -36,6 +41,12 @@ const FRAME_START = 6;
  * - Undefined means that the sender could be any process on any node.
  */
 export type Sender = Pid | number | undefined;
+
+/**
+ * Called after each frame.
+ * @param borrows whether the frame refers to the application's own binaries, and must be taken before this call returns
+ */
+export type Written = (bytes: number, borrows: boolean) => void;
 
 /** A frame that is queued for sending. */
 interface Frame {
@@ -63,7 +74,7 @@ interface Frame {
  */
 export class FrameWriter {
   readonly out: TermWriter;
-  readonly #written: (bytes: number) => void;
+  readonly #written: Written;
   /** Whether frames have a distribution header. `#cache` is undefined if the peer has no atom cache. */
   readonly #hasHeader: boolean;
   readonly #cache: DistHeaderWriter | undefined;
@@ -100,7 +111,7 @@ export class FrameWriter {
    * @param flags the capability flags that both nodes announced
    * @param written called with the length of each frame
    */
-  constructor(out: TermWriter, flags: bigint, written: (bytes: number) => void) {
+  constructor(out: TermWriter, flags: bigint, written: Written) {
     this.out = out;
     this.#written = written;
     this.#hasHeader = usesDistHeader(flags);
@@ -212,6 +223,11 @@ export class FrameWriter {
     const references = out.atomReferences;
     out.atomReferences = undefined;
     const length = out.mark() - this.#mark;
+    let borrows = out.borrowsSince(this.#mark);
+    if (borrows && this.bytes > MAX_BORROWING_BYTES) {
+      out.copyBorrowed();
+      borrows = false;
+    }
     const terms = length - FRAME_START - this.#headerBytes;
     const needsFragments = terms > SIZES.fragmentBytes && this.#isFragmented;
     const isLarge = needsFragments && !this.#isWhole;
@@ -219,7 +235,7 @@ export class FrameWriter {
       if (references !== undefined) this.#fitHeader(references);
       out.patchU32(this.#mark, out.mark() - this.#mark - 4);
     }
-    this.#written(length);
+    this.#written(length, borrows);
     return needsFragments && this.#isWhole;
   }
 

@@ -1,6 +1,6 @@
 import { FLAG } from "@isthmus/dist-handshake";
 import { type Atom, atom, Pid, type Reference, type TermWriter } from "@isthmus/etf";
-import { type BodySource, FrameWriter, type Sender } from "./frame-writer.ts";
+import { type BodySource, FrameWriter, type Sender, type Written } from "./frame-writer.ts";
 import { ALTACT, OP } from "./opcodes.ts";
 
 /** The `seq_trace` token of a signal, or undefined if it has none. */
@@ -64,7 +64,7 @@ export class SignalWriter {
    * @param flags the flags that both sides announced ({@link HandshakeOutcome.flags})
    * @param written called with the length of each frame
    */
-  constructor(out: TermWriter, flags: bigint, written: (bytes: number) => void) {
+  constructor(out: TermWriter, flags: bigint, written: Written) {
     this.frames = new FrameWriter(out, flags, written);
     // A BEAM requires both flags, even to monitor by pid.
     const monitors = FLAG.DIST_MONITOR | FLAG.DIST_MONITOR_NAME;

@@ -5,7 +5,8 @@
 //   signal -> FrameWriter -> queue of parts -> stream -> operating system
 //
 // Everything that is encoded in one turn of the event loop is flushed together with `process.nextTick`, so a burst of messages costs
-// one system call. Small messages usually skip the queue.
+// one system call. Small messages usually skip the queue. An application's large binary is written at once if the connection is
+// idle, which saves a copy (`write-through.ts`).
 //
 // We write only `SIZES.writeBytes` to the stream at a time, and then wait for "drain". Meanwhile the rest of a large
 // message stays in the FrameWriter, so that signals of other processes can be sent between its fragments. Small
@@ -24,6 +25,7 @@ import { SIZES } from "../channel/sizes.ts";
 import type { ConnectionParts } from "./connection.ts";
 import { backlogExceeded, closedByPeer, stalled } from "./connection-errors.ts";
 import { StallWatch } from "./stall-watch.ts";
+import { descriptorOf, writeThrough } from "./write-through.ts";
 
 /** Byte ranges of this size or more are sent from their own buffer, instead of being copied into the output buffer. */
 const ATTACH_BYTES = 32 * 1024;
@@ -93,9 +95,14 @@ export class Outgoing {
       shortPorts: (flags & FLAG.V4_NC) === 0n,
       attachBytes: ATTACH_BYTES,
       onLargeCopy: (copy) => this.freeWhenSent(copy),
+      mayBorrow: () =>
+        connection.closeReason === undefined &&
+        this.#queuedBytes === 0 &&
+        !this.signals.frames.pending &&
+        descriptorOf(stream) !== undefined,
     });
     const flush = (): void => this.#flush();
-    this.signals = new SignalWriter(this.#out, flags, (bytes) => {
+    this.signals = new SignalWriter(this.#out, flags, (bytes, borrows) => {
       if (!this.#flushing) {
         this.#flushing = true;
         // Check `maxBacklogBytes` only for the first message of a turn. Nothing is sent until the turn ends, so a
@@ -107,6 +114,7 @@ export class Outgoing {
         process.nextTick(flush);
       }
       if (bytes > this.#largest) this.#largest = bytes;
+      if (borrows) this.#writeThrough();
     });
     const proceed = (): void => {
       if (connection.closeReason === undefined) this.#send();
@@ -296,6 +304,22 @@ export class Outgoing {
     else queue[this.#next] = part.subarray(SIZES.writeBytes);
     this.#queuedBytes -= step.length;
     return step;
+  }
+
+  /** Writes all frames now, and queues a copy of what the operating system does not take. The queue must be empty. */
+  #writeThrough(): void {
+    const { stream, ticks } = this.#parts;
+    const { frames } = this.signals;
+    const parts: Buffer[] = [];
+    frames.flush();
+    const length = frames.take(parts);
+    const rest = writeThrough(stream, parts, length);
+    ticks.wrote = true;
+    this.#written += length - rest.length;
+    if (rest.length === 0) return;
+    this.#queue.push(rest);
+    this.#queuedBytes += rest.length;
+    this.freeWhenSent(rest);
   }
 
   #write(bytes: Buffer): void {

@@ -47,13 +47,21 @@ export interface TermWriterOptions {
    * @internal
    */
   readonly onLargeCopy?: (copy: Buffer) => void;
+  /**
+   * Asked before a large binary is copied for `onLargeCopy`. If it returns true, the binary is borrowed instead. Before the binary can
+   * change, the caller must then either send the output or call {@link TermWriter.copyBorrowed}.
+   * @internal
+   */
+  readonly mayBorrow?: () => boolean;
 }
 
 /** A part of the output that refers to the caller's bytes instead of being copied into the slab. */
 interface Attachment {
   /** The output position at which the bytes belong, as returned by {@link TermWriter.mark}. */
   at: number;
-  readonly bytes: Buffer;
+  bytes: Buffer;
+  /** Whether the bytes may change after the current frame. See {@link TermWriterOptions.mayBorrow}. */
+  isBorrowed: boolean;
 }
 
 const DEFAULT_SLAB_BYTES = 64 * 1024;
@@ -163,6 +171,7 @@ export class TermWriter {
   readonly #shortPorts: boolean;
   readonly #attachBytes: number;
   readonly #onLargeCopy: TermWriterOptions["onLargeCopy"];
+  readonly #mayBorrow: TermWriterOptions["mayBorrow"];
   /** The attached parts of the output, in order. `#attachedBytes` is their total length. */
   readonly #attached: Attachment[] = [];
   #attachedBytes = 0;
@@ -176,6 +185,7 @@ export class TermWriter {
     this.#shortPorts = options.shortPorts ?? false;
     this.#attachBytes = Math.max(options.attachBytes ?? 2 ** 31 - 1, LOOP_COPY_BYTES + 1);
     this.#onLargeCopy = options.onLargeCopy;
+    this.#mayBorrow = options.mayBorrow;
     this.atomReferences = undefined;
     this.bytes = allocate(this.#slabBytes);
     this.#memory = this.bytes.buffer;
@@ -326,8 +336,39 @@ export class TermWriter {
   /** Appends `source[start, end)` without copying it. Do not change those bytes until the output has been sent. */
   attach(source: Uint8Array, start: number, end: number): void {
     const bytes = new BufferView(source.buffer, source.byteOffset + start, end - start);
-    this.#attached.push({ at: this.mark(), bytes });
+    this.#attached.push({ at: this.mark(), bytes, isBorrowed: false });
     this.#attachedBytes += end - start;
+  }
+
+  /**
+   * Whether the output after a mark refers to a borrowed binary.
+   * @internal
+   */
+  borrowsSince(mark: number): boolean {
+    for (let i = this.#attached.length - 1; i >= 0; i--) {
+      const { at, isBorrowed } = this.#attached[i] as Attachment;
+      if (at < mark) break;
+      if (isBorrowed) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Replaces the borrowed binaries with copies.
+   * @internal
+   */
+  copyBorrowed(): void {
+    for (const attachment of this.#attached) {
+      if (attachment.isBorrowed) attachment.bytes = this.#largeCopy(attachment.bytes);
+      attachment.isBorrowed = false;
+    }
+  }
+
+  #largeCopy(data: Uint8Array): Buffer {
+    const copy = allocate(data.length);
+    copy.set(data);
+    this.#onLargeCopy?.(copy);
+    return copy;
   }
 
   /**
@@ -733,11 +774,10 @@ export class TermWriter {
       );
     }
     let isCopied = length < this.#attachBytes || this.copiesBinaries;
+    let isBorrowed = false;
     if (length >= LARGE_COPY_BYTES && this.copiesBinaries && this.#onLargeCopy !== undefined) {
-      const copy = allocate(length);
-      copy.set(data);
-      this.#onLargeCopy(copy);
-      data = copy;
+      isBorrowed = this.#mayBorrow?.() === true;
+      if (!isBorrowed) data = this.#largeCopy(data);
       isCopied = false;
     }
     at = this.#reserve(isCopied ? length + 6 : 6, at);
@@ -747,6 +787,7 @@ export class TermWriter {
     if (!isCopied) {
       this.position = at;
       this.attach(data, 0, length);
+      (this.#attached.at(-1) as Attachment).isBorrowed = isBorrowed;
       return at;
     }
     if (length > LOOP_BINARY_BYTES) {
