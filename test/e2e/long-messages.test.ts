@@ -120,9 +120,9 @@ describe("messages up to max_message_bytes", () => {
 describe.each(["two clusters of one bridge", "two sites"])(
   "messages beyond max_message_bytes between %s",
   (where) => {
-    const denied: Record<string, unknown>[] = [];
+    const dropped: Record<string, unknown>[] = [];
     const note = (fields: Record<string, unknown>, message: string): void => {
-      if (message === "signal denied") denied.push(fields);
+      if (message === "signal dropped") dropped.push(fields);
     };
     const options = {
       limits: { maxMessageBytes: 4 * MIB },
@@ -130,7 +130,7 @@ describe.each(["two clusters of one bridge", "two sites"])(
     };
 
     it("are answered, the connection stays, and what follows arrives", async () => {
-      denied.length = 0;
+      dropped.length = 0;
       const start = async () => {
         if (where === "two sites") {
           const two = await startTwoBridges(ends, { north: options, south: options });
@@ -153,7 +153,7 @@ describe.each(["two clusters of one bridge", "two sites"])(
       expect(await size(3 * MIB)).toBe(String(3 * MIB));
       expect(await size(5 * MIB)).toBe("system_limit");
       expect(await size(1000)).toBe("1000");
-      expect(denied).toContainEqual(
+      expect(dropped).toContainEqual(
         expect.objectContaining({ target: "orders", reason: "larger than max_message_bytes" }),
       );
       // so are answers
@@ -175,7 +175,7 @@ describe.each(["two clusters of one bridge", "two sites"])(
       expect(
         await a.eval(`M = monitor(process, ${ORDERS}), ${ORDERS} ! stop,
         receive {'DOWN', M, _, _, R} -> R after 20000 -> late end`),
-      ).toBe("refused");
+      ).toBe("system_limit");
       expect(await a.eval("nodes(hidden)")).toBe(connected);
     });
   },
