@@ -174,9 +174,16 @@ export class ListedNode {
     if (took > 2 * ROUND_MS) this.#graceUntil = Math.max(this.#graceUntil, clock.now() + took);
     await this.#read(members);
     if (isRound) await this.#judge(watched, counts);
-    const revision = this.isCrowded ? Infinity : (this.own?.revision ?? 0);
-    if (await this.standing.compare(this.#context.compared(), revision, this.bridges))
+    // Our question can overtake our own changes, which wait in the mailbox of the node's scope.
+    if (!isRound && this.#context.compared().some(({ since }) => since > this.#revision))
+      await this.#read(await membersOf(this, poolGroup(pool)));
+    if (await this.standing.compare(this.#context.compared(), this.#revision, this.bridges))
       this.#context.onChange();
+  }
+
+  /** The revision of our badge on the node. */
+  get #revision(): number {
+    return this.isCrowded ? Infinity : (this.own?.revision ?? 0);
   }
 
   /** Evicts the watched bridges from which the node has stopped receiving data. */
