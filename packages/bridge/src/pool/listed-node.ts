@@ -90,16 +90,22 @@ export class ListedNode {
     return !this.#isClosed && this.#connection.closeReason === undefined;
   }
 
+  /** Whether backpressure keeps us from reading the node's answers. */
+  get isPaused(): boolean {
+    return !this.#connection.isReading;
+  }
+
   /** Whether callers on this node can choose us, as far as we can tell. */
   get listsUs(): boolean {
     return this.own !== undefined || this.isCrowded;
   }
 
-  /** Whether a bridge of release 0.3, which publishes nothing but its score, can serve more than we can. */
+  /**
+   * Whether another bridge can serve more than we can. Unlike {@link ListedNode.standing}, this needs no further answer
+   * from the node, which backpressure may hold up, and it also works with release 0.3.
+   */
   isOutscored(score: number): boolean {
-    return [...this.bridges.values()].some(
-      (other) => other.revision === 0 && !other.isStopping && other.score > score,
-    );
+    return [...this.bridges.values()].some((other) => !other.isStopping && other.score > score);
   }
 
   /** Calls an OTP function on the node, with no timeout. It rejects if the node disconnects. */

@@ -81,7 +81,7 @@ export class Publisher {
     const all = [...this.#offers.values()];
     const beatable = all.filter(({ isPublic, cost = 0 }) => isPublic && cost > 0);
     const nodes = [...this.#nodes.values()].filter(({ kind }) => kind === "otp");
-    const changed = nodes.filter((node) => this.#withhold(node, beatable, before));
+    const changed = nodes.filter((node) => this.#withhold(node, beatable, before, state.score));
     if (changed.length > 0 || all.length !== before.size || all.some(({ since }) => since === next))
       this.#revision = next;
     const withholds = nodes.some((node) => this.#withheld.get(node)!.size > 0);
@@ -100,15 +100,24 @@ export class Publisher {
   }
 
   /** Decides which offers a node does not see. @returns whether that has changed */
-  #withhold(node: ListedNode, offers: readonly Numbered[], before: ReadonlyMap<string, Numbered>): boolean {
+  #withhold(
+    node: ListedNode,
+    offers: readonly Numbered[],
+    before: ReadonlyMap<string, Numbered>,
+    score: number,
+  ): boolean {
     const { standing } = node;
     const old = this.#withheld.get(node);
     const wasShown = ({ key, number }: Numbered): boolean =>
       old?.has(number) === false && before.get(key)?.cost !== undefined;
+    // Calls to silent nodes can fill our queues, and we then cannot read the answer that we would wait for.
+    const givesUp = node.isPaused && node.isOutscored(score);
     // A new offer is withheld until it has been compared. Otherwise a bridge that reaches the standby a moment before
     // the primary would get calls for the standby.
     const isWithheld = (offer: Numbered): boolean =>
-      standing.knows(offer) ? standing.rivals(offer).length > 0 : !wasShown(offer);
+      standing.knows(offer)
+        ? standing.rivals(offer).length > 0
+        : !wasShown(offer) || (offer.isSilent && givesUp);
     const withheld = new Set(offers.filter(isWithheld).map(({ number }) => number));
     if (old?.size === withheld.size && [...old].every((number) => withheld.has(number))) return false;
     // The node gets a full list instead of the changes, because its scope crashes if an unknown member leaves.
