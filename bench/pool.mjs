@@ -3,7 +3,7 @@
 //
 //   node bench/pool.mjs [--only upgrade,crash] [--rtt 20] [--from CHECKOUT] [--write]
 //
-// --write replaces the measured rows in docs/high-availability.md.
+// --write replaces the measured rows in bench/results.md.
 // --from names a built checkout of an earlier release. The bridges run its code until they are restarted.
 // --rtt is the round-trip time in milliseconds between a bridge and each node, and on a trunk. Loopback alone hides races.
 import { readFileSync } from "node:fs";
@@ -316,7 +316,7 @@ for (const id of ids) {
 }
 console.log(`${table(["event", "result"], lines)}\n\nThe round-trip time was ${rttMs} ms; ${disturbance()}`);
 if (values.write) {
-  const page = new URL("../docs/high-availability.md", import.meta.url);
+  const page = new URL("results.md", import.meta.url);
   const rows = readFileSync(page, "utf8").matchAll(/^\| (.*?) +\| (.*?) +\|$/gm);
   const results = new Map([...Array.from(rows, (row) => row.slice(1)), ...lines]);
   for (const kind of ["pool", "lease"]) {
