@@ -40,6 +40,19 @@ eachArena(oldAndNew({ functions }), (arena) => {
     );
   });
 
+  it("as the reply address of a call, it gets no answer", async () => {
+    await attacker(
+      `[Rex] = ${exported("pids", "[rex]")}, Run = {call, application, set_env, [kernel, owned, yes], Rex}, ok`,
+    );
+    const echo = "{call, isthmus_exported, echo, [Run], self()}";
+    for (const message of [
+      `{rex, ${BRIDGE}} ! {Rex, ${echo}}`,
+      `{rex, ${BRIDGE}} ! {'$gen_call', {Rex, make_ref()}, ${echo}}`,
+      `${ORDERS} ! {'$gen_call', {Rex, make_ref()}, {echo, Run}}`,
+    ])
+      await arena().refuses(() => attacker(`${message}, ok`));
+  });
+
   it("as the sender of a signal, from a server that has just started, it reaches nothing", async () => {
     expect(await target("whereis(timer_server)")).toBe("undefined");
     const peer = await arena().raw();

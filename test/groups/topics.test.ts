@@ -141,6 +141,23 @@ describe("the workers of a PubSub", () => {
 });
 
 describe("the topics of a PubSub", () => {
+  it("also apply to a route that waits for a name lookup, and to an earlier entry for the same groups", async () => {
+    const [shop, ...partners] = await Promise.all([node("shop"), node("partner"), node("partner")]);
+    const way = { from: "shop", to: "partner" };
+    const bridge = await clusters.bridge(["shop", "partner"], {
+      routes: [{ ...way, name: "Elixir.Shop.*", nodes: partners.map((one) => one.node) }],
+      groups: [{ ...way, scope: "Phoenix.PubSub", groups: ["'Elixir.Shop.*'"], mode: "fan_out" }, entry(ORDERS)],
+    });
+    await sees(shop, 1);
+    await shop.eval(
+      `[To ! {forward_to_local, T, M, ${PUBSUB}} || To <- [{${WORKER}, 'bridge@127.0.0.1'} | ${others}],
+        {T, M} <- [{<<"users_sessions:1">>, disconnect}, {<<"orders:1">>, fine}]], ok`,
+    );
+    const all = async () => (await Promise.all(partners.map(seen))).sort();
+    await expect.poll(all, SOON).toEqual(["[fine,fine]", "[fine]"]);
+    expect(bridge.status().groups[1]!.broadcasts!.filtered).toBe(2);
+  });
+
   it("change with a reload that loses no broadcast", async () => {
     const [shop, partner] = await Promise.all([node("shop"), node("partner")]);
     const cluster = async (id: string, beam: Beam) =>

@@ -1,7 +1,8 @@
-import { type PgMonitor, type PgScope, PHOENIX_PUBSUB_SCOPE, startPg } from "@isthmus/core";
+import { type PgMonitor, type PgScope, startPg } from "@isthmus/core";
 import type { Atom, Pid } from "@isthmus/etf";
-import type { Clock, Logger, Timer } from "@isthmus/wire";
+import { type Clock, type Logger, registeredName, type Timer } from "@isthmus/wire";
 import type { GroupOptions } from "../plan/options.ts";
+import { isPubSubScope } from "../plan/pub-subs.ts";
 import type { ClusterList } from "../pool/cluster-list.ts";
 import type { Pool } from "../pool/pool.ts";
 import type { Seats } from "../pool/seats.ts";
@@ -202,7 +203,7 @@ export class GroupFederation {
       context,
       logger,
     });
-    const watched = scope === PHOENIX_PUBSUB_SCOPE ? [here, there] : [];
+    const watched = isPubSubScope(scope) ? [here, there] : [];
     const monitors = watched.map((one) => one.monitorScope({ onEvent: () => this.#checkPoolsSoon() }));
     const shared = { from, to, here, there, share, list, seats, monitors };
     this.#shares.set(key, shared);
@@ -220,7 +221,7 @@ export class GroupFederation {
   /** Returns the bridge's scope with this name in a cluster, and starts it if necessary. */
   #scope(router: Router, name: string): PgScope {
     const { logger, clock } = this.#options;
-    const key = JSON.stringify([router.id, name]);
+    const key = JSON.stringify([router.id, registeredName(name)]);
     const list = this.#options.pool?.in(router);
     const scope =
       this.#scopes.get(key) ??
@@ -269,5 +270,5 @@ function entryKey({
 }
 
 function shareKey({ from, to, scope = "pg" }: GroupOptions): string {
-  return JSON.stringify([from, to, scope]);
+  return JSON.stringify([from, to, registeredName(scope)]);
 }

@@ -1,5 +1,6 @@
 import type { PgScope } from "@isthmus/core";
-import type { Atom, Pid, Term } from "@isthmus/etf";
+import { Atom, type Pid, type Term } from "@isthmus/etf";
+import { isPubSubScope, pubSubOfWorker } from "../plan/pub-subs.ts";
 import type { Subscribers } from "../pool/subscribers.ts";
 import type { Router } from "../router/router.ts";
 import { ExportedMembers } from "./exported-members.ts";
@@ -35,6 +36,7 @@ export class SharedGroup {
   readonly entry: GroupEntry;
   readonly #members = new MemberList();
   readonly #options: SharedGroupOptions;
+  readonly #pubSub: string | undefined;
   readonly #exported: ExportedMembers | undefined;
   readonly #fanOut: FanOut | undefined;
 
@@ -42,6 +44,9 @@ export class SharedGroup {
     const { entry } = options;
     this.entry = entry;
     this.#options = options;
+    // The entry that exports the group may not be the PubSub's own entry, whose filter still applies.
+    const isWorkers = isPubSubScope(entry.options.scope) && options.group instanceof Atom;
+    this.#pubSub = isWorkers ? pubSubOfWorker((options.group as Atom).text) : undefined;
     entry.groups++;
     const { mode = "members", named = false } = entry.options;
     const members = this.#members;
@@ -53,7 +58,7 @@ export class SharedGroup {
         members,
         member: mode === "fan_out",
         named,
-        pubSub: entry.pubSub,
+        pubSub: this.#pubSub,
       });
     }
   }
@@ -98,10 +103,10 @@ export class SharedGroup {
   }
 
   #count(pids: readonly Pid[], change: 1 | -1): void {
-    const { from, to, entry, subscribers } = this.#options;
+    const { from, to, subscribers } = this.#options;
     subscribers?.count(pids, change);
-    if (entry.pubSub !== undefined)
-      for (const pid of pids) from.direction(to).broadcasts.countWorker(pid, entry.pubSub, change);
+    if (this.#pubSub !== undefined)
+      for (const pid of pids) from.direction(to).broadcasts.countWorker(pid, this.#pubSub, change);
   }
 
   /** Returns the pids that can join a `named` group without exceeding {@link MAX_NAMED_PER_NODE}. */

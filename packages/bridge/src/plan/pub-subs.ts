@@ -23,9 +23,13 @@ export interface BroadcastFilter {
   readonly dispatchers: ReadonlySet<string> | undefined;
 }
 
+export function isPubSubScope(scope = "pg"): boolean {
+  return registeredName(scope) === PHOENIX_PUBSUB_SCOPE;
+}
+
 /** The name of the PubSub that an entry forwards, without `Elixir.`. It is undefined for any other entry. */
 export function pubSubOf({ scope, groups }: Pick<GroupOptions, "scope" | "groups">): string | undefined {
-  return scope === PHOENIX_PUBSUB_SCOPE ? /^'Elixir\.(.+)\.Adapter'$/.exec(groups[0] ?? "")?.[1] : undefined;
+  return isPubSubScope(scope) ? /^'Elixir\.(.+)\.Adapter'$/.exec(groups[0] ?? "")?.[1] : undefined;
 }
 
 /** The name of the PubSub, if `name` is the registered name of one of its workers. */

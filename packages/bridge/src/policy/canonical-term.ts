@@ -1,4 +1,4 @@
-import { type Atom, atom, type TermWriter } from "@isthmus/etf";
+import { type Atom, atom, Pid, type TermWriter } from "@isthmus/etf";
 import { atomFromBytes } from "@isthmus/etf/raw";
 
 /** A binary above this size may be kept by reference instead of being copied into the writer's buffer. */
@@ -92,6 +92,15 @@ export class CanonicalTerm {
   /** The next term, if it is an atom and the reader has not reached `MAX_TERMS`. The position does not change. */
   get atom(): Atom | undefined {
     return this.#atomAt(this.#at);
+  }
+
+  /** The next term, if it is a pid whose node is not `except`. This leaves the reader inside the pid. */
+  pid(except: Atom): Pid | undefined {
+    const node = this.tag === TAG.PID ? this.#atomAt(++this.#at) : undefined;
+    if (node === undefined || node === except) return undefined;
+    this.head();
+    const word = (i: number): number => this.#bytes.readUInt32BE(this.#at + 4 * i);
+    return new Pid(node, word(0), word(1), word(2));
   }
 
   /** The next term, which must be a binary, as UTF-8 text. Undefined if it is longer than `maxBytes`, which must be below 4096. */

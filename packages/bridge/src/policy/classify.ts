@@ -3,7 +3,7 @@
  * server run any function, and rules have to tell these apart. We read the copy that will be forwarded, so the policy checks exactly
  * the bytes that the receiver gets.
  */
-import { type Atom, atom, type TermWriter } from "@isthmus/etf";
+import { type Atom, atom, type Pid, type TermWriter } from "@isthmus/etf";
 import type { TermCopier } from "@isthmus/etf/raw";
 import { functionText } from "../plan/mfa.ts";
 import { RESERVED_NAMES } from "../plan/reserved-names.ts";
@@ -189,6 +189,15 @@ function runsFunction(wrapper: number): boolean {
     return term.tag === TAG.FUN || term.tag === TAG.EXPORT || (term.tuple() === 3 && term.hasCall());
   }
   return false;
+}
+
+/**
+ * The process that would get the answer to `{From, Request}` or `{Label, {From, Tag}, Request}`.
+ * @returns undefined in the usual case, which is a proxy pid with the node name `self`
+ */
+export function replyAddress(out: TermWriter, self: Atom): Pid | undefined {
+  const size = term.start(out).tuple();
+  return size === 2 || (size === 3 && term.skip().tuple() === 2) ? term.pid(self) : undefined;
 }
 
 /** A request to run a function. */

@@ -4,7 +4,7 @@ import type { Connection, HiddenNode } from "@isthmus/core";
 import { SIGNAL } from "@isthmus/core/channel";
 import { Atom, Pid, Reference } from "@isthmus/etf";
 import { FOUND } from "@isthmus/etf/raw";
-import { classify } from "../policy/classify.ts";
+import { classify, replyAddress } from "../policy/classify.ts";
 import { isOverLimit, VERDICT } from "../policy/decision.ts";
 import { OPERATION } from "../policy/operation.ts";
 import type { BroadcastState, Broadcasts } from "./broadcasts.ts";
@@ -201,7 +201,8 @@ export class Forwarder {
     const isRexCall = isRpc && signal.kind === SIGNAL.SEND;
     if (!(isRexCall || to instanceof Pid) || direction.policy.trusted) return true;
     const { system, flowControl } = stateOf(target);
-    const until = system.learn(to instanceof Pid ? to : undefined);
+    // The number of a pid from before a restart says nothing about which processes the node has now.
+    const until = system.learn(to instanceof Pid && target.hasCreation(to.creation) ? to : undefined);
     return until === undefined || waitForAnswer(this.#context, until, flowControl.isDraining);
   }
 
@@ -209,10 +210,13 @@ export class Forwarder {
   #authorize(delivery: Delivery, target: Connection): boolean {
     const { source, signal, direction, to, receiverNode: node, body, decided } = delivery;
     const { policy } = direction;
-    if (delivery.isRpc) return this.#parts.rpc.authorize(delivery);
     const isMessage = signal.kind === SIGNAL.SEND;
+    if (delivery.isRpc)
+      return (!isMessage || this.#mayAnswer(delivery)) && this.#parts.rpc.authorize(delivery);
     delivery.trace = policy.trusted;
     if (policy.trusted) return true;
+    // Not every message has passed `forward`, and a reload may have added the PubSub since.
+    if (isMessage && policy.broadcasts.length > 0) delivery.broadcast ??= direction.broadcasts.startFor(to);
     if (delivery.broadcast !== undefined && !this.#crosses(delivery.broadcast, delivery)) return false;
     // A forwarded log event is checked as `io`, because logging is allowed wherever printing is.
     const isLog = delivery.operation === OPERATION.IO;
@@ -221,6 +225,7 @@ export class Forwarder {
       : isMessage
         ? classify(body.out, to instanceof Reference)
         : required(OPERATIONS_OF[signal.kind], "the signal's operation");
+    if (operation === OPERATION.CALL && !this.#mayAnswer(delivery)) return false;
     delivery.systemName = to instanceof Pid ? stateOf(target).system.nameOf(to) : undefined;
     const decisions =
       to instanceof Atom && !isLog
@@ -239,6 +244,21 @@ export class Forwarder {
     decided?.set(decision, verdict === VERDICT.ALLOWED);
     if (verdict === VERDICT.ALLOWED) return true;
     this.#parts.failed.answer(delivery, isOverLimit(verdict) ? SYSTEM_LIMIT : NOPROC);
+    return false;
+  }
+
+  /**
+   * Denies a call whose answer would go to one of OTP's own processes. That answer would never pass the bridge, and `rex`
+   * would take it for a request. A function's result may not go to any process of its own cluster.
+   */
+  #mayAnswer(delivery: Delivery): boolean {
+    const { direction, body, isRpc } = delivery;
+    const { self, mirrors, node } = direction.to;
+    const pid = direction.policy.trusted ? undefined : replyAddress(body.out, self);
+    if (pid === undefined || mirrors.has(pid.node)) return true;
+    const home = node.connection(pid.node);
+    if (!isRpc && (home === undefined || stateOf(home).system.nameOf(pid) === undefined)) return true;
+    this.#parts.failed.deny(delivery, "the call's reply address is a process of the receiving cluster");
     return false;
   }
 

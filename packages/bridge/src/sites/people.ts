@@ -7,7 +7,7 @@ import type { Delivery } from "../router/delivery.ts";
 import { RecordFile } from "./record-file.ts";
 import { recordedSignal } from "./recorded-signal.ts";
 
-/** Decides whether a person may start a session, and keeps the record. Nothing from a laptop crosses without its line. */
+/** Decides whether a person may start a session, and records their calls, spawns, messages and `exit/2` signals before they cross. */
 export class People {
   readonly #logger: Logger;
   readonly #sessions = new Map<string, { readonly stream: Duplex; address: string }>();
