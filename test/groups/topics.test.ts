@@ -146,7 +146,10 @@ describe("the topics of a PubSub", () => {
     const way = { from: "shop", to: "partner" };
     const bridge = await clusters.bridge(["shop", "partner"], {
       routes: [{ ...way, name: "Elixir.Shop.*", nodes: partners.map((one) => one.node) }],
-      groups: [{ ...way, scope: "Phoenix.PubSub", groups: ["'Elixir.Shop.*'"], mode: "fan_out" }, entry(ORDERS)],
+      groups: [
+        { ...way, scope: "Phoenix.PubSub", groups: ["'Elixir.Shop.*'"], mode: "fan_out" },
+        entry(ORDERS),
+      ],
     });
     await sees(shop, 1);
     await shop.eval(

@@ -216,9 +216,9 @@ export class ClusterList {
     const name = internWeakly(text);
     if (this.#nodes.get(name)?.isOpen) return;
     for (const known of [this.#nodes, this.#others]) known.delete(name);
-    const connection = this.#router.node.connection(name);
-    if (connection !== undefined) {
-      const node = new ListedNode(connection, this.#nodeContext);
+    const watcher = this.#router.health.watcher(name);
+    if (watcher !== undefined) {
+      const node = new ListedNode(watcher, this.#nodeContext);
       this.#nodes.set(name, node);
       node.round();
     }

@@ -12,6 +12,7 @@
 import type { Connection, HiddenNode, Process } from "@isthmus/core";
 import { type Atom, atom, type Pid, type Term } from "@isthmus/etf";
 import { type Clock, isIsthmusError, type Logger } from "@isthmus/wire";
+import type { NodeWatcher } from "../router/targets/node-watcher.ts";
 import { type BridgeState, LIST_SCOPE, poolGroup, readBadge } from "./list-terms.ts";
 import { hiddenNodes, membersOf, msSinceData, NO_NODE_INFO, packetsFrom } from "./node-questions.ts";
 import { type Published, Standing } from "./standing.ts";
@@ -59,6 +60,7 @@ export class ListedNode {
   /** Whether other processes have joined the pool's group so often that we cannot read it. */
   isCrowded = false;
   readonly standing: Standing;
+  readonly watcher: NodeWatcher;
   readonly #connection: Connection;
   readonly #context: ListedNodeContext;
   #hasScope = false;
@@ -78,7 +80,9 @@ export class ListedNode {
   /** No bridge is evicted before this time. */
   #graceUntil = 0;
 
-  constructor(connection: Connection, context: ListedNodeContext) {
+  constructor(watcher: NodeWatcher, context: ListedNodeContext) {
+    const { connection } = watcher;
+    this.watcher = watcher;
     this.name = connection.peer;
     this.kind = connection.isBeam && !connection.peerIsBridge ? "unknown" : "other";
     this.#connection = connection;

@@ -3,6 +3,7 @@
 
 import { type Atom, atom, Pid, type Term, Tuple, tuple } from "@isthmus/etf";
 import { isIsthmusError } from "@isthmus/wire";
+import type { NodeWatcher } from "../router/targets/node-watcher.ts";
 import { LIST_SCOPE } from "./list-terms.ts";
 
 const OK = atom("ok");
@@ -15,13 +16,16 @@ export const NO_NODE_INFO: Atom = atom("undef");
 /** A node that runs OTP. `call` rejects if the node disconnects. */
 export interface AskedNode {
   readonly isOpen: boolean;
+  readonly watcher: NodeWatcher;
   call(module: string, name: string, args: readonly Term[]): Promise<Term>;
 }
 
 /** @returns undefined if the answer cannot be read, which happens when processes have joined the group thousands of times */
 export async function membersOf(node: AskedNode, group: Term): Promise<Pid[] | undefined> {
   try {
-    const members = await node.call("pg", "get_members", [LIST_SCOPE, group]);
+    // A batch also fails if another group is crowded or the node is slow, so the group is then read by itself.
+    const batched = await node.watcher.ask("pg", "get_members", LIST_SCOPE, group);
+    const members = batched ?? (await node.call("pg", "get_members", [LIST_SCOPE, group]));
     return listOf(members).filter((member) => member instanceof Pid);
   } catch (error) {
     if (!node.isOpen) throw error;
